@@ -157,11 +157,10 @@ struct tree_key {
 	uint64_t changed_ms; /* in either store */
 	/* By node: why its ledger may not know the mirror's copy. */
 	enum excuse unknown[SITE_MACHINES];
-	size_t copied[SITE_MACHINES]; /* the last value that it wrote there */
-	enum excuse unnoticed;	      /* why a route may miss that it differs */
-	bool has_drifted;   /* a client or a restore changed it last, at the
-			       mirror */
-	size_t left_alone;  /* the value that a cutover does not copy back */
+	enum excuse unnoticed; /* why a route may miss that it differs */
+	bool has_drifted;      /* a client or a restore changed it last, at the
+				  mirror */
+	size_t left_alone;     /* the value that a cutover does not copy back */
 	bool is_delete_due; /* a route that knows the copy has to delete it */
 };
 

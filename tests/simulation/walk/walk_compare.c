@@ -56,21 +56,6 @@ static enum excuse excuse_extra(const struct walk *w, const struct tree_key *k,
 	return copy_why_unknown(w, k);
 }
 
-/* Has an agent copied this value, and one with another ledger replaced it? To
- * the first agent, that is the edit of a client. It lasts if a restore has
- * undone the change at the primary before that agent could see it. */
-static bool is_edited_by_other_agent(const struct walk *w,
-				     const struct tree_key *k, size_t value)
-{
-	for (size_t i = 0; i < w->n_nodes; i++) {
-		if (is_in_service(&w->nodes[i]) && k->copied[i] == value &&
-		    k->unknown[i] == EXCUSE_OTHER_LEDGER) {
-			return true;
-		}
-	}
-	return false;
-}
-
 /* Why may the mirror lack that value of the primary? */
 static enum excuse excuse_lack(const struct walk *w, const struct tree_key *k,
 			       size_t value, struct comparison how)
@@ -86,9 +71,6 @@ static enum excuse excuse_lack(const struct walk *w, const struct tree_key *k,
 	}
 	if (!how.is_full && k->has_drifted && has_setting(w, "drift: keep")) {
 		return EXCUSE_DRIFT_KEPT;
-	}
-	if (!how.is_full && is_edited_by_other_agent(w, k, value)) {
-		return EXCUSE_DRIFT;
 	}
 	return EXCUSE_NONE;
 }

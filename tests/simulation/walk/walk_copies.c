@@ -91,8 +91,6 @@ void copy_note_written(const struct node *n, struct tree *t, size_t key)
 {
 	t->keys[key].unnoticed = EXCUSE_NONE;
 	t->keys[key].has_drifted = false;
-	t->keys[key].copied[n - n->w->nodes] =
-	    value_number(tree_rev(n->w, t, key, tree_mirror(t)));
 	hide_from_others(n, t, key);
 	if (t->ledger_lost_ms == 0 ||
 	    walk_now(n->w) > t->ledger_lost_ms + IN_FLIGHT_MS) {
