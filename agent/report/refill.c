@@ -74,7 +74,7 @@ static void warn_of_new_keys(json_t *list, const struct refill_status *st)
 static void warn_of_unknown_values(json_t *list, const struct refill_status *st)
 {
 	char *remedy =
-	    st->order.dry_run
+	    st->end != CUTOVER_DONE
 		? kv_strdup("fail over instead.")
 		: kv_asprintf("copy them to the source. For those that the "
 			      "route has saved and replaced, see kvmirror "

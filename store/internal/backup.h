@@ -35,6 +35,8 @@ enum {
 	/* Attributes that are not kept are not reset to the defaults: a guarded
 	 * put keeps the key's Flags, and a new znode inherits its ACL. */
 	STORE_LEAVES_ATTRS = 1 << 18,
+	/* A znode that is deleted while it has children keeps its ACL. */
+	STORE_OPENS_NO_DIRECTORY = 1 << 19,
 	/* From this bit on, the flags hold an enum store_kept. */
 	STORE_KEPT_SHIFT = 20
 };

@@ -85,12 +85,13 @@ said "To delete again: "
 said "/user/u3)"
 [ "$KIND" != zk ] || said "Create protected parents first"
 equal "the source after the dry run" "$RESTORED" "$(source_keys)"
-refill_until_killed app refill.written
+# After the deletes, of which ZooKeeper's directories need three rounds.
+refill_until_killed app "refill.written:$([ "$KIND" = zk ] && echo 3 || echo 1)"
 check "the second attempt" kv_here refill app --json
 grep '^{' "$T/check.out" >result.json
 equal "the source" "$NEWEST" "$(source_keys)"
 check "the route follows" route_shows app '.phase == "FOLLOWING"'
-equal "saved values" "$([ "$KIND" = zk ] && echo 155 || echo 151)" "$(jq .saved_keys result.json)"
+equal "saved values" "$([ "$KIND" = zk ] && echo 153 || echo 151)" "$(jq .saved_keys result.json)"
 case $KIND in
 zk)
 	equal "a new znode inherits its ACL" "$(znode_acl /app/secret)" "$(znode_acl /app/secret/b)"

@@ -55,16 +55,15 @@ bool refill_batch_add(struct refill_batch *b, const struct merge_item *item)
 	e->key = slice_dup(&b->arena, item->key);
 	e->source_key = slice_dup(&b->arena, item->source_key);
 	e->step = is_sorted ? KEY_READ : KEY_DECIDE;
-	e->facts = (struct refill_key){
-	    .source = copy_pair(b, item->source),
-	    .target = copy_pair(b, item->target),
-	    .is_skipped = item->skipped,
-	    .may_exist = item->may_exist,
-	    .shows_open_write =
-		refill_shows_open_write(f, item->key, item->target),
-	    .was_deleted = refill_was_deleted(f, item->key),
-	    .is_above_deleted =
-		key_table_has(&f->known.above_deleted, item->key)};
+	e->facts =
+	    (struct refill_key){.source = copy_pair(b, item->source),
+				.target = copy_pair(b, item->target),
+				.is_skipped = item->skipped,
+				.may_exist = item->may_exist,
+				.shows_open_write = refill_shows_open_write(
+				    f, item->key, item->target),
+				.was_deleted = refill_was_deleted(f, item->key),
+				.is_emptied = f->scan.only_emptied};
 	if (item->row != NULL) {
 		e->facts.row = *item->row;
 		e->facts.row.key = e->key;
@@ -183,6 +182,11 @@ static void choose_attrs(struct refill_batch *b, struct refill_entry *e)
 	}
 }
 
+static bool has_no_value(const struct refill_key *k)
+{
+	return k->source == NULL || (k->is_emptied && k->source->directory);
+}
+
 static void decide(struct refill_batch *b, struct refill_entry *e)
 {
 	struct refill *f = b->refill;
@@ -200,7 +204,7 @@ static void decide(struct refill_batch *b, struct refill_entry *e)
 	}
 	if (e->verdict != REFILL_WRITE && !refill_deletes(e)) {
 		refill_count(f, e);
-	} else if (f->st.order.dry_run || e->facts.source == NULL) {
+	} else if (f->st.order.dry_run || has_no_value(&e->facts)) {
 		e->step = KEY_WRITE;
 	} else {
 		e->step = KEY_SAVE;

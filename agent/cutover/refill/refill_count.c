@@ -22,7 +22,7 @@ void refill_count(struct refill *f, struct refill_entry *e)
 
 	e->step = KEY_DONE;
 	if (refill_deletes(e) && e->may_be_last_child) {
-		f->scan.has_emptied_parent = true;
+		(void)key_table_add(&f->emptied, refill_parent_of(e->key));
 	}
 	if (e->keeps_acl) {
 		cutover_add_key(&st->kept_acls, e->source_key, NULL);
@@ -61,6 +61,9 @@ void refill_count(struct refill *f, struct refill_entry *e)
 	case REFILL_LEFT_CHANGED:
 		finish(e, &st->left_out, "changed at the target");
 		st->unknown++;
+		if (e->facts.source == NULL && e->facts.target != NULL) {
+			f->scan.stranded++;
+		}
 		break;
 	case REFILL_LEFT_FOREIGN:
 		finish(e, &st->foreign, NULL);

@@ -32,12 +32,25 @@ static void release(struct refill *f, uint64_t hold)
 	route_command(f->live->route, &f->follow.release);
 }
 
+/* A release would delete such a key from the only store that has it. */
+static void refuse_release(struct refill *f)
+{
+	struct kv_err err = {0};
+
+	(void)kv_fail(&err, KV_REFUSED,
+		      "the source still lacks keys that have changed at the "
+		      "target. Copy them and repeat the refill, or fail over");
+	refill_fail(f, &err);
+}
+
 /* Held deletes need no release: they end as their keys return. */
 void refill_release(struct refill *f)
 {
 	f->follow.moved_ms = now_ms(f);
 	if (f->policy.only_held) {
 		route_want(f->live->route, f->origin.index);
+	} else if (f->scan.stranded > 0) {
+		refuse_release(f);
 	} else {
 		release(f, route_env_of(f->live->route)->pos.cp.doubt.hold);
 	}

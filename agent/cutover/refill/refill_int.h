@@ -29,7 +29,7 @@ struct refill_batch;
 /* refill_look.c: what the state knows, apart from the ledger. */
 struct refill_known {
 	struct arena arena;
-	struct key_table deleted, above_deleted;
+	struct key_table deleted;
 	uint64_t deletes_since_ms;
 	struct state_intent *intents; /* in the order of their keys */
 	size_t n_intents;
@@ -46,8 +46,9 @@ struct refill_scan {
 	struct refill_batch *filling; /* or NULL */
 	uint64_t written_before;      /* by attempts that an error has ended */
 	bool has_numbered_key;
-	bool has_emptied_parent; /* perhaps, by a delete */
-	unsigned round;		 /* of deletes */
+	size_t emptied_before; /* by earlier rounds of deletes */
+	bool only_emptied;     /* this is such a later round */
+	uint64_t stranded; /* left out as changed, and missing at the source */
 };
 
 /* refill_batch.c: what the batches share. */
@@ -102,6 +103,8 @@ struct refill {
 	struct store_scan ask;
 	struct agent_command *cancel; /* answered at the end */
 
+	/* The znodes whose last child it may have deleted. */
+	struct key_table emptied;
 	struct refill_known known;
 	struct restore restore;
 	struct prefix_acl prefix;

@@ -47,11 +47,11 @@ static enum refill_verdict decide_extra(const struct refill_policy *p,
 		return REFILL_IGNORE;
 	}
 	/* The route may never have seen such a directory as a key. */
-	if (k->source->directory && k->is_above_deleted) {
+	if (k->source->directory && k->is_emptied) {
 		return REFILL_DELETE_REVIVED;
 	}
 	if (k->source->directory && p->loses_directories) {
-		return REFILL_IGNORE;
+		return REFILL_KEEP;
 	}
 	if (is_revived) {
 		return REFILL_DELETE_REVIVED;

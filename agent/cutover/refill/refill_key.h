@@ -31,7 +31,7 @@ struct refill_key {
 	bool may_exist;	       /* the source hides whether it has the key */
 	bool shows_open_write; /* the target has the result of an open intent */
 	bool was_deleted;      /* by an application, says the list of deletes */
-	bool is_above_deleted; /* that holds for a key below it */
+	bool is_emptied;       /* the refill has deleted its last child */
 	bool is_held; /* its delete waits, because the source lost it */
 	bool is_quarantined;
 	bool is_parent; /* a znode with mirrored keys below it */

@@ -46,9 +46,10 @@ int refill_open_stores(struct refill *f, struct kv_err *err)
 	    !command_option_is(store_uri(source), "acls", "open")) {
 		flags.source |= STORE_LEAVES_ATTRS;
 	}
+	flags.source |= STORE_HIDDEN | STORE_OPENS_NO_DIRECTORY;
 	uri = command_uri_to_write(f->conf.source);
-	status = store_open(registry, sched, uri, flags.source | STORE_HIDDEN,
-			    &f->source, err);
+	status =
+	    store_open(registry, sched, uri, flags.source, &f->source, err);
 	kv_free(uri);
 	if (status == KV_OK) {
 		status = store_open(registry, sched, f->conf.target,
@@ -150,16 +151,6 @@ static bool is_by_application(const struct state_deleted *d)
 	       strcmp(d->why, delete_why_text(DELETE_GIVEN)) != 0;
 }
 
-static void note_delete(struct refill_known *known, struct slice key,
-			bool by_application)
-{
-	*(bool *)key_table_add(&known->deleted, key) = by_application;
-	for (struct slice dir = refill_parent_of(key);
-	     by_application && dir.n > 0; dir = refill_parent_of(dir)) {
-		(void)key_table_add(&known->above_deleted, dir);
-	}
-}
-
 /* The reverse route of a pair lists the keys under our source's names. */
 static int load_deletes(struct refill *f, int64_t ledger,
 			enum mapping_mode mapping)
@@ -176,7 +167,8 @@ static int load_deletes(struct refill *f, int64_t ledger,
 
 		if (mapping_to_target(mapping, rows[i].key, &arena, &key,
 				      NULL) == KV_OK) {
-			note_delete(known, key, is_by_application(&rows[i]));
+			*(bool *)key_table_add(&known->deleted, key) =
+			    is_by_application(&rows[i]);
 		}
 	}
 	if (status == KV_OK && n >= STATE_DELETED_MAX) {
@@ -344,7 +336,6 @@ void refill_load(struct refill *f)
 void refill_unload(struct refill *f)
 {
 	key_table_clear(&f->known.deleted);
-	key_table_clear(&f->known.above_deleted);
 	arena_free(&f->known.arena);
 	restore_clear(&f->restore);
 	f->known = (struct refill_known){0};

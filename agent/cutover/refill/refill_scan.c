@@ -6,8 +6,6 @@
 #define WINDOW 8
 /* If the source refuses so many keys, it will hardly take the others. */
 #define FAILED_MAX 100
-/* Levels of empty directories that are deleted. */
-#define ROUNDS_MAX 16
 
 static bool is_equal(const struct merge_item *item)
 {
@@ -16,10 +14,20 @@ static bool is_equal(const struct merge_item *item)
 			  content_of_pair(item->target));
 }
 
+static bool is_emptied_directory(const struct refill *f,
+				 const struct merge_item *item)
+{
+	return item->source != NULL && item->source->directory &&
+	       key_table_has(&f->emptied, item->key);
+}
+
 static bool is_for_this_step(const struct refill *f,
 			     const struct merge_item *item)
 {
 	if (item->outside || item->source_key.n == 0) {
+		return false;
+	}
+	if (f->scan.only_emptied && !is_emptied_directory(f, item)) {
 		return false;
 	}
 	return f->st.step == REFILL_STEP_WRITE ||
@@ -194,15 +202,15 @@ bool refill_step_scan(struct refill *f)
  * even be a key until then. */
 bool refill_step_deletes(struct refill *f)
 {
-	unsigned round = f->scan.round;
-
 	if (!refill_step_scan(f) || f->scope.canceled) {
 		return false;
 	}
-	if (!f->scan.has_emptied_parent || round == ROUNDS_MAX) {
+	if (f->emptied.n == f->scan.emptied_before) {
 		return true;
 	}
-	refill_begin_deletes(f);
-	f->scan.round = round + 1;
+	reset_findings(f);
+	f->scan.emptied_before = f->emptied.n;
+	f->scan.only_emptied = true;
+	open_merge(f);
 	return false;
 }

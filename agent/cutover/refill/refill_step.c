@@ -90,7 +90,8 @@ static void begin_parents(struct refill *f)
 	}
 }
 
-/* Without a saved counter, a number in a name may mean anything, and only gets
+/* The route follows even then, because a repeat would fail in the same way.
+ * Without a saved counter, a number in a name may mean anything, and only gets
  * a warning. */
 static void judge_parents(struct refill *f)
 {
@@ -119,10 +120,10 @@ static const struct {
     {REFILL_STEP_WRITE,   refill_read_prefix,   is_idle},
     {REFILL_STEP_WRITE,   refill_judge_prefix,  is_idle},
     {REFILL_STEP_PARENTS, begin_parents,        is_idle},
-    {REFILL_STEP_PARENTS, judge_parents,        is_idle},
     {REFILL_STEP_PARENTS, refill_ask_source,    is_idle},
     {REFILL_STEP_FOLLOW,  refill_release,       refill_await_route},
     {REFILL_STEP_FOLLOW,  refill_wake_others,   refill_await_others},
+    {REFILL_STEP_FOLLOW,  judge_parents,        is_idle},
 };
 /* clang-format on */
 
@@ -228,6 +229,7 @@ static void finish(struct refill *f)
 			 LOG_S("route", st->name), LOG_U("values", st->saved),
 			 LOG_S("file", st->saved_file));
 	}
+	key_table_clear(&f->emptied);
 	budget_clear(&f->writer.keys);
 	budget_clear(&f->writer.bytes);
 	refill_close_stores(f);

@@ -14,6 +14,7 @@
 #include <zookeeper/zookeeper.h>
 
 #include "store/base/log.h"
+#include "store/internal/backup.h"
 
 /* The installed library may be older than ZooKeeper's quotas. */
 #define ERR_QUOTA_EXCEEDED (-125)
@@ -327,8 +328,10 @@ static void acl_got(struct zk_lib *c)
  * remains is open to all. */
 static bool gets_acl(const struct zk *zk, const struct zk_node *node)
 {
+	bool may_open = (zk->st->flags & STORE_OPENS_NO_DIRECTORY) == 0;
+
 	return node->fate == ZK_CHANGED ||
-	       (node->fate == ZK_EMPTIED && zk->dir_keys);
+	       (node->fate == ZK_EMPTIED && zk->dir_keys && may_open);
 }
 
 /* A multi cannot set ACLs of existing znodes, so this follows it. When it

@@ -51,6 +51,17 @@ for znode in /app/{token,same,readable,null}; do
 	equal "the ACLs of $znode" "digest:31 digest:31" "$(acl_at old $znode) $(acl_at new $znode)"
 done
 
+note "a revived znode stays protected while it has a child"
+at old "put /app/user/bob 1" "closeoff /app/user/bob"
+kv wait app
+cp -a data-old/version-2 with-bob
+at old "del /app/user/bob" "put /app/same 2"
+restore_old_store with-bob
+at old "put /app/user/bob/new 1"
+kv refill app
+said "Deleted again: 1 key (/user/bob)"
+equal "its ACL" digest:31 "$(acl_at old /app/user/bob)"
+
 note "a refill warns of the prefix that it creates"
 restore_old_store empty
 kv refill app --dry-run

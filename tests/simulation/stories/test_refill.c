@@ -114,18 +114,16 @@ static void delete_all_spares_what_is_not_mirrored(void **state KV_UNUSED)
 
 static void only_our_copies_come_back(void **state KV_UNUSED)
 {
-	begin_mirror(HOLDS);
+	restore_source(HOLDS);
 	put(west, "/app/foreign", "theirs");
 	put(west, "/app/c", "edited");
-	go_back(east, 0);
 	run(host_a, "refill app", 0, "(/c: changed at the target)");
-	expect_both("/app/a", "1");
+	expect_newest();
 	assert_true(has(east, "/app/foreign", NULL));
-	assert_true(has(east, "/app/c", NULL));
 	assert_int_equal(count_keys(disk, "/c", "edited"), 1);
 }
 
-static void an_older_ledger_is_admitted(void **state KV_UNUSED)
+static void an_older_ledger_loses_no_key(void **state KV_UNUSED)
 {
 	struct process *p;
 
@@ -141,11 +139,12 @@ static void an_older_ledger_is_admitted(void **state KV_UNUSED)
 	pass_time(NOTICE_MS);
 	run(host_a, "refill app --dry-run", 0, "fail over instead");
 	p = start(host_a, "refill app");
-	ends(p, 0, "only at the target: 1 key (/d)");
-	ends(p, 0, "does not know 3 changes");
-	ends(p, 0, "Deal with the warnings");
-	run(host_a, "status app --verbose", 0, "saved and replaced");
-	assert_int_equal(count_keys(disk, "/a", "newer"), 1);
+	ends(p, 1, "only at the target: 1 key (/d)");
+	ends(p, 1, "does not know 3 changes");
+	expect_doubt();
+	put(east, "/app/a", "newer");
+	run(host_a, "refill app", 0, "Deal with the warnings");
+	expect_both("/app/a", "newer");
 }
 
 static void a_key_on_a_lease_is_not_touched(void **state KV_UNUSED)
@@ -538,7 +537,7 @@ int main(int argc, char **argv)
 	    STORY(a_dry_run_changes_nothing),
 	    STORY(delete_all_spares_what_is_not_mirrored),
 	    STORY(only_our_copies_come_back),
-	    STORY(an_older_ledger_is_admitted),
+	    STORY(an_older_ledger_loses_no_key),
 	    STORY(a_key_on_a_lease_is_not_touched),
 	    STORY(a_key_that_was_only_locked_is_not_revived),
 	    STORY(keys_that_the_target_has_kept_stay_deleted),
