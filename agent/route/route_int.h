@@ -128,6 +128,7 @@ struct route_scan {
 	uint64_t end_index; /* the source's as it ended */
 	struct scope_timer meanwhile_timer;
 	uint64_t target_epoch; /* of the connection on which it began */
+	bool has_begun_again;  /* see may_have_stale_page() */
 	/* A scan that writes nothing: the keys that it would destroy. */
 	uint64_t overwrites;
 	uint64_t deletes;

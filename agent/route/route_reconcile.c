@@ -408,6 +408,7 @@ static void end_reconcile(struct route *r)
 	r->env.leases.fresh = false;
 	r->seed.has_new_filters = false;
 	r->restart.reconciles = false;
+	r->scan.has_begun_again = false;
 	r->restart.why = NULL;
 	r->trouble.history_lost = false;
 	/* Deletes count as held until they are judged. */

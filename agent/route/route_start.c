@@ -271,10 +271,13 @@ static void resume(struct route *r)
 }
 
 /* The target may have been wiped since the scan read its last page, and without
- * a row the check cannot tell. So early, it costs little to begin again. */
+ * a row the check cannot tell. So early, it costs little to begin again. That
+ * happens only once, because the first write itself may break the connection.
+ */
 static bool may_have_stale_page(const struct route *r)
 {
-	if (r->stage != STAGE_SEED || r->env.state == NULL) {
+	if (r->stage != STAGE_SEED || r->env.state == NULL ||
+	    r->scan.has_begun_again) {
 		return false;
 	}
 	return r->check.n_written == 0 &&
@@ -341,6 +344,7 @@ void route_history_checked(struct history_check *check)
 		   check->target_history != HISTORY_SAME) {
 		restart_after_check(r);
 	} else if (must_prove_history(r)) {
+		r->scan.has_begun_again |= may_have_stale_page(r);
 		route_stop(r); /* the stage CHECK leads to AUDIT */
 	} else if (!route_stop_at_new_mark(r)) {
 		resume(r);
