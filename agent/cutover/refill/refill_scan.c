@@ -14,20 +14,13 @@ static bool is_equal(const struct merge_item *item)
 			  content_of_pair(item->target));
 }
 
-static bool is_emptied_directory(const struct refill *f,
-				 const struct merge_item *item)
-{
-	return item->source != NULL && item->source->directory &&
-	       key_table_has(&f->emptied, item->key);
-}
-
 static bool is_for_this_step(const struct refill *f,
 			     const struct merge_item *item)
 {
 	if (item->outside || item->source_key.n == 0) {
 		return false;
 	}
-	if (f->scan.only_emptied && !is_emptied_directory(f, item)) {
+	if (f->scan.only_emptied && !key_table_has(&f->emptied, item->key)) {
 		return false;
 	}
 	return f->st.step == REFILL_STEP_WRITE ||
