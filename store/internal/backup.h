@@ -36,9 +36,9 @@ enum {
 	 * put keeps the key's Flags, and a new znode inherits its ACL. */
 	STORE_LEAVES_ATTRS = 1 << 18,
 	/* A znode that is deleted while it has children keeps its ACL. */
-	STORE_OPENS_NO_DIRECTORY = 1 << 19,
+	STORE_OPENS_NO_DIRECTORY = 1 << 21, /* limits.h has 19 and 20 */
 	/* From this bit on, the flags hold an enum store_kept. */
-	STORE_KEPT_SHIFT = 20
+	STORE_KEPT_SHIFT = 24
 };
 
 /* Adds the flags for a mirror from one URI to another. With `is_once`, a mirror
