@@ -37,7 +37,8 @@ refill_until_killed() {
 add_attributes() {
 	case $KIND in
 	zk) write_source printf '%s\n' 'put /app/secret/a 1' 'closeoff /app/secret' \
-		'put /app/a%25b x' 'put /app/user/bob/keys/k 1' 'put /app/jobs/j 1' 'next /app/setting1' ;;
+		'put /app/a%25b x' 'put /app/user/bob/keys/k 1' 'put /app/user/bob/pw 1' \
+		'put /app/jobs/j 1' 'next /app/setting1' ;;
 	consul) check "flags" consul_call s1 PUT '/v1/kv/app/setting1?flags=7' ;;
 	esac
 }
@@ -72,7 +73,8 @@ write_source echo "del /app/user/u3"
 case $KIND in
 zk) write_source printf '%s\n' 'put /app/secret/b 2' 'next /app/setting1' 'next /app/setting1' \
 	'next /app/setting1' 'del /app/setting1/n-0000000001' 'del /app/setting1/n-0000000002' \
-	'del /app/user/bob/keys/k' 'del /app/user/bob/keys' 'del /app/user/bob' 'del /app/jobs/j' ;;
+	'del /app/user/bob/keys/k' 'del /app/user/bob/keys' 'del /app/user/bob/pw' \
+	'del /app/user/bob' 'del /app/jobs/j' ;;
 consul) check "flags" consul_call s1 PUT '/v1/kv/app/setting1?flags=7' newer ;;
 esac
 NEWEST=$(source_keys)
@@ -91,7 +93,7 @@ check "the second attempt" kv_here refill app --json
 grep '^{' "$T/check.out" >result.json
 equal "the source" "$NEWEST" "$(source_keys)"
 check "the route follows" route_shows app '.phase == "FOLLOWING"'
-equal "saved values" "$([ "$KIND" = zk ] && echo 153 || echo 151)" "$(jq .saved_keys result.json)"
+equal "saved values" "$([ "$KIND" = zk ] && echo 154 || echo 151)" "$(jq .saved_keys result.json)"
 case $KIND in
 zk)
 	equal "a new znode inherits its ACL" "$(znode_acl /app/secret)" "$(znode_acl /app/secret/b)"

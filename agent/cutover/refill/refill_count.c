@@ -16,13 +16,29 @@ void refill_refuse(struct refill *f, struct refill_entry *e, const char *why)
 	finish(e, &f->st.failed, NULL);
 }
 
+/* A znode that keeps a child can be deleted in every round, so only the first
+ * time counts. */
+static void note_emptied_parent(struct refill *f, struct slice key)
+{
+	if (f->scan.only_emptied) {
+		bool *was_deleted = key_table_add(&f->emptied, key);
+
+		if (*was_deleted) {
+			return;
+		}
+		*was_deleted = true;
+	}
+	(void)key_table_add(&f->emptied, refill_parent_of(key));
+	f->scan.needs_round = true;
+}
+
 void refill_count(struct refill *f, struct refill_entry *e)
 {
 	struct refill_status *st = &f->st;
 
 	e->step = KEY_DONE;
 	if (refill_deletes(e) && e->may_be_last_child) {
-		(void)key_table_add(&f->emptied, refill_parent_of(e->key));
+		note_emptied_parent(f, e->key);
 	}
 	if (e->keeps_acl) {
 		cutover_add_key(&st->kept_acls, e->source_key, NULL);

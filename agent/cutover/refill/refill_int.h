@@ -46,8 +46,8 @@ struct refill_scan {
 	struct refill_batch *filling; /* or NULL */
 	uint64_t written_before;      /* by attempts that an error has ended */
 	bool has_numbered_key;
-	size_t emptied_before; /* by earlier rounds of deletes */
-	bool only_emptied;     /* this is such a later round */
+	bool needs_round;  /* another one of deletes */
+	bool only_emptied; /* this is such a round */
 	uint64_t stranded; /* left out as changed, and missing at the source */
 };
 
@@ -103,7 +103,8 @@ struct refill {
 	struct store_scan ask;
 	struct agent_command *cancel; /* answered at the end */
 
-	/* The znodes whose last child it may have deleted. */
+	/* The znodes whose last child it may have deleted. The value is a bool:
+	 * a later round has deleted the znode itself. */
 	struct key_table emptied;
 	struct refill_known known;
 	struct restore restore;

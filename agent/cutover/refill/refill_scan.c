@@ -198,11 +198,10 @@ bool refill_step_deletes(struct refill *f)
 	if (!refill_step_scan(f) || f->scope.canceled) {
 		return false;
 	}
-	if (f->emptied.n == f->scan.emptied_before) {
+	if (!f->scan.needs_round) {
 		return true;
 	}
 	reset_findings(f);
-	f->scan.emptied_before = f->emptied.n;
 	f->scan.only_emptied = true;
 	open_merge(f);
 	return false;
