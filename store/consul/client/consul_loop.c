@@ -205,14 +205,22 @@ void loop_drop_moved(struct http_client *c, size_t server)
 	}
 }
 
+/* A connection without an answer does not count: curl may only be trying the
+ * addresses of a name. If it had a call, the failure of that ends the epoch. */
+static bool has_server_left(const struct http_client *c,
+			    const struct http_socket *s)
+{
+	return s->answered && !c->we_close && !s->ended_by_us &&
+	       loop_peer_left(s->fd);
+}
+
 static int on_close(void *ctx, curl_socket_t fd)
 {
 	struct http_client *c = ctx;
 	struct http_socket *s = find_socket(c, fd);
 
 	if (s != NULL) {
-		if (!c->we_close && !s->ended_by_us && s->epoch == c->epoch &&
-		    loop_peer_left(fd)) {
+		if (s->epoch == c->epoch && has_server_left(c, s)) {
 			c->hosts[s->server].known = false;
 			http_raise(c);
 		}

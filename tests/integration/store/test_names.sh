@@ -94,6 +94,12 @@ relay_start 127.0.0.2
 name_is several.test ::1 127.0.0.3 127.0.0.2
 reachable several.test
 
+note "the refusal does not disturb Consul's other connections"
+seq 2000 | jq -n '[inputs | {key: "k\(.)", value: "v"}] | from_entries' >many.json
+check "a copy" "$KVMIRROR" sync file:many.json "$(uri consul several.test)-many" \
+	--stateless --log-level debug
+equal "retries" "" "$(grep trouble check.out)"
+
 if ip -6 address show lo | grep -q ::1; then
 	note "IPv6"
 	relay_start ::1
