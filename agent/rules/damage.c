@@ -68,10 +68,11 @@ static bool looks_restored(const struct damage_sample *s, uint64_t from)
 	if (count(s, DAMAGE_KEY_REWRITTEN, from) > 0) {
 		return true;
 	}
-	if (s->met_change) {
-		lost++;
+	/* The keys that writes have met may be in the sample, too. */
+	if (s->n_met > 0) {
+		lost = KV_MAX(lost + 1, s->n_met);
 	}
-	return missing >= 2 || lost >= 3;
+	return missing >= 2 || lost >= DAMAGE_ENOUGH_LOST;
 }
 
 enum damage_verdict damage_judge(const struct damage_sample *s)

@@ -21,6 +21,8 @@
 /* If at least this many keys are missing, and no older one is left, the target
  * was emptied. Fewer may have been deleted one by one. */
 #define DAMAGE_ENOUGH_MISSING 4
+/* This many missing or changed keys are more than a person's edits. */
+#define DAMAGE_ENOUGH_LOST 3
 
 /* What the target has of a key. */
 enum damage_finding {
@@ -44,8 +46,8 @@ struct damage_sample {
 	size_t n;
 	uint64_t
 	    checked_to; /* writes up to here preceded the last good check */
-	/* Since then, a write has found its key missing or changed. */
-	bool met_change;
+	/* Since then, writes have found this many keys missing or changed. */
+	size_t n_met;
 };
 
 enum damage_verdict {

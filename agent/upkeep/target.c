@@ -79,8 +79,8 @@ static void sample_done(void *ctx)
 		return;
 	}
 	take_verdict(t);
-	if (t->sample.sample.met_change) {
-		w->met_change = false;
+	if (t->sample.sample.n_met == w->n_met) {
+		w->n_met = 0; /* the verdict has counted them all */
 	}
 	t->answered_ms = t->asked_ms;
 	t->due_ms = t->asked_ms + ASK_MS;

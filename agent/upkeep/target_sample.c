@@ -360,7 +360,7 @@ void target_sample_start(struct target_sample *t)
 	t->sample = (struct damage_sample){
 	    .keys = t->keys,
 	    .checked_to = w->knows_checked ? w->checked_to : UINT64_MAX,
-	    .met_change = w->met_change};
+	    .n_met = w->n_met};
 	/* Of several writes of a key, the last one counts. */
 	for (size_t i = w->n; i > 0; i--) {
 		add(t, w->list[i - 1].key, w->list[i - 1].deleted);

@@ -50,6 +50,20 @@ void recent_writes_note(struct recent_writes *w, const struct store_op *op)
 	}
 }
 
+void recent_writes_meet_change(struct recent_writes *w, struct slice key)
+{
+	struct kv_hash name = kv_hash(key);
+
+	for (size_t i = 0; i < w->n_met; i++) {
+		if (kv_hash_eq(&w->met[i], &name)) {
+			return;
+		}
+	}
+	if (w->n_met < KV_COUNT(w->met)) {
+		w->met[w->n_met++] = name;
+	}
+}
+
 void recent_writes_checked(struct recent_writes *w, uint64_t writes,
 			   uint64_t checked_to)
 {

@@ -14,6 +14,8 @@
 #ifndef KV_RECENT_WRITES_H
 #define KV_RECENT_WRITES_H
 
+#include "agent/rules/damage.h"
+#include "store/base/hash.h"
 #include "store/store.h"
 
 #define RECENT_WRITES_MAX 64
@@ -34,11 +36,15 @@ struct recent_writes {
 	 * ledger count as checked. */
 	uint64_t checked_to;
 	bool knows_checked;
-	bool met_change;
+	struct kv_hash
+	    met[DAMAGE_ENOUGH_LOST]; /* hashes of those keys' names */
+	size_t n_met;
 };
 
 /* The target has carried out this operation. */
 void recent_writes_note(struct recent_writes *w, const struct store_op *op);
+/* A write has found this key missing, or changed by another client. */
+void recent_writes_meet_change(struct recent_writes *w, struct slice key);
 /* A check that began after that many writes has found the target intact. */
 void recent_writes_checked(struct recent_writes *w, uint64_t writes,
 			   uint64_t checked_to);

@@ -405,7 +405,8 @@ static bool is_changed_by_client(const struct reconcile_in *in)
 
 /* Notes a sign that the target was set back: it has an older version of a key
  * of ours than the ledger, or lacks the key. */
-static void note_sign(struct route_env *env, const struct reconcile_in *in,
+static void note_sign(struct route_env *env, struct slice key,
+		      const struct reconcile_in *in,
 		      const struct store_pair *target)
 {
 	enum row_side side =
@@ -425,7 +426,7 @@ static void note_sign(struct route_env *env, const struct reconcile_in *in,
 	}
 	history_note_sign(env, sign);
 	if (sign == ENV_SIGN_LOST || is_changed_by_client(in)) {
-		env->history.recent.met_change = true;
+		recent_writes_meet_change(&env->history.recent, key);
 	}
 }
 
@@ -540,7 +541,7 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	row = it->row;
 	in.row = &row;
 	reconcile_keep_index(&in);
-	note_sign(env, &in, target);
+	note_sign(env, it->key, &in, target);
 	apply_verdict(a, it, &in, source);
 	apply_shared_decided(it);
 	tries_judge_delete(env, it, &row, &in.target);
