@@ -245,6 +245,21 @@ static struct node *find_leader(struct node *n, const struct tree *t)
 	return n;
 }
 
+/* If a standby says that it lacks the leader's figures, the operator goes to
+ * the leader. Returns the node whose view `v` is then. */
+static struct node *find_figures(struct node *n, const struct tree *t,
+				 struct view *v)
+{
+	struct view views[WALK_TREES];
+
+	if (strstr(v->trouble, "not the leader's") != NULL) {
+		n = find_leader(n, t);
+		status_look(n, views);
+		*v = views[t - n->w->trees];
+	}
+	return n;
+}
+
 /* If the command is refused, the operator does what the refusal says. */
 static void run_remedy(struct walk *w, struct command *c)
 {
@@ -323,8 +338,11 @@ void runbook_recover(struct walk *w)
 		}
 		status_look(n, views);
 		for (size_t i = 0; i < w->n_trees; i++) {
+			struct tree *t = &w->trees[i];
+
 			if (!is_done[i] &&
-			    recover(n, &w->trees[i], &views[i])) {
+			    recover(find_figures(n, t, &views[i]), t,
+				    &views[i])) {
 				is_done[i] = true;
 				left--;
 			}
