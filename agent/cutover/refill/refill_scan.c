@@ -147,6 +147,8 @@ void refill_begin_deletes(struct refill *f)
 {
 	reset_findings(f);
 	if (!f->st.order.dry_run && !f->policy.only_held) {
+		/* An earlier attempt may have ended between two rounds. */
+		f->scan.needs_round = f->emptied.n > 0;
 		open_merge(f);
 	}
 }
