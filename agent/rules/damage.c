@@ -68,10 +68,8 @@ static bool looks_restored(const struct damage_sample *s, uint64_t from)
 	if (count(s, DAMAGE_KEY_REWRITTEN, from) > 0) {
 		return true;
 	}
-	/* The keys that writes have met may be in the sample, too. */
-	if (s->n_met > 0) {
-		lost = KV_MAX(lost + 1, s->n_met);
-	}
+	missing += s->met_missing;
+	lost += s->met_missing + s->met_changed;
 	return missing >= 2 || lost >= DAMAGE_ENOUGH_LOST;
 }
 

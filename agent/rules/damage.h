@@ -46,8 +46,10 @@ struct damage_sample {
 	size_t n;
 	uint64_t
 	    checked_to; /* writes up to here preceded the last good check */
-	/* Since then, writes have found this many keys missing or changed. */
-	size_t n_met;
+	/* Keys that writes have found missing or changed since then. A key that
+	 * was lost again, and so counts in `keys`, is left out. */
+	size_t met_missing;
+	size_t met_changed;
 };
 
 enum damage_verdict {

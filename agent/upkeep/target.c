@@ -79,7 +79,7 @@ static void sample_done(void *ctx)
 		return;
 	}
 	take_verdict(t);
-	if (t->sample.sample.n_met == w->n_met) {
+	if (!t->is_postponed && t->sample.n_met == w->n_met) {
 		w->n_met = 0; /* the verdict has counted them all */
 	}
 	t->answered_ms = t->asked_ms;

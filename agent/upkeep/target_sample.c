@@ -144,6 +144,39 @@ static struct damage_key judge_key(const struct target_sample *t, size_t i)
 	return key;
 }
 
+static bool is_lost_again(const struct target_sample *t,
+			  const struct met_change *met)
+{
+	for (size_t i = 0; i < t->n; i++) {
+		struct kv_hash name = kv_hash(t->names[i]);
+
+		if (kv_hash_eq(&name, &met->name)) {
+			return t->keys[i].finding == DAMAGE_KEY_MISSING ||
+			       t->keys[i].finding == DAMAGE_KEY_CHANGED;
+		}
+	}
+	return false;
+}
+
+/* A busy route has written many lost keys again before the sample is taken. */
+static enum damage_verdict judge(const struct target_sample *t)
+{
+	const struct recent_writes *w = &t->env->history.recent;
+	struct damage_sample s = t->sample;
+
+	for (size_t i = 0; i < w->n_met; i++) {
+		if (is_lost_again(t, &w->met[i])) {
+			continue;
+		}
+		if (w->met[i].was_missing) {
+			s.met_missing++;
+		} else {
+			s.met_changed++;
+		}
+	}
+	return damage_judge(&s);
+}
+
 /* ---- the second look at the ledger ---- */
 
 /* Runs on the worker. An intent is closed by the commit that changes the row,
@@ -188,7 +221,7 @@ static void confirm_done(void *ctx)
 {
 	struct target_sample *t = ctx;
 
-	t->verdict = damage_judge(&t->sample);
+	t->verdict = judge(t);
 	finish(t);
 }
 
@@ -240,7 +273,7 @@ static void values_cb(struct sample *read)
 			t->keys[i].finding = DAMAGE_KEY_REWRITTEN;
 		}
 	}
-	if (damage_judge(&t->sample) == DAMAGE_NONE) {
+	if (judge(t) == DAMAGE_NONE) {
 		finish(t);
 	} else if (t->refresh != NULL) {
 		t->refresh(t->ctx);
@@ -279,7 +312,7 @@ static void versions_cb(struct sample *read)
 			    KV_MAX(t->checked_to, t->keys[i].written);
 		}
 	}
-	if (damage_judge(&t->sample) == DAMAGE_NONE) {
+	if (judge(t) == DAMAGE_NONE) {
 		finish(t);
 		return;
 	}
@@ -352,6 +385,7 @@ void target_sample_start(struct target_sample *t)
 	kv_err_clear(&t->err);
 	t->verdict = DAMAGE_NONE;
 	t->checked_to = w->checked_to;
+	t->n_met = w->n_met;
 	t->n = 0;
 	t->names = arena_alloc(&t->arena, KEYS_MAX * sizeof *t->names);
 	t->deleted = arena_alloc(&t->arena, KEYS_MAX * sizeof *t->deleted);
@@ -359,8 +393,7 @@ void target_sample_start(struct target_sample *t)
 	t->keys = arena_alloc(&t->arena, KEYS_MAX * sizeof *t->keys);
 	t->sample = (struct damage_sample){
 	    .keys = t->keys,
-	    .checked_to = w->knows_checked ? w->checked_to : UINT64_MAX,
-	    .n_met = w->n_met};
+	    .checked_to = w->knows_checked ? w->checked_to : UINT64_MAX};
 	/* Of several writes of a key, the last one counts. */
 	for (size_t i = w->n; i > 0; i--) {
 		add(t, w->list[i - 1].key, w->list[i - 1].deleted);

@@ -38,6 +38,7 @@ struct target_sample {
 	struct kv_err err;
 	enum damage_verdict verdict;
 	uint64_t checked_to; /* the newest write that was found intact */
+	size_t n_met; /* entries of recent_writes.met that it has counted */
 
 	/* private */
 	struct arena arena;

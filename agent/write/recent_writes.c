@@ -50,17 +50,18 @@ void recent_writes_note(struct recent_writes *w, const struct store_op *op)
 	}
 }
 
-void recent_writes_meet_change(struct recent_writes *w, struct slice key)
+void recent_writes_meet_change(struct recent_writes *w, struct slice key,
+			       bool is_missing)
 {
 	struct kv_hash name = kv_hash(key);
 
 	for (size_t i = 0; i < w->n_met; i++) {
-		if (kv_hash_eq(&w->met[i], &name)) {
+		if (kv_hash_eq(&w->met[i].name, &name)) {
 			return;
 		}
 	}
 	if (w->n_met < KV_COUNT(w->met)) {
-		w->met[w->n_met++] = name;
+		w->met[w->n_met++] = (struct met_change){name, is_missing};
 	}
 }
 

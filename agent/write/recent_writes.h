@@ -26,6 +26,12 @@ struct recent_write {
 	uint64_t number;	      /* counts the writes, from 1 */
 };
 
+/* A key that a write has found missing, or changed by another client. */
+struct met_change {
+	struct kv_hash name;
+	bool was_missing;
+};
+
 /* Fill it with zeros before its first use. */
 struct recent_writes {
 	struct recent_write list[RECENT_WRITES_MAX]; /* the oldest first */
@@ -36,15 +42,15 @@ struct recent_writes {
 	 * ledger count as checked. */
 	uint64_t checked_to;
 	bool knows_checked;
-	struct kv_hash
-	    met[DAMAGE_ENOUGH_LOST]; /* hashes of those keys' names */
+	struct met_change met[DAMAGE_ENOUGH_LOST];
 	size_t n_met;
 };
 
 /* The target has carried out this operation. */
 void recent_writes_note(struct recent_writes *w, const struct store_op *op);
-/* A write has found this key missing, or changed by another client. */
-void recent_writes_meet_change(struct recent_writes *w, struct slice key);
+/* Adds the key to `met`, unless that has it or is full. */
+void recent_writes_meet_change(struct recent_writes *w, struct slice key,
+			       bool is_missing);
 /* A check that began after that many writes has found the target intact. */
 void recent_writes_checked(struct recent_writes *w, uint64_t writes,
 			   uint64_t checked_to);

@@ -426,7 +426,8 @@ static void note_sign(struct route_env *env, struct slice key,
 	}
 	history_note_sign(env, sign);
 	if (sign == ENV_SIGN_LOST || is_changed_by_client(in)) {
-		recent_writes_meet_change(&env->history.recent, key);
+		recent_writes_meet_change(&env->history.recent, key,
+					  sign == ENV_SIGN_LOST);
 	}
 }
 

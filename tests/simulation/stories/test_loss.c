@@ -92,10 +92,10 @@ static void rewritten_keys_count_as_lost(void **state KV_UNUSED)
 	uint64_t backup = begin_checked(APP);
 
 	copy("/app/quiet", "1");
-	copy_many("/app/busy", 4, "1");
+	copy("/app/busy", "1");
 	fake_rewind(west, backup);
 	copy_many("/app/new", 20, "1");
-	copy_many("/app/busy", 4, "2");
+	copy("/app/busy", "2");
 	pass_time(MINUTE);
 	assert_true(has(west, "/app/quiet", "1"));
 }
@@ -263,12 +263,14 @@ static void a_clients_few_edits_are_no_loss(void **state KV_UNUSED)
 	assert_int_equal(reconciles(), 1);
 }
 
-static void nor_are_many_edits_of_one_key(void **state KV_UNUSED)
+static void nor_are_many_edits_of_two_keys(void **state KV_UNUSED)
 {
 	begin_checked(APP);
 	for (int i = 0; i < 10; i++) {
 		copy("/app/k019", i % 2 == 0 ? "even" : "odd");
 		put(west, "/app/k019", "theirs");
+		copy("/app/k018", i % 2 == 0 ? "even" : "odd");
+		put(west, "/app/k018", "theirs");
 	}
 	pass_time(5 * MINUTE);
 	assert_int_equal(reconciles(), 1);
@@ -390,7 +392,7 @@ int main(int argc, char **argv)
 	    STORY(wait_fails_until_the_repair),
 	    STORY(a_standby_waits_for_the_repair),
 	    STORY(a_clients_few_edits_are_no_loss),
-	    STORY(nor_are_many_edits_of_one_key),
+	    STORY(nor_are_many_edits_of_two_keys),
 	    STORY(nor_are_changes_of_older_keys),
 	    STORY(nor_are_equal_values),
 	    STORY(nor_are_the_routes_own_writes),
