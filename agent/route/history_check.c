@@ -415,6 +415,14 @@ static bool has_only_source_changed(const struct history_check *c)
 	       sample_count(&c->read[TARGET], ROW_SAME) > 0;
 }
 
+/* If a wiped source gets its backup, the keys come back with higher indexes
+ * than those that were written since the wipe. They look like ordinary changes.
+ */
+static bool awaits_restore(const struct route_env *env)
+{
+	return env->lists.held > 0 && env->pos.cp.replaced.earlier_history;
+}
+
 static void judge_answers(struct history_check *c)
 {
 	const struct route_env *env = c->env;
@@ -438,7 +446,7 @@ static void judge_answers(struct history_check *c)
 		job_submit(env->worker, &c->job, older_work, older_done);
 	} else {
 		c->is_unproven = true;
-		if (!c->looks_familiar) {
+		if (!c->looks_familiar || awaits_restore(env)) {
 			doubt_source(c);
 		}
 		finish(c);

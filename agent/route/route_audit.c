@@ -7,7 +7,7 @@
  *
  *   a key is older than its row        the source went back (merge.h)
  *   a change that the watch missed     the source is doubted
- *   an old key that the ledger lacks   a reconcile: no watch would report it
+ *   an old key that the ledger lacks   likewise: a restore may have revived it
  *   none of these                      the route continues
  */
 #include "agent/route/route_int.h"
@@ -76,6 +76,7 @@ static void merge_closed(void *ctx)
 			      "the source has changes that it never reported");
 	} else if (a->unknown_keys > r->env.lists.quarantine &&
 		   !r->restart.reconciles) {
+		history_note(&r->env, HISTORY_DOUBTED, HISTORY_SAME);
 		route_restart(r, "the source has keys that it never reported");
 	} else {
 		route_work_done(r, STAGE_AUDIT);

@@ -260,6 +260,42 @@ static void held_keys_return_with_their_old_indexes(void **state KV_UNUSED)
 	assert_true(has(west, "/app/a", "1") && has(west, "/app/b", "1"));
 }
 
+/* After the restore, a producer gets the number of a lost job again. */
+static void a_revived_job_makes_the_route_save(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	like_zookeeper();
+	put(east, "/app/job0", "done");
+	begin_mirror(HOLDS);
+	backup = east->index;
+	put(east, "/app/job1", "lost");
+	erase(east, "/app/job0");
+	settle();
+	restore(backup);
+	put(east, "/app/job1", "next");
+	AWAIT(has(west, "/app/job1", "next"));
+	assert_int_equal(count_keys(disk, "/job1", "lost"), 1);
+}
+
+/* The backup's indexes are higher than those of the wiped store. */
+static void a_write_between_wipe_and_restore_is_saved(void **state KV_UNUSED)
+{
+	struct fake_moment backup;
+
+	infer_deletes(east);
+	beat(20);
+	begin_mirror(APP);
+	backup = (struct fake_moment){east->era, east->index};
+	fake_restore(east, 0, false);
+	put(east, "/app/a", "between");
+	AWAIT(has(west, "/app/a", "between"));
+	pass_time(10 * SECONDS);
+	fake_restore_moment(east, backup, false);
+	AWAIT(has(west, "/app/a", "1"));
+	assert_int_equal(count_keys(disk, "/a", "between"), 1);
+}
+
 static void only_a_delete_in_a_gap_is_saved(void **state KV_UNUSED)
 {
 	infer_deletes(east);
@@ -327,6 +363,8 @@ int main(int argc, char **argv)
 	    STORY(a_read_by_name_finds_it),
 	    STORY(a_change_that_no_watch_reports_is_copied),
 	    STORY(held_keys_return_with_their_old_indexes),
+	    STORY(a_revived_job_makes_the_route_save),
+	    STORY(a_write_between_wipe_and_restore_is_saved),
 	    STORY(only_a_delete_in_a_gap_is_saved),
 	    STORY(a_gap_may_end_at_the_checkpoint),
 	    STORY(a_routine_save_stops_nothing),
