@@ -273,11 +273,12 @@ enum {
 	/* With STORE_LEASES: a key that any session holds is reported as
 	 * leased, even if it outlives the session (Consul's `release`). */
 	STORE_HELD_IS_LEASED = 16,
-	/* ZooKeeper: the tree is an application's own, which is kept up to date
+	/* The tree is an application's own, which is kept up to date
 	 * while the application is at another store. New znodes inherit the ACL
 	 * of their parent, unless ACLs are copied or the URI says acls=open.
 	 * Without STORE_ATTRS, the application's znodes with null data remain
-	 * keys (hidden ones) while they have children. */
+	 * keys (hidden ones) while they have children, and its Consul keys keep
+	 * their Flags. */
 	STORE_WAY_BACK = 128,
 };
 

@@ -9,6 +9,7 @@
 #include "agent/cutover/cutover_keys.h"
 #include "agent/report/report_int.h"
 #include "agent/rules/advice/ways_out.h"
+#include "agent/write/dropped.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
 #include "store/base/text/shown.h"
@@ -61,7 +62,8 @@ static void warn_of_new_keys(json_t *list, const struct refill_status *st)
 	}
 	if (st->lacks_flags) {
 		warn(list, "flags",
-		     "The route does not copy Flags, so new keys get 0.");
+		     "The route does not copy Flags, so " DROPPED_FLAGS_ADVICE
+		     ".");
 	}
 	if (st->drops_leases) {
 		warn(list, "leases",

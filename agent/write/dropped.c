@@ -106,6 +106,12 @@ void dropped_note_batch(struct dropped *d, const struct store_batch *b)
 	}
 }
 
+bool dropped_lacks_flags(const struct store *source)
+{
+	return strcmp(store_backend(source), "consul") == 0 &&
+	       !store_carries_attrs(source);
+}
+
 void dropped_log(const struct dropped *d)
 {
 	char text[KV_ERR_TEXT_MAX];

@@ -1,10 +1,11 @@
 /* rejoin_acls.c: warns if a rejoin leaves protected znodes open. The primary
  * has their ACLs only with acls=copy, as of the last reconcile, and never that
- * of the prefix. */
+ * of the prefix. Likewise for Consul keys that are created without Flags. */
 #include <inttypes.h>
 
 #include "agent/cutover/cutover_int.h"
 #include "agent/write/command_text.h"
+#include "agent/write/dropped.h"
 #include "store/base/text/shown.h"
 
 /* Has the old store lost znodes that were protected? */
@@ -131,8 +132,25 @@ static void warn_of_opened(struct cutover *c)
 	cutover_clear_keys(&opened);
 }
 
+/* ---- Consul keys that are created ---- */
+
+static void warn_of_flags(struct cutover *c)
+{
+	const struct adopt_replaced *found = &c->adopt->replaced;
+	uint64_t created = found->at_source - found->at_both;
+	bool may_need_them =
+	    c->former.dropped.n > 0 || created >= found->at_both;
+
+	if (created > 0 && may_need_them && dropped_lacks_flags(c->source)) {
+		cutover_find(
+		    c, FINDING_DROPPED, created,
+		    "the primary has no Flags, so " DROPPED_FLAGS_ADVICE);
+	}
+}
+
 enum cutover_result rejoin_check_acls(struct cutover *c)
 {
+	warn_of_flags(c);
 	c->st.found[FINDING_ACLS] = (struct finding){0};
 	warn_of_created(c);
 	if (c->adopt->replaced.opened.n > 0 &&

@@ -3,6 +3,7 @@
 #include "agent/cutover/refill/refill_int.h"
 #include "agent/read/rescue.h"
 #include "agent/rules/advice/store_label.h"
+#include "agent/write/dropped.h"
 #include "agent/write/reverse.h"
 #include "conf/suggest.h"
 #include "store/base/files/path.h"
@@ -105,8 +106,7 @@ static struct refill *new_refill(struct agent_route *r,
 	    .replaced = st.hold_saved,
 	    .drops_leases = r->conf.leases == CONF_LEASES_DROP &&
 			    store_has_leases(r->source),
-	    .lacks_flags =
-		st.dropped.n > 0 && st.dropped.attr == STORE_ATTR_FLAGS};
+	    .lacks_flags = dropped_lacks_flags(r->source)};
 	if (!o->dry_run && !f->policy.only_held) {
 		f->st.saved_file = name_saved_file(r, st.hold);
 	}

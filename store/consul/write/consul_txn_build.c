@@ -24,13 +24,22 @@ static uint64_t flags_of(struct slice attrs)
 	return x;
 }
 
+/* Does a put leave the key's Flags as they are? */
+static bool keeps_flags(const struct store *st)
+{
+	bool is_way_back = (st->flags & STORE_WAY_BACK) != 0;
+
+	return store_leaves_attrs(st) ||
+	       (is_way_back && !store_carries_attrs(st));
+}
+
 bool consul_needs_holder(const struct consul *c, const struct store_op *op)
 {
 	bool replaces = op->kind == STORE_OP_PUT &&
 			op->guard == STORE_GUARD_VERSION && op->expect.a != 0;
 
-	return replaces && (op->unbind || consul_tracks_leases(c) ||
-			    store_leaves_attrs(c->st));
+	return replaces &&
+	       (op->unbind || consul_tracks_leases(c) || keeps_flags(c->st));
 }
 
 bool consul_can_check_inside(const struct consul_writing *w)
@@ -67,7 +76,7 @@ struct txn_op consul_put_of(const struct consul_writing *w, size_t i)
 			   .value = op->value,
 			   .flags = flags_of(op->attrs)};
 
-	if (store_leaves_attrs(w->c->st)) {
+	if (keeps_flags(w->c->st)) {
 		t.flags = w->items[i].flags;
 	}
 	if (op->guard != STORE_GUARD_NONE) {
