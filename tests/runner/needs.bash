@@ -54,6 +54,12 @@ patroni_needs() {
 		libpq5 libxml2 tzdata
 }
 
+# The proxies are only unpacked, too. HAProxy's libraries differ between releases.
+proxy_needs() {
+	echo get:nginx get:haproxy
+	apt libopentracing-c-wrapper0 liblua5.{3,4}-0 libjemalloc2
+}
+
 integration_needs() {
 	local name=${1%_tls} text
 
@@ -69,6 +75,7 @@ integration_needs() {
 	[[ $text != *get-kubernetes* ]] || echo get:kubernetes
 	[[ $text != *get-traefik* ]] || echo get:traefik
 	[[ $text != *need_patroni* ]] || patroni_needs
+	[[ $text != *need_proxies* ]] || proxy_needs
 	[[ $text != *zsh* ]] || apt zsh fish
 	[[ $text != *krb5* ]] || apt libsasl2-modules-gssapi-mit
 	[[ $text != *cmake* ]] || { echo release:kvstore && apt build-essential git; }
