@@ -420,7 +420,7 @@ static bool has_only_source_changed(const struct history_check *c)
  */
 static bool awaits_restore(const struct route_env *env)
 {
-	return env->lists.held > 0 && env->pos.cp.replaced.earlier_history;
+	return env->lists.held > 0 && env->pos.cp.hold.replaced != 0;
 }
 
 static void judge_answers(struct history_check *c)

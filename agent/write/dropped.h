@@ -44,9 +44,9 @@ const char *dropped_text(const struct state_dropped *d, char *text, size_t cap);
 /* Would a key that is copied back to this source lack its Flags? The count does
  * not tell, because it starts again when the source is wiped. */
 bool dropped_lacks_flags(const struct store *source);
-#define DROPPED_FLAGS_ADVICE                                                \
-	"new keys get 0, and the locks of Vault and `consul lock` fail on " \
-	"them: delete such lock keys, and set other Flags with `consul kv " \
-	"put -flags`"
+#define DROPPED_FLAGS_ADVICE                                                  \
+	"new keys get 0. If any are locks of Vault or `consul lock`, delete " \
+	"them, or those locks fail. Set other Flags with `consul kv put "     \
+	"-flags`"
 
 #endif /* KV_DROPPED_H */
