@@ -156,6 +156,8 @@ void etcd_history_free(struct etcd *e);
 
 /* ---- etcd_limit.c ---- */
 
+/* The server has refused a transaction of so many operations, at least two. */
+void etcd_lower_max_ops(struct etcd *e, size_t refused);
 /* Must a scan ask for the server's limit first? */
 bool etcd_needs_limit(const struct etcd *e);
 /* Starts the call that asks. False: memory is out. */

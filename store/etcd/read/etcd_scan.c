@@ -401,9 +401,11 @@ static bool retry_request(struct scan *s)
 {
 	const struct etcd_call *c = &s->call;
 	struct etcd *e = s->e;
+	bool is_too_large =
+	    c->announced > 0 || c->remedy == ETCD_REMEDY_SMALLER;
 	size_t fit;
 
-	if (c->announced > 0 && s->req->keys != NULL && s->n_keys > 1) {
+	if (is_too_large && s->req->keys != NULL && s->n_keys > 1) {
 		s->most_keys = s->n_keys / 2;
 	} else if (c->announced > 0 && s->limit > 1) {
 		fit = (size_t)s->limit * bytes_wanted(s->req) / c->announced;
@@ -413,9 +415,7 @@ static bool retry_request(struct scan *s)
 	} else if (c->announced > 0 && !s->no_value) {
 		s->no_value = true;
 	} else if (c->remedy == ETCD_REMEDY_FEWER && s->n_keys > 1) {
-		e->st->caps.max_ops =
-		    KV_MIN(e->st->caps.max_ops, (uint32_t)(s->n_keys / 2));
-		etcd_loose_limit(e);
+		etcd_lower_max_ops(e, s->n_keys);
 	} else if (c->err.status == KV_HISTORY_LOST && s->local &&
 		   pinned_revision(s) != 0) {
 		s->local = false; /* this server may only lag behind */

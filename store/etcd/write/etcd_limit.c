@@ -1,8 +1,10 @@
-/* etcd_limit.c: finds out the server's --max-request-bytes, for
- * STORE_ASKS_LIMITS. A read announces a huge message and does not send it. The
- * server refuses it with "received message larger than max (N vs. LIMIT)". */
+/* etcd_limit.c: finds out the server's limits. --max-txn-ops is learned from
+ * refusals. For --max-request-bytes (STORE_ASKS_LIMITS), a read announces a
+ * huge message and does not send it. The server refuses it with "received
+ * message larger than max (N vs. LIMIT)". */
 #include <stdlib.h>
 
+#include "store/base/log.h"
 #include "store/etcd/client/etcd_impl.h"
 #include "store/etcd/client/grpc_frame.h"
 #include "store/internal/limits.h"
@@ -13,6 +15,22 @@
  * repetitions of a usual name, and for the server's own header. */
 #define KEY_COPIES 3
 #define PUT_OVERHEAD ((size_t)256)
+
+void etcd_lower_max_ops(struct etcd *e, size_t refused)
+{
+	struct store_caps *caps = &e->st->caps;
+	size_t most = refused > ETCD_MAX_OPS ? ETCD_MAX_OPS : refused / 2;
+
+	PRE(most > 0);
+	if (e->txn_ops > ETCD_MAX_OPS) {
+		LOG_WARN("etcd: the server allows fewer operations than option "
+			 "max_txn_ops specifies",
+			 LOG_S("store", e->st->uri->shown));
+	}
+	e->txn_ops = KV_MIN(e->txn_ops, (uint64_t)most);
+	caps->max_ops = KV_MIN(caps->max_ops, (uint32_t)most);
+	etcd_loose_limit(e);
+}
 
 bool etcd_needs_limit(const struct etcd *e)
 {

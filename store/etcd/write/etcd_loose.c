@@ -65,14 +65,32 @@ struct never {
 	Etcdserverpb__RequestOp *ops[NEVER_MAX];
 };
 
-/* How many groups there may be, and how many ops in a group. There are `top`
- * operations above the groups, and one below each op of a group. */
+/* The operations above the groups, and the one below each op of a group. */
+static size_t ops_around_groups(const struct etcd *e)
+{
+	return (etcd_may_have_user(e) ? NEVER_MAX : 1) + 1;
+}
+
+/* How many groups there may be, and how many ops in a group. */
 static size_t group_max(const struct etcd *e)
 {
-	size_t top = etcd_may_have_user(e) ? NEVER_MAX : 1;
+	size_t around = ops_around_groups(e);
 	size_t most = e->st->caps.max_ops;
 
-	return most < top + 3 ? 0 : (most - top - 1) / 2;
+	return most < around ? 0 : (most - around) / 2;
+}
+
+static size_t count_groups(const struct etcd_write *w)
+{
+	return (etcd_ops_with_note(w->req) + w->group - 1) / w->group;
+}
+
+size_t etcd_counted_ops(const struct etcd_write *w)
+{
+	if (w->group == 0) {
+		return w->req->n_ops;
+	}
+	return ops_around_groups(w->e) + count_groups(w) + w->group;
 }
 
 static bool can_nest(const struct etcd *e)
@@ -153,7 +171,7 @@ static bool fill_groups(struct etcd_write *w, Etcdserverpb__TxnRequest *all)
 {
 	struct arena *a = &w->arena;
 	size_t n = etcd_ops_with_note(w->req);
-	size_t n_groups = (n + w->group - 1) / w->group;
+	size_t n_groups = count_groups(w);
 	struct leaf *leaves = arena_alloc(a, n * sizeof *leaves);
 	struct group *groups = arena_alloc(a, n_groups * sizeof *groups);
 	Etcdserverpb__RequestOp **ops = arena_alloc(a, n * sizeof *ops);

@@ -139,6 +139,8 @@ bool etcd_loose_is(const struct store_write *req);
 bool etcd_loose_nests(const struct etcd *e);
 /* Is this one? */
 bool etcd_loose_is_nested(const struct store_write *req);
+/* How many operations of the request have counted towards --max-txn-ops. */
+size_t etcd_counted_ops(const struct etcd_write *w);
 /* The request as a message; NULL: memory is out. */
 uint8_t *etcd_loose_pack(struct etcd_write *w, size_t *n) KV_MUSTCHECK;
 /* Sets the results of all operations. False: the answer does not match. */

@@ -16,7 +16,6 @@
  * If a put is bound to the store's lease and the lease does not exist any more,
  * the whole write fails, and the lease is reported as lost.
  */
-#include "store/base/log.h"
 #include "store/etcd/write/etcd_txn.h"
 
 static void set_all(struct store_write *req, int status)
@@ -271,25 +270,18 @@ static void not_understood(struct etcd_write *w)
 	}
 }
 
-/* Lowers the limits of the store if the server accepts less. */
+/* Lowers the limits of the store if the server accepts less. They follow from
+ * what was sent, because several writes may be refused at the same time. */
 static void learn_limits(struct etcd_write *w)
 {
 	struct store_caps *caps = &w->e->st->caps;
-	size_t n = w->group > 0 ? caps->max_ops : w->req->n_ops;
 
-	if (w->call.remedy == ETCD_REMEDY_FEWER && w->group == 0 &&
-	    etcd_loose_is(w->req)) {
-		LOG_WARN("etcd: the server allows fewer operations than option "
-			 "max_txn_ops specifies",
-			 LOG_S("store", w->e->st->uri->shown));
-		w->e->txn_ops = caps->max_ops;
-		etcd_loose_limit(w->e);
-	} else if (n > 1 && w->call.remedy == ETCD_REMEDY_FEWER) {
-		caps->max_ops = KV_MIN(caps->max_ops, (uint32_t)(n / 2));
-		etcd_loose_limit(w->e);
+	if (w->req->n_ops == 1) {
+		return; /* a single value may still have max_alone bytes */
 	}
-	/* A single value may still have up to max_alone bytes. */
-	if (n > 1 && w->call.remedy == ETCD_REMEDY_SMALLER) {
+	if (w->call.remedy == ETCD_REMEDY_FEWER) {
+		etcd_lower_max_ops(w->e, etcd_counted_ops(w));
+	} else if (w->call.remedy == ETCD_REMEDY_SMALLER) {
 		caps->max_bytes = KV_MIN(caps->max_bytes, w->call.frame_n / 2);
 	}
 }
