@@ -108,9 +108,12 @@ static void auth_done_cb(struct grpc_call *g)
 	bool elsewhere = false;
 
 	if (g->end == GRPC_END_STATUS) {
-		if (auth_answered(c, &elsewhere, &err) != KV_OK &&
-		    !(err.status == KV_DENIED && etcd_auth_renew(c)) &&
-		    !(elsewhere && etcd_client_retire(c, &err))) {
+		int status = auth_answered(c, &elsewhere, &err);
+
+		if (elsewhere) {
+			etcd_client_retire(c, &err);
+		} else if (status != KV_OK &&
+			   !(status == KV_DENIED && etcd_auth_renew(c))) {
 			etcd_client_fail_waiting(c, &err);
 		}
 	} else if (grpc_is_usable(c->kv)) {
@@ -133,9 +136,7 @@ static void auth_deadline_cb(struct sched_timer *t)
 	(void)kv_fail(&err, KV_TIMED_OUT,
 		      "etcd: no answer to Authenticate within %llu ms",
 		      (unsigned long long)c->servers.timeout_ms);
-	if (!etcd_client_retire(c, &err)) {
-		etcd_client_fail_waiting(c, &err);
-	}
+	etcd_client_retire(c, &err);
 }
 
 void etcd_auth_maybe_start(struct etcd_client *c)

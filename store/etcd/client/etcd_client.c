@@ -154,15 +154,11 @@ static void connection_failed(struct etcd_client *c, const struct kv_err *why)
 	c->cur = (c->cur + 1) % c->servers.n;
 }
 
-bool etcd_client_retire(struct etcd_client *c, const struct kv_err *why)
+void etcd_client_retire(struct etcd_client *c, const struct kv_err *why)
 {
-	if (c->servers.n == 1) {
-		return false;
-	}
 	c->kv_retiring = true;
 	spend_attempt(c, why);
 	sched_post(c->sched, &c->task);
-	return true;
 }
 
 static void requeue(struct etcd_call *call)
@@ -221,7 +217,7 @@ static void call_refused(struct etcd_call *call)
 		requeue(call);
 		return;
 	}
-	if (f.remedy == ETCD_REMEDY_ROTATE && c->servers.n > 1) {
+	if (f.remedy == ETCD_REMEDY_ROTATE) {
 		c->kv_retiring = true;
 		/* With KV_NOT_REACHABLE, nothing was written. */
 		if (f.status == KV_NOT_REACHABLE && try_again(call)) {
@@ -354,7 +350,7 @@ static void deadline_cb(struct sched_timer *t)
 		/* The server answers other calls. This happens while it is
 		 * defragmented or waits for its disk. Let those calls finish,
 		 * but use another server for the next ones. */
-		(void)etcd_client_retire(c, &call->err);
+		etcd_client_retire(c, &call->err);
 	}
 	finish_call(call);
 }

@@ -164,8 +164,9 @@ void etcd_auth_stop(struct etcd_client *c);
 bool etcd_auth_renew(struct etcd_client *c);
 
 /* Sends further calls to the next server, and closes the connection when its
- * calls have ended. False: there is only one server. */
-bool etcd_client_retire(struct etcd_client *c, const struct kv_err *why);
+ * calls have ended. A single address is dialed again, because a balancer may
+ * then choose another member. */
+void etcd_client_retire(struct etcd_client *c, const struct kv_err *why);
 
 /* Ends all waiting calls with this error, on a later turn of the loop. */
 void etcd_client_fail_waiting(struct etcd_client *c, const struct kv_err *err);

@@ -94,7 +94,25 @@ static const struct row rows[] = {
     {15, NULL, KV_BROKEN, KV_BROKEN, ETCD_REMEDY_NONE,
      "the server reports that its data is corrupt"},
     {16, NULL, KV_DENIED, KV_DENIED, ETCD_REMEDY_TOKEN, NULL},
+    /* The HTTP status of a proxy. */
+    {413, NULL, KV_TOO_LARGE, KV_TOO_LARGE, ETCD_REMEDY_SMALLER,
+     "the request is too large for a proxy (nginx: client_max_body_size)"},
+    {429, NULL, KV_NOT_REACHABLE, KV_NOT_REACHABLE, ETCD_REMEDY_NONE,
+     "a proxy limits the rate of requests"},
 };
+
+static const struct row other_http_status = {
+    0,
+    NULL,
+    KV_NOT_REACHABLE,
+    KV_UNKNOWN_OUTCOME,
+    ETCD_REMEDY_ROTATE,
+    "see the log of the proxy at that address"};
+
+static bool is_http_status(int code)
+{
+	return code >= 100;
+}
 
 static const struct row *find_row(int code, const char *text)
 {
@@ -107,7 +125,7 @@ static const struct row *find_row(int code, const char *text)
 			return &rows[i];
 		}
 	}
-	return NULL;
+	return is_http_status(code) ? &other_http_status : NULL;
 }
 
 struct etcd_fault etcd_fault_find(int code, const char *text, bool mutates)
@@ -134,6 +152,9 @@ int etcd_fault_err(struct etcd_fault f, int code, const char *text,
 	unsigned tags =
 	    strstr(text, "permission denied") != NULL ? KV_TAG_RIGHTS : 0;
 
+	if (is_http_status(code)) {
+		return kv_fail(err, f.status, "etcd: %s: %s", text, advice);
+	}
 	if (strncmp(text, "etcdserver: ", 12) == 0) {
 		text += 12;
 	}

@@ -29,9 +29,9 @@ struct etcd_fault {
 	enum etcd_remedy remedy;
 };
 
-/* Translates a gRPC code, which must not be 0, and its text. `mutates`: the
- * call was a write. If the server may have done it in spite of the error, the
- * status is KV_UNKNOWN_OUTCOME. */
+/* Translates a grpc_call.code, which must not be 0, and its text. `mutates`:
+ * the call was a write. If the server may have done it in spite of the error,
+ * the status is KV_UNKNOWN_OUTCOME. */
 struct etcd_fault etcd_fault_find(int code, const char *text, bool mutates);
 
 /* Sets err to "etcd: TEXT (gRPC code N)", followed by advice if there is some.

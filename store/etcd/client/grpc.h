@@ -88,7 +88,9 @@ struct grpc_call {
 	/* out */
 	bool sent; /* the whole request was given to the socket */
 	enum grpc_end end;
-	int code;		  /* END_STATUS: the gRPC code; 0: success */
+	/* END_STATUS: the gRPC code; 0: success. If a proxy has answered
+	 * without one, it is the HTTP status. */
+	int code;
 	char text[GRPC_TEXT_MAX]; /* from the server, or why it was lost */
 	size_t announced;	  /* END_TOO_BIG: the size of the answer */
 

@@ -125,14 +125,9 @@ static void close_call(struct grpc_call *call, uint32_t error_code)
 		grpc_finish_call(call, GRPC_END_REFUSED);
 		return;
 	}
-	if (call->http_status != 0 && call->http_status != 200) {
-		(void)snprintf(call->text, sizeof call->text, "HTTP status %d",
-			       call->http_status);
-	} else {
-		(void)snprintf(call->text, sizeof call->text,
-			       "the server dropped the call (%s)",
-			       nghttp2_http2_strerror(error_code));
-	}
+	(void)snprintf(call->text, sizeof call->text,
+		       "the server dropped the call (%s)",
+		       nghttp2_http2_strerror(error_code));
 	grpc_finish_call(call, GRPC_END_LOST);
 }
 
@@ -148,6 +143,37 @@ static int on_stream_close(nghttp2_session *session, int32_t id,
 	return 0;
 }
 
+/* Closes our side of the stream, and ends the call. */
+static void close_early(struct grpc_call *call)
+{
+	nghttp2_session *session = call->g->session;
+
+	(void)nghttp2_session_set_stream_user_data(session, call->id, NULL);
+	(void)nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, call->id,
+					NGHTTP2_NO_ERROR);
+	close_call(call, NGHTTP2_NO_ERROR);
+}
+
+/* A gRPC server always answers with HTTP status 200. Any other comes from a
+ * proxy, and is followed by a web page. */
+static void on_headers(struct grpc *g, int32_t id)
+{
+	struct grpc_call *call =
+	    nghttp2_session_get_stream_user_data(g->session, id);
+
+	if (call == NULL || call->http_status <= 200) {
+		return;
+	}
+	if (!call->has_status) {
+		call->has_status = true;
+		call->code = call->http_status;
+		(void)snprintf(call->text, sizeof call->text,
+			       "%s answers with HTTP status %d", g->authority,
+			       call->http_status);
+	}
+	close_early(call);
+}
+
 /* The server will send nothing more on this stream. If our side is still open
  * (it is a watch, or the server did not read the whole request), closes it and
  * ends the call. */
@@ -159,10 +185,7 @@ static void on_end_of_stream(struct grpc *g, int32_t id)
 	if (call == NULL || (!call->stream && call->sent)) {
 		return; /* on_stream_close follows */
 	}
-	(void)nghttp2_session_set_stream_user_data(g->session, id, NULL);
-	(void)nghttp2_submit_rst_stream(g->session, NGHTTP2_FLAG_NONE, id,
-					NGHTTP2_NO_ERROR);
-	close_call(call, NGHTTP2_NO_ERROR);
+	close_early(call);
 }
 
 /* The server complains about too many PINGs: its --grpc-keepalive-min-time is
@@ -205,6 +228,9 @@ static int on_frame(nghttp2_session *session KV_UNUSED,
 {
 	struct grpc *g = user;
 
+	if (frame->hd.type == NGHTTP2_HEADERS) {
+		on_headers(g, frame->hd.stream_id);
+	}
 	if (frame->hd.type == NGHTTP2_GOAWAY) {
 		on_goaway(g, &frame->goaway);
 	} else if (frame->hd.type == NGHTTP2_PING &&

@@ -60,8 +60,10 @@ static const struct {
     {{ACT_OK, ACT_OK}, KV_OK, KV_OK, 1, 1},
     {{ACT_TWO, ACT_OK}, KV_OK, KV_OK, 1, 1},
     {{ACT_EMPTY, ACT_OK}, KV_BROKEN, KV_UNKNOWN_OUTCOME, 1, 1},
-    {{ACT_STATUS, ACT_OK}, KV_NOT_REACHABLE, KV_UNKNOWN_OUTCOME, 1, 1},
     /* A read is sent again once, a write that may have been done never. */
+    {{ACT_STATUS, ACT_OK}, KV_OK, KV_UNKNOWN_OUTCOME, 2, 1},
+    {{ACT_STATUS, ACT_STATUS}, KV_NOT_REACHABLE, KV_UNKNOWN_OUTCOME, 2, 1},
+    {{ACT_HTTP, ACT_OK}, KV_OK, KV_UNKNOWN_OUTCOME, 2, 1},
     {{ACT_NO_STATUS, ACT_OK}, KV_OK, KV_UNKNOWN_OUTCOME, 2, 1},
     {{ACT_NO_STATUS, ACT_HTTP}, KV_NOT_REACHABLE, KV_UNKNOWN_OUTCOME, 2, 1},
     {{ACT_COMPRESSED, ACT_OK}, KV_OK, KV_UNKNOWN_OUTCOME, 2, 1},
@@ -103,6 +105,18 @@ static void ends_are_told_apart(void **state)
 			server_close(&s);
 		}
 	}
+}
+
+/* Behind a balancer, the next connection may reach another member. */
+static void an_unavailable_address_is_dialed_again(void **state KV_UNUSED)
+{
+	static const enum act script[] = {ACT_STATUS, ACT_OK};
+	struct server s;
+
+	server_open(&s, script, KV_COUNT(script));
+	assert_int_equal(call(&s, false), KV_OK);
+	assert_int_equal(s.accepted, 2);
+	server_close(&s);
 }
 
 /* GOAWAY under a request that it was not looked at. */
@@ -361,6 +375,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(ends_are_told_apart),
+	    cmocka_unit_test(an_unavailable_address_is_dialed_again),
 	    cmocka_unit_test(a_goodbye_moves_calls_to_a_new_connection),
 	    cmocka_unit_test(half_a_request_is_no_request),
 	    cmocka_unit_test(a_call_may_be_bound_to_its_connection),

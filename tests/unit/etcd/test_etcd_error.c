@@ -58,6 +58,10 @@ static const struct {
      ETCD_REMEDY_ROTATE},
     {16, "etcdserver: invalid auth token", KV_DENIED, KV_DENIED,
      ETCD_REMEDY_TOKEN},
+    /* the HTTP status of a proxy */
+    {413, "", KV_TOO_LARGE, KV_TOO_LARGE, ETCD_REMEDY_SMALLER},
+    {429, "", KV_NOT_REACHABLE, KV_NOT_REACHABLE, ETCD_REMEDY_NONE},
+    {502, "", KV_NOT_REACHABLE, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_ROTATE},
     /* not foreseen: a write may have been done */
     {4, "", KV_TIMED_OUT, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_ROTATE},
     {13, "boom", KV_BROKEN, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_NONE},

@@ -195,8 +195,10 @@ static void a_stream_that_just_ends_is_over(void **state)
 		join(&s, &x);
 		test_loop_until(&s.loop, &x.lost);
 		assert_int_equal(x.ends, 1);
-		assert_int_equal(x.stream.end, GRPC_END_LOST);
+		assert_int_equal(x.stream.end,
+				 i == 0 ? GRPC_END_LOST : GRPC_END_STATUS);
 	}
+	assert_int_equal(x.stream.code, 404);
 	server_close(&s);
 }
 
