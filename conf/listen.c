@@ -81,6 +81,14 @@ bool conf_is_loopback(const struct sockaddr_storage *address)
 	return IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr);
 }
 
+bool conf_is_dual_stack(const struct sockaddr_storage *address)
+{
+	const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)address;
+
+	return address->ss_family == AF_INET6 &&
+	       IN6_IS_ADDR_UNSPECIFIED(&v6->sin6_addr);
+}
+
 /* ---- one setting ---- */
 
 static void add_host(struct conf_listen *l, const char *text)
@@ -181,16 +189,16 @@ static int check_tls(const char *name, const struct conf_listen *l,
 	return KV_OK;
 }
 
-/* Is it 0.0.0.0 or [::]? */
-static bool is_wildcard(const struct sockaddr_storage *address)
+/* Is `a` a wildcard address that includes `b`? */
+static bool covers(const struct sockaddr_storage *a,
+		   const struct sockaddr_storage *b)
 {
-	const struct sockaddr_in *v4 = (const void *)address;
-	const struct sockaddr_in6 *v6 = (const void *)address;
+	const struct sockaddr_in *v4 = (const void *)a;
 
-	if (address->ss_family == AF_INET) {
-		return v4->sin_addr.s_addr == 0;
+	if (a->ss_family == AF_INET) {
+		return v4->sin_addr.s_addr == 0 && b->ss_family == AF_INET;
 	}
-	return IN6_IS_ADDR_UNSPECIFIED(&v6->sin6_addr);
+	return conf_is_dual_stack(a);
 }
 
 /* Would the second address be in use once the first one is? */
@@ -201,14 +209,14 @@ static bool collide(const char *first, const char *second)
 	socklen_t n;
 
 	if (first == NULL || second == NULL || !conf_address(first, &a, &n) ||
-	    !conf_address(second, &b, &n) || a.ss_family != b.ss_family) {
+	    !conf_address(second, &b, &n)) {
 		return false;
 	}
 	/* The port is at the same place in both families. */
 	if (x->sin_port == 0 || x->sin_port != y->sin_port) {
 		return false;
 	}
-	return memcmp(&a, &b, n) == 0 || is_wildcard(&a) || is_wildcard(&b);
+	return memcmp(&a, &b, n) == 0 || covers(&a, &b) || covers(&b, &a);
 }
 
 int conf_listen_check(const struct conf_listen *admin,

@@ -3,7 +3,7 @@
  * override them.
  *
  *   admin: {listen: "127.0.0.1:24081", token_file: /etc/kvmirror/token}
- *   health: {listen: "0.0.0.0:24080"}
+ *   health: {listen: "[::]:24080"}
  */
 #ifndef KV_CONF_LISTEN_H
 #define KV_CONF_LISTEN_H
@@ -55,5 +55,7 @@ void conf_listen_clear(struct conf_listen *l);
 bool conf_address(const char *text, struct sockaddr_storage *out, socklen_t *n);
 /* Can only processes of this machine connect to it? */
 bool conf_is_loopback(const struct sockaddr_storage *address);
+/* Is it [::], which covers every address of both families? */
+bool conf_is_dual_stack(const struct sockaddr_storage *address);
 
 #endif /* KV_CONF_LISTEN_H */

@@ -42,4 +42,4 @@ HEALTHCHECK --interval=10s --timeout=5s --retries=6 \
     CMD ["kvmirror", "health", "--url", "http://127.0.0.1:24080"]
 ENTRYPOINT ["kvmirror"]
 CMD ["run", "-c", "/etc/kvmirror/kvmirror.yaml", "--watch", \
-     "--health-listen", "0.0.0.0:24080", "--admin-listen", "127.0.0.1:24081"]
+     "--health-listen", "[::]:24080", "--admin-listen", "127.0.0.1:24081"]

@@ -12,6 +12,26 @@
 
 #define BACKLOG 128
 
+/* Returns a socket for *a, or -1. If there are no IPv6 sockets, it changes
+ * [::] to 0.0.0.0. Any error counts, because kernels, seccomp filters and
+ * security modules refuse a family with different ones. */
+static int socket_for(struct sockaddr_storage *a, socklen_t *n)
+{
+	const int type = SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK;
+	int fd = socket(a->ss_family, type, 0);
+
+	if (fd < 0 && conf_is_dual_stack(a)) {
+		struct sockaddr_in any = {
+		    .sin_family = AF_INET,
+		    .sin_port = ((struct sockaddr_in6 *)a)->sin6_port};
+
+		memcpy(a, &any, sizeof any);
+		*n = sizeof any;
+		fd = socket(AF_INET, type, 0);
+	}
+	return fd;
+}
+
 int tcp_socket_open(const char *address, int *fd, struct kv_err *err)
 {
 	struct sockaddr_storage a;
@@ -22,11 +42,10 @@ int tcp_socket_open(const char *address, int *fd, struct kv_err *err)
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "%s is not a valid address", address);
 	}
-	*fd =
-	    socket(a.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	*fd = socket_for(&a, &n);
 	if (*fd >= 0) {
 		(void)setsockopt(*fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-		/* [::] takes IPv4 as well. */
+		/* [::] takes IPv4 as well, even with net.ipv6.bindv6only. */
 		(void)setsockopt(*fd, IPPROTO_IPV6, IPV6_V6ONLY, &off,
 				 sizeof off);
 	}

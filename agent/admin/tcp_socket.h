@@ -4,8 +4,9 @@
 
 #include "store/base/status.h"
 
-/* `address` as for conf_address. With port 0 the system chooses one. *fd does
- * not block. KV_BROKEN, KV_DENIED or KV_NO_MEMORY. */
+/* `address` as for conf_address. [::] means IPv4, and IPv6 if the system has
+ * it. With port 0 the system chooses one. *fd does not block.
+ * KV_BROKEN, KV_DENIED or KV_NO_MEMORY. */
 int tcp_socket_open(const char *address, int *fd,
 		    struct kv_err *err) KV_MUSTCHECK;
 

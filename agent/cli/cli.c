@@ -147,7 +147,7 @@ static const struct cli_option own_options[] = {
 	 "must send"},
 	{"health-listen", 0, "ADDRESS:PORT", RUN, KIND_TEXT, AT(health_listen),
 	 "serve /livez, /readyz and /metrics at this address, such as "
-	 "0.0.0.0:24080"},
+	 "'[::]:24080'"},
 	{"recursive", 'r', NULL, STORE, KIND_FLAG, AT(recursive),
 	 "delete: also delete all keys below KEY"},
 	{"format", 0, "FORMAT", STORE, KIND_TEXT, AT(format),

@@ -28,7 +28,8 @@ admin:
 
 # Probes and metrics, without authentication. They contain no keys or values.
 health:
-  listen: 0.0.0.0:24080
+  # Every IPv4 and IPv6 address. 0.0.0.0 is IPv4 only.
+  listen: "[::]:24080"
 
 # High availability: several agents run this file, each with its own state file.
 # One leads each route, and another takes over `ttl` after it has died. Not for

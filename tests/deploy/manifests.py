@@ -63,7 +63,7 @@ def service_rules(container):
         asked = (container.get(probe) or {}).get("httpGet") or {}
         yield f"has a {probe} of {path}", asked.get("path") == path
         yield f"is asked by its {probe} where it listens", (
-            f"0.0.0.0:{ports.get(asked.get('port'))}" in args)
+            f"[::]:{ports.get(asked.get('port'))}" in args)
 
 
 def pod_rules(pod):

@@ -35,6 +35,7 @@ equal "the program's version" "kvmirror $VERSION" "$(inside kvmirror version)"
 equal "the image's version" "$VERSION" \
 	"$(podman image inspect -f '{{index .Labels "org.opencontainers.image.version"}}' "$IMAGE")"
 await 10 podman healthcheck run kvmirror
+check "a probe over IPv6" inside kvmirror health --url 'http://[::1]:24080'
 
 # What the kernel says of the process.
 process_has() { grep -qE "^$1:[[:space:]]+$2\$" "/proc/$(container_pid)/status" || fail "no $1 $2"; }

@@ -75,7 +75,8 @@ planted_in_manifests 's/drop: \[ALL\]/drop: []/'
 planted_in_manifests 's/replicas: 1/replicas: 2/'
 planted_in_manifests 's/type: Recreate/type: RollingUpdate/'
 planted_in_manifests 's/path: .livez/path: \/metrics/'
-planted_in_manifests 's/0\.0\.0\.0:24080/0.0.0.0:24090/'
+planted_in_manifests 's/]:24080/]:24090/'
+planted_in_manifests 's/\[::]:24080/0.0.0.0:24080/'
 planted_in_manifests 's/^( +)limits:/\1requests:/'
 planted_in_manifests '/matchLabels/,/name:/s/name: kvmirror/name: other/'
 planted_in_manifests 's/claimName: kvmirror/claimName: other/'
@@ -156,6 +157,10 @@ grep -q ' kubectl -n mirrors port-forward deploy/kv-kvmirror 24081$' "$T/check.o
 # `helm upgrade --reuse-values` of an earlier release has none of the newer values.
 check "without the newer values" helm template kv "$CHART" -f "$T/small.values" \
 	--set replicas=null,checkHook=null,networkPolicy=null
+for row in 0.5.0=0.0.0.0 v0.4.0-2=0.0.0.0 '0.50.0=[::]' 'latest=[::]'; do
+	helm template kv "$CHART" -f "$T/small.values" --set "image.tag=${row%=*}" >"$T/set.yaml"
+	check "the address for the image ${row%=*}" grep -qF "\"${row#*=}:24080\"" "$T/set.yaml"
+done
 hooks() { helm template kv "$CHART" "$@" | sed -n 's/^ *helm.sh.hook: //p' | sort -u | paste -sd' '; }
 equal "hooks" "pre-install,pre-upgrade test" "$(hooks -f "$T/small.values")"
 equal "hooks that need a Secret which does not exist yet" "post-install,pre-upgrade test" \

@@ -50,7 +50,7 @@ spec:
             - /etc/kvmirror/kvmirror.yaml
             - --watch
             - --health-listen
-            - 0.0.0.0:24080
+            - "[::]:24080"
             - --admin-listen
             - 127.0.0.1:24081
           ports:

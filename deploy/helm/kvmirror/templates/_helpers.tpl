@@ -27,6 +27,12 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ .Values.image.repository }}:{{ default .Chart.AppVersion .Values.image.tag }}
 {{- end -}}
 
+{{/* Up to version 0.5, the agent does not start with [::] on a kernel without IPv6. */}}
+{{- define "kvmirror.healthAddress" -}}
+{{- $old := regexMatch `^v?0\.[0-5]\b` (toString .Values.image.tag) -}}
+{{ ternary "0.0.0.0" "[::]" $old }}:24080
+{{- end -}}
+
 {{- define "kvmirror.configMap" -}}
 {{ default (include "kvmirror.fullname" .) .Values.existingConfigMap }}
 {{- end -}}

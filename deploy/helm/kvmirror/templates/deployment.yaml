@@ -64,7 +64,7 @@ spec:
             - /etc/kvmirror/kvmirror.yaml
             - --watch
             - --health-listen
-            - 0.0.0.0:24080
+            - {{ include "kvmirror.healthAddress" . | quote }}
             - --admin-listen
             - 127.0.0.1:24081
             {{- with .Values.extraArgs }}
