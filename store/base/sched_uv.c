@@ -61,7 +61,7 @@ static uint64_t random_bits(struct sched *s KV_UNUSED)
 {
 	uint64_t x = 0;
 
-	/* The numbers only spread retries over time. So the program can go on
+	/* The numbers protect no secret. So the program can go on
 	 * without real randomness. */
 	if (getrandom(&x, sizeof x, 0) != (ssize_t)sizeof x) {
 		x = uv_hrtime() * UINT64_C(0x9e3779b97f4a7c15);

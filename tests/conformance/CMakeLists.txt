@@ -58,6 +58,12 @@ foreach(backend sqlite etcd etcd_auth consul consul_acl zk)
     $<TARGET_FILE:conformance> ${backend} fence)
 endforeach()
 
+# Through `etcd grpc-proxy`, beside another client's watch.
+foreach(group ${GROUPS} fence)
+  kv_test(conformance/etcd_proxy/${group} conformance
+    $<TARGET_FILE:conformance> etcd_proxy ${group})
+endforeach()
+
 # A folder has no server, locks or leases.
 foreach(group open single keys scan write watch fan calls)
   kv_test(conformance/dir/${group} conformance

@@ -243,6 +243,11 @@ static void *etcd_auth_set_up(void)
 	return etcd_start(&(struct etcd_options){.auth = true});
 }
 
+static void *etcd_proxy_set_up(void)
+{
+	return etcd_start(&(struct etcd_options){.proxy = true});
+}
+
 static void *etcd3_set_up(void)
 {
 	return etcd_start(&(struct etcd_options){.nodes = 3});
@@ -261,10 +266,13 @@ static void etcd_uri(void *env, unsigned fresh, const char *prefix, char *buf,
 {
 	struct etcd_env *e = env;
 	const char *dir = etcd_server_dir(e->server);
-	int n = snprintf(buf, cap, "%s://%s%s/t%u%s", e->tls ? "etcds" : "etcd",
-			 etcd_server_endpoints(e->server), e->auth ? "/m" : "",
-			 fresh, prefix);
+	char path[256];
+	int n;
 
+	(void)snprintf(path, sizeof path, "%s/t%u%s", e->auth ? "/m" : "",
+		       fresh, prefix);
+	n = snprintf(buf, cap, "%s://%s%s", e->tls ? "etcds" : "etcd",
+		     etcd_server_endpoints_for(e->server, path), path);
 	if (e->tls) {
 		(void)snprintf(buf + n, cap - (size_t)n,
 			       "?ca=%s/certs/ca.pem&cert=%s/certs/client.pem"
@@ -472,6 +480,8 @@ static const struct backend etcd_auth_backend = ETCD_ROW(
     .lose_part = etcd_lose_part, .uri_no_notes = etcd_uri_no_notes);
 static const struct backend etcd3_backend =
     ETCD_ROW("etcd3", etcd_missing, etcd3_set_up);
+static const struct backend etcd_proxy_backend =
+    ETCD_ROW("etcd_proxy", etcd_missing, etcd_proxy_set_up, .proxied = true);
 static const struct backend etcd35_backend =
     ETCD_ROW("etcd35", etcd_server_next_missing, etcd35_set_up);
 
@@ -716,11 +726,12 @@ static const struct backend consul_acl_backend = CONSUL_ROW(
     .lose_part = consul_lose_part, .uri_no_notes = consul_uri_no_notes);
 
 const struct backend *const suite_backends[] = {
-    &sqlite_backend,  &dir_backend,	   &etcd_backend,
-    &etcds_backend,   &etcd_auth_backend,  &etcd3_backend,
-    &etcd35_backend,  &zk_backend,	   &zk_general_backend,
-    &zk34_backend,    &zk_digest_backend,  &zk3_backend,
-    &zk39_backend,    &zks_backend,	   &consul_backend,
-    &consuls_backend, &consul_acl_backend, &sqlite_history_backend,
+    &sqlite_backend,	 &dir_backend,	      &etcd_backend,
+    &etcds_backend,	 &etcd_auth_backend,  &etcd3_backend,
+    &etcd35_backend,	 &zk_backend,	      &zk_general_backend,
+    &zk34_backend,	 &zk_digest_backend,  &zk3_backend,
+    &zk39_backend,	 &zks_backend,	      &consul_backend,
+    &consuls_backend,	 &consul_acl_backend, &sqlite_history_backend,
+    &etcd_proxy_backend,
 };
 const size_t suite_n_backends = KV_COUNT(suite_backends);

@@ -83,11 +83,13 @@ struct backend {
 	 * HARM_WIPE. */
 	enum harm_effect (*harm)(void *env, unsigned fresh, const char *key,
 				 enum harm how);
-	size_t takes;	     /* bytes of a value; 0: as much as caps say */
-	bool scan_at;	     /* a scan can show the state at an old index */
-	bool every_change;   /* not only the last one of each key */
-	bool network;	     /* there is a server */
-	bool no_count;	     /* the server cannot count its keys */
+	size_t takes;	   /* bytes of a value; 0: as much as caps say */
+	bool scan_at;	   /* a scan can show the state at an old index */
+	bool every_change; /* not only the last one of each key */
+	bool proxied;  /* a proxy keeps the connections while the server is down
+			*/
+	bool network;  /* there is a server */
+	bool no_count; /* the server cannot count its keys */
 	bool equal_is_none;  /* a put of what is there already writes nothing */
 	bool short_segments; /* at most 255 bytes between two slashes */
 };

@@ -27,7 +27,9 @@ static void expect_not_there(struct world *w, struct store *st)
 	expect_one_of(do_get(w, st, S("/a")), KV_NOT_REACHABLE, KV_TIMED_OUT);
 	expect_one_of(do_scan(w, st, store_scan, S(""), NOTHING, 0),
 		      KV_NOT_REACHABLE, KV_TIMED_OUT);
-	expect_one_of(do_write(w, st, op, 1), KV_NOT_REACHABLE, KV_TIMED_OUT);
+	/* A proxy accepts the write, and waits for the server. */
+	expect_one_of(do_write(w, st, op, 1), KV_NOT_REACHABLE,
+		      w->be->proxied ? KV_UNKNOWN_OUTCOME : KV_TIMED_OUT);
 	c = start_next(w, t->watch, 0);
 	call_wait(c);
 	expect_one_of(c, KV_NOT_REACHABLE, KV_TIMED_OUT);
@@ -76,6 +78,23 @@ static void a_store_outlives_its_server(void **state)
 	expect_missing(w, S("/never"));
 }
 
+/* Behind a proxy, only a store with a watch notices a short outage. */
+static void restart_server(struct world *w)
+{
+	struct tail *t = NULL;
+
+	if (w->be->proxied) {
+		t = tail_open(w, w->st, S(""), 0);
+		tail_init(t);
+	}
+	w->be->kill(w->env);
+	w->be->start(w->env);
+	if (t != NULL) {
+		expect_code(tail_pull(t, 0), KV_NOT_REACHABLE);
+	}
+	await_answer(w, w->st);
+}
+
 /* Guards made before a break are not sent after it. */
 static void a_write_for_the_old_connection_is_not_sent(void **state)
 {
@@ -87,9 +106,7 @@ static void a_write_for_the_old_connection_is_not_sent(void **state)
 	need(w->be->kill != NULL, "server to kill");
 	(void)put_ok(w, "/a", "1");
 	epoch = do_get(w, w->st, S("/a"))->u.single.origin.epoch;
-	w->be->kill(w->env);
-	w->be->start(w->env);
-	await_answer(w, w->st);
+	restart_server(w);
 	op[0] = op_put(S("/old"), S("1"));
 	c = call_new(w, w->st, CALL_WRITE);
 	c->u.write.ops = op;

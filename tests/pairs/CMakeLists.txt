@@ -46,6 +46,11 @@ foreach(group outage crash conflict mirror deletes)
   endforeach()
 endforeach()
 
+# Both ends behind `etcd grpc-proxy`, beside another client's watch.
+pairs_test(proxy/etcd-to-etcd/outage pair etcd etcd outage)
+set_property(TEST pairs/proxy/etcd-to-etcd/outage APPEND PROPERTY ENVIRONMENT
+  "KVTEST_ETCD_PROXY=1")
+
 # A folder, with etcd.
 foreach(group mirror deletes conflict)
   pairs_test(dir-to-etcd/${group} pair dir etcd ${group})

@@ -154,6 +154,11 @@ static void connection_failed(struct etcd_client *c, const struct kv_err *why)
 	c->cur = (c->cur + 1) % c->servers.n;
 }
 
+void etcd_client_end_epoch(struct etcd_client *c)
+{
+	c->kv_retiring = c->kv_up;
+}
+
 void etcd_client_retire(struct etcd_client *c, const struct kv_err *why)
 {
 	c->kv_retiring = true;
@@ -251,6 +256,18 @@ static void call_lost(struct etcd_call *call, bool unseen)
 	finish_call(call);
 }
 
+/* LeaseKeepAlive is a stream, on which one request is sent. `etcd grpc-proxy`
+ * cancels it as soon as our side ends, so that must wait for the answer. */
+static bool is_stream(const struct etcd_call *call)
+{
+	return strcmp(call->path, ETCD_KEEP_ALIVE) == 0;
+}
+
+static bool is_answered_stream(const struct etcd_call *call)
+{
+	return is_stream(call) && call->reply != NULL;
+}
+
 static void grpc_message_cb(struct grpc_call *g, uint8_t *p, size_t n)
 {
 	struct etcd_call *call = kv_container_of(g, struct etcd_call, grpc);
@@ -258,6 +275,9 @@ static void grpc_message_cb(struct grpc_call *g, uint8_t *p, size_t n)
 	kv_free(call->reply);
 	call->reply = p;
 	call->reply_n = n;
+	if (g->stream) {
+		grpc_end_requests(g);
+	}
 }
 
 static void grpc_left_cb(struct grpc_call *g)
@@ -278,7 +298,7 @@ static void grpc_done_cb(struct grpc_call *g)
 	call->sent = g->sent;
 	switch (g->end) {
 	case GRPC_END_STATUS:
-		if (g->code != 0) {
+		if (g->code != 0 && !is_answered_stream(call)) {
 			call_refused(call);
 			return;
 		}
@@ -371,11 +391,8 @@ static void kv_up_cb(void *ctx)
 	pump(c);
 }
 
-static void kv_down_cb(void *ctx, const struct kv_err *why)
+static void close_kv(struct etcd_client *c)
 {
-	struct etcd_client *c = ctx;
-
-	LOG_DEBUG("etcd connection lost", LOG_S("reason", why->text));
 	grpc_close(c->kv);
 	c->kv = NULL;
 	c->kv_up = c->kv_retiring = false;
@@ -383,6 +400,14 @@ static void kv_down_cb(void *ctx, const struct kv_err *why)
 	 * back with a shorter log, it does not refuse the token, but waits
 	 * until the log has reached that index. Every call would hang. */
 	etcd_client_drop_token(c, c->token_gen);
+}
+
+static void kv_down_cb(void *ctx, const struct kv_err *why)
+{
+	struct etcd_client *c = ctx;
+
+	LOG_DEBUG("etcd connection lost", LOG_S("reason", why->text));
+	close_kv(c);
 	roster_note_loss(c->servers.roster);
 	connection_failed(c, why);
 	pump(c);
@@ -425,9 +450,7 @@ static void connect_kv(struct etcd_client *c)
 static void maybe_leave(struct etcd_client *c)
 {
 	if (list_empty(&c->active) && !grpc_call_is_open(&c->auth)) {
-		grpc_close(c->kv);
-		c->kv = NULL;
-		c->kv_up = c->kv_retiring = false;
+		close_kv(c);
 		c->cur = (c->cur + 1) % c->servers.n;
 		connect_kv(c);
 	}
@@ -439,6 +462,7 @@ static void send_call(struct etcd_client *c, struct etcd_call *call)
 
 	memset(g, 0, sizeof *g);
 	g->path = call->path;
+	g->stream = is_stream(call);
 	g->token = c->token;
 	g->needs_leader = !call->stale_ok;
 	g->max_message = call->max_reply;

@@ -25,6 +25,8 @@
 /* The most watches that share a connection. */
 #define ETCD_LINE_RIDERS 100
 
+#define ETCD_KEEP_ALIVE "/etcdserverpb.Lease/LeaseKeepAlive"
+
 /* A revision that a server had reached, and the connection that showed it. */
 struct etcd_position {
 	uint64_t epoch;
@@ -40,6 +42,7 @@ struct etcd_client {
 
 	struct share share;	   /* counts the stores that use the client */
 	struct etcd_position seen; /* set by etcd_origin() */
+	bool is_proxy; /* the last watch has met `etcd grpc-proxy` */
 
 	/* private */
 	size_t cur; /* the server in use, or the next one to try */
@@ -146,6 +149,9 @@ void etcd_client_hung_up(struct etcd_client *c);
 /* Records why server `at` failed, for etcd_client_unreachable(). */
 void etcd_client_note(struct etcd_client *c, size_t at,
 		      const struct kv_err *why);
+/* The cluster had an outage that has not broken the connection. Further calls
+ * get a new one. */
+void etcd_client_end_epoch(struct etcd_client *c);
 /* Call this when the server has refused the token number `gen`. Drops it,
  * unless there is another one already. */
 void etcd_client_drop_token(struct etcd_client *c, uint64_t gen);

@@ -114,10 +114,50 @@ static bool is_http_status(int code)
 	return code >= 100;
 }
 
+/* `etcd grpc-proxy` passes etcd's errors on with code 2. These are their real
+ * codes. "no leader" is not among them: the proxy drops `hasleader`, so the
+ * write may have been done. */
+static const struct {
+	int code;
+	const char *text;
+} passed_on[] = {
+    {3, "etcdserver: too many operations"},
+    {3, "etcdserver: request is too large"},
+    {3, "etcdserver: duplicate key"},
+    {3, "etcdserver: key is not provided"},
+    {3, "etcdserver: revision of auth store is old"},
+    {3, "etcdserver: user name is empty"},
+    {3, "etcdserver: authentication failed"},
+    {5, "etcdserver: requested lease not found"},
+    {7, "etcdserver: permission denied"},
+    {8, "etcdserver: mvcc: database space exceeded"},
+    {8, "etcdserver: too many requests"},
+    {9, "etcdserver: authentication is not enabled"},
+    {9, "etcdserver: user name not found"},
+    {9, "etcdserver: role name not found"},
+    {9, LEARNER},
+    {9, NOT_CAPABLE},
+    {11, "etcdserver: mvcc: required revision"},
+    {11, "etcdserver: too large lease TTL"},
+    {15, "etcdserver: corrupt cluster"},
+    {16, "etcdserver: invalid auth token"},
+};
+
+static int real_code(int code, const char *text)
+{
+	for (size_t i = 0; code == 2 && i < KV_COUNT(passed_on); i++) {
+		if (strstr(text, passed_on[i].text) != NULL) {
+			return passed_on[i].code;
+		}
+	}
+	return code;
+}
+
 static const struct row *find_row(int code, const char *text)
 {
 	size_t i;
 
+	code = real_code(code, text);
 	for (i = 0; i < KV_COUNT(rows); i++) {
 		if (rows[i].code == code &&
 		    (rows[i].text == NULL ||
@@ -165,6 +205,7 @@ int etcd_fault_err(struct etcd_fault f, int code, const char *text,
 
 bool etcd_fault_auth_off(int code, const char *text)
 {
+	code = real_code(code, text);
 	return (code == 9 || code == 3) &&
 	       strstr(text, "authentication is not enabled") != NULL;
 }

@@ -356,6 +356,14 @@ bool grpc_send(struct grpc_call *call, const uint8_t *p, size_t n)
 	return true;
 }
 
+void grpc_end_requests(struct grpc_call *call)
+{
+	PRE(call->stream && grpc_call_is_open(call));
+	call->stream = false;
+	(void)nghttp2_session_resume_data(call->g->session, call->id);
+	flush(call->g);
+}
+
 void grpc_cancel(struct grpc_call *call)
 {
 	struct grpc *g = call->g;
@@ -665,6 +673,18 @@ uint64_t grpc_moved(const struct grpc_call *call)
 uint64_t grpc_last_heard(const struct grpc *g)
 {
 	return g->heard;
+}
+
+uint64_t grpc_any_moved(const struct grpc *g)
+{
+	uint64_t moved = 0;
+
+	for (const struct list *l = g->calls.next; l != &g->calls;
+	     l = l->next) {
+		moved = KV_MAX(
+		    moved, kv_container_of(l, struct grpc_call, link)->moved);
+	}
+	return moved;
 }
 
 void grpc_close(struct grpc *g)

@@ -124,6 +124,8 @@ uint64_t grpc_last_heard(const struct grpc *g);
  * counts. A call that makes progress is not late, however long it takes on a
  * slow network. The call must be open. */
 uint64_t grpc_moved(const struct grpc_call *call);
+/* When any of the open calls last made progress. */
+uint64_t grpc_any_moved(const struct grpc *g);
 
 /* Starts a call. The connection must be usable. KV_NO_MEMORY: it was not
  * started, and `done` is not called. */
@@ -140,6 +142,9 @@ bool grpc_call_is_open(const struct grpc_call *call);
  * prefix, must stay until they are sent. False: the message before it is still
  * being sent. */
 bool grpc_send(struct grpc_call *call, const uint8_t *p, size_t n) KV_MUSTCHECK;
+
+/* Tells the server that no more messages follow on a stream. */
+void grpc_end_requests(struct grpc_call *call);
 
 /* How many calls the server allows at a time. Only when `up`. */
 uint32_t grpc_max_streams(const struct grpc *g);

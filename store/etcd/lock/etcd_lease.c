@@ -21,7 +21,6 @@
 
 #define GRANT "/etcdserverpb.Lease/LeaseGrant"
 #define REVOKE "/etcdserverpb.Lease/LeaseRevoke"
-#define KEEP_ALIVE "/etcdserverpb.Lease/LeaseKeepAlive"
 /* How long closing a store waits until its locks are released. If it does not
  * succeed, they end when their time is over. */
 #define CLOSE_MS 2000
@@ -141,7 +140,7 @@ static bool keep_alive(struct lease_call *c, lease_done_cb done)
 	    ETCDSERVERPB__LEASE_KEEP_ALIVE_REQUEST__INIT;
 
 	m.id = c->lease;
-	return lease_call_send(c, KEEP_ALIVE, &m.base, false, done);
+	return lease_call_send(c, ETCD_KEEP_ALIVE, &m.base, false, done);
 }
 
 static void free_cb(struct etcd_call *call)

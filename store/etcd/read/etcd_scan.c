@@ -711,7 +711,8 @@ int etcd_scan(struct store *st, struct store_scan *req)
 	s->e = etcd_of(st);
 	s->req = req;
 	s->revision = pinned_revision(s);
-	s->local = req->local;
+	/* The proxy would answer from its cache, however old that is. */
+	s->local = req->local && !s->e->client->is_proxy;
 	s->limit = first_limit(s);
 	s->most_keys = SIZE_MAX;
 	if (!allocate_page(s, req)) {

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "store/base/log.h"
+#include "store/etcd/watch/etcd_pulse.h"
 
 /* A stream begins with this window; etcd_window.c widens it. */
 #define LINE_WINDOW (64u * 1024)
@@ -27,6 +28,7 @@ struct etcd_line {
 	struct sched_task task;	 /* calls `up` of the riders */
 	struct grpc_call status; /* reads the server's version */
 	enum etcd_progress progress;
+	struct etcd_pulse pulse;
 	struct roster_watch roster;
 };
 
@@ -76,6 +78,7 @@ static void hang_up(struct etcd_line *line)
 	sched_unpost(&line->task);
 	roster_watch_stop(&line->roster);
 	grpc_cancel(&line->status);
+	etcd_pulse_stop(&line->pulse);
 	grpc_close(line->g);
 }
 
@@ -315,6 +318,12 @@ void etcd_line_leave(struct etcd_rider *r)
 	if (line->n_riders == 0 && !line->dead) {
 		hang_up(line);
 	}
+}
+
+void etcd_line_note_proxied(struct etcd_rider *r,
+			    const Etcdserverpb__ResponseHeader *h)
+{
+	etcd_pulse_note(&r->line->pulse, r->line->client, r->line->g, h);
 }
 
 struct grpc *etcd_line_grpc(const struct etcd_rider *r)

@@ -55,6 +55,10 @@ void etcd_line_leave(struct etcd_rider *r);
 /* The connection of the watch, which must be on a line. */
 struct grpc *etcd_line_grpc(const struct etcd_rider *r);
 
+/* The watch has got this header through the proxy; see etcd_pulse.h. */
+void etcd_line_note_proxied(struct etcd_rider *r,
+			    const Etcdserverpb__ResponseHeader *h);
+
 /* PROGRESS_UNKNOWN: the server's version is being read, and `knows` or `down`
  * follows. Only after `up`. */
 enum etcd_progress etcd_line_progress(struct etcd_rider *r);

@@ -372,7 +372,8 @@ static void quiet_cb(struct sched_timer *t)
 	if (!is_wanted(ew)) {
 		return;
 	}
-	switch (etcd_line_progress(&ew->rider)) {
+	switch (ew->is_proxied ? PROGRESS_UNSURE
+			       : etcd_line_progress(&ew->rider)) {
 	case PROGRESS_UNKNOWN:
 		break; /* the line calls `knows` */
 	case PROGRESS_ORDERED:

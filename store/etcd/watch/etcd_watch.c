@@ -191,6 +191,19 @@ static bool maybe_reauthenticate(struct etcd_watch *ew)
 	return true;
 }
 
+/* Behind the proxy, a watch of one key has asked for more than that key. Asks
+ * again for the key alone. False: the refusal has another reason. */
+static bool maybe_narrow(struct etcd_watch *ew)
+{
+	if (!ew->is_proxied || !ew->single || ew->may_read_only_key ||
+	    ew->phase != WATCH_CREATING) {
+		return false;
+	}
+	ew->may_read_only_key = true;
+	etcd_watch_recreate(ew);
+	return true;
+}
+
 static void on_canceled(struct etcd_watch *ew,
 			const Etcdserverpb__WatchResponse *m)
 {
@@ -204,7 +217,7 @@ static void on_canceled(struct etcd_watch *ew,
 	} else if (contains(why, "permission denied") ||
 		   contains(why, "auth") ||
 		   contains(why, "user name is empty")) {
-		if (maybe_reauthenticate(ew)) {
+		if (maybe_narrow(ew) || maybe_reauthenticate(ew)) {
 			return;
 		}
 		(void)kv_fail_tagged(
@@ -232,6 +245,11 @@ static void on_created(struct etcd_watch *ew,
 		fail_watch(ew, KV_BROKEN, "the server created a watch twice");
 		return;
 	}
+	ew->e->client->is_proxy = m->watch_id != ETCD_WATCH_ID;
+	if (ew->e->client->is_proxy && !ew->is_proxied) {
+		etcd_watch_recreate(ew);
+		return;
+	}
 	if (m->header != NULL) {
 		etcd_origin(ew->e, m->header, 0, &there);
 		if (strcmp(there.identity, ew->origin.identity) != 0) {
@@ -246,13 +264,30 @@ static void on_created(struct etcd_watch *ew,
 	etcd_watch_check(ew);
 }
 
+static int take_events(struct etcd_watch *ew, Etcdserverpb__WatchResponse *m,
+		       struct arena *arena, struct kv_err *err)
+{
+	ew->barriers = 0;
+	if (ew->is_proxied && ew->single) {
+		etcd_proxy_drop_neighbors(ew, m);
+	}
+	return m->n_events == 0 ? KV_OK
+				: etcd_events_add(&ew->events, m, arena, err);
+}
+
 static void on_response(struct etcd_watch *ew, Etcdserverpb__WatchResponse *m,
 			struct arena *arena)
 {
 	struct kv_err err;
 	int rv = KV_OK;
 
+	if (m->header != NULL && m->header->cluster_id == 0) {
+		m->header = NULL; /* the proxy has made it up */
+	}
 	if (m->header != NULL && m->header->revision > 0) {
+		if (ew->is_proxied) {
+			etcd_line_note_proxied(&ew->rider, m->header);
+		}
 		ew->origin.index =
 		    KV_MAX(ew->origin.index, (uint64_t)m->header->revision);
 	}
@@ -265,8 +300,7 @@ static void on_response(struct etcd_watch *ew, Etcdserverpb__WatchResponse *m,
 		return;
 	}
 	if (m->n_events > 0) {
-		ew->barriers = 0;
-		rv = etcd_events_add(&ew->events, m, arena, &err);
+		rv = take_events(ew, m, arena, &err);
 	} else if (m->header != NULL && m->header->revision > 0 &&
 		   etcd_events_progress(
 		       &ew->events, (uint64_t)m->header->revision) != KV_OK) {
@@ -322,11 +356,17 @@ void etcd_watch_done_cb(struct grpc_call *call)
 	if (call->end == GRPC_END_TOO_BIG) {
 		etcd_want_stop(ew);
 		stop_call(ew);
-		if (etcd_watch_split(ew)) {
-			return;
-		}
+		ew->fragments = true;
+		etcd_watch_recreate(ew);
+		return;
 	}
-	if (call->end != GRPC_END_STATUS || call->code == 0) {
+	if (call->end == GRPC_END_LOST &&
+	    grpc_is_usable(etcd_line_grpc(&ew->rider))) {
+		(void)kv_fail(&err, KV_NOT_REACHABLE,
+			      "etcd: the watch was lost: %s; a proxy may have "
+			      "lost the server, or have a short idle time-out",
+			      call->text);
+	} else if (call->end != GRPC_END_STATUS || call->code == 0) {
 		(void)kv_fail(
 		    &err,
 		    call->end == GRPC_END_NO_MEMORY ? KV_NO_MEMORY

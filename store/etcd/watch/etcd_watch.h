@@ -5,6 +5,8 @@
  *   etcd_line.c        the connections, which watches share
  *   etcd_window.c      decides how much the server may send
  *   etcd_want.c        finds out whether a silent watch has missed nothing
+ *   etcd_proxy.c       what a watch needs behind `etcd grpc-proxy`
+ *   etcd_pulse.c       notices outages that the proxy hides
  */
 #ifndef KV_ETCD_WATCH_H
 #define KV_ETCD_WATCH_H
@@ -13,6 +15,10 @@
 #include "store/etcd/watch/etcd_events.h"
 #include "store/etcd/watch/etcd_line.h"
 #include "store/internal/allowance.h"
+
+/* The ID that a watch asks for. A server that chooses one itself begins at 0.
+ */
+#define ETCD_WATCH_ID 1
 
 /* The phases of a watch:
  *
@@ -70,6 +76,10 @@ struct etcd_watch {
 	uint8_t *create;
 	size_t create_n;
 
+	/* etcd_proxy.c */
+	bool is_proxied;	/* the stream has a range of its own */
+	bool may_read_only_key; /* a wider range was denied */
+
 	/* etcd_want.c */
 	struct sched_timer quiet;
 	uint64_t quiet_ms;
@@ -101,10 +111,9 @@ void etcd_watch_hang_up(struct etcd_watch *ew);
 void etcd_watch_start(struct etcd_watch *ew);
 /* Continues when the server has created the watch: CHECKING. */
 void etcd_watch_check(struct etcd_watch *ew);
-/* The stream has ended because a response was too large. Starts another one
- * that allows fragments, and continues after the last received event. False:
- * the connection is lost. */
-bool etcd_watch_split(struct etcd_watch *ew) KV_MUSTCHECK;
+/* Replaces the stream with a new one on the same connection, which continues
+ * after the last received event. */
+void etcd_watch_recreate(struct etcd_watch *ew);
 /* Opening has failed at this server: tries the next one. If all have failed,
  * ends the watch. */
 void etcd_watch_try_elsewhere(struct etcd_watch *ew, const struct kv_err *why);
@@ -118,6 +127,15 @@ void etcd_watch_done_cb(struct grpc_call *call);
 
 /* Answers the user's request, if there is one and something can be returned. */
 void etcd_watch_step(struct etcd_watch *ew);
+
+/* ---- etcd_proxy.c -------------------------------------------------------- */
+
+/* The end of the range for a new stream. False: memory is out. */
+bool etcd_proxy_range_end(struct etcd_watch *ew,
+			  struct slice *end) KV_MUSTCHECK;
+/* For a watch of one key: removes the events of other keys in that range. */
+void etcd_proxy_drop_neighbors(const struct etcd_watch *ew,
+			       Etcdserverpb__WatchResponse *m);
 
 /* ---- etcd_window.c ------------------------------------------------------- */
 

@@ -36,14 +36,19 @@ void etcd_watch_try_elsewhere(struct etcd_watch *ew, const struct kv_err *why)
 	etcd_watch_fail(ew, &err);
 }
 
-static uint8_t *pack_create(const struct etcd_watch *ew, size_t *n)
+static uint8_t *pack_create(struct etcd_watch *ew, size_t *n)
 {
 	Etcdserverpb__WatchRequest m = ETCDSERVERPB__WATCH_REQUEST__INIT;
 	Etcdserverpb__WatchCreateRequest c =
 	    ETCDSERVERPB__WATCH_CREATE_REQUEST__INIT;
+	struct slice end = ew->range.end;
 
+	if (ew->is_proxied && !etcd_proxy_range_end(ew, &end)) {
+		return NULL;
+	}
+	c.watch_id = ETCD_WATCH_ID;
 	c.key = etcd_bytes(ew->range.start);
-	c.range_end = etcd_bytes(ew->range.end);
+	c.range_end = etcd_bytes(end);
 	c.start_revision = (int64_t)(ew->events.here + 1);
 	c.progress_notify = 1;
 	c.fragment = ew->fragments;
@@ -60,6 +65,7 @@ static void create_watch(struct etcd_watch *ew)
 	kv_free(ew->barrier); /* its stream has ended */
 	ew->barrier = NULL;
 	ew->barriers = 0;
+	ew->is_proxied = ew->e->client->is_proxy;
 	kv_free(ew->create);
 	ew->create = pack_create(ew, &ew->create_n);
 	memset(s, 0, sizeof *s);
@@ -83,17 +89,21 @@ static void create_watch(struct etcd_watch *ew)
 	}
 }
 
-bool etcd_watch_split(struct etcd_watch *ew)
+void etcd_watch_recreate(struct etcd_watch *ew)
 {
 	struct etcd_client *c = ew->e->client;
+	struct kv_err err;
 
+	grpc_cancel(&ew->stream);
 	if (!grpc_is_usable(etcd_line_grpc(&ew->rider))) {
-		return false;
+		(void)kv_fail(
+		    &err, KV_NOT_REACHABLE,
+		    "etcd: the watch was lost: its connection is closing");
+		etcd_watch_fail(ew, &err);
+		return;
 	}
-	ew->fragments = true;
 	sched_timer_start(c->sched, &ew->opening, c->servers.timeout_ms);
 	create_watch(ew);
-	return true;
 }
 
 static void line_up_cb(struct etcd_rider *r)
@@ -126,6 +136,23 @@ static void line_knows_cb(struct etcd_rider *r)
 	etcd_want_maybe_start(kv_container_of(r, struct etcd_watch, rider));
 }
 
+/* `etcd grpc-proxy` opens all watches with the token of the first one, until
+ * the last has ended. If etcd refuses that token, the proxy says nothing. It
+ * may be an expired one of ours, so our other watches must end, too. */
+static void blame_shared_login(struct etcd_watch *ew, struct kv_err *err)
+{
+	struct kv_err cause = *err;
+
+	(void)kv_fail_tagged(
+	    err, cause.status, KV_TAG_REMEDY,
+	    "%s; if this is `etcd grpc-proxy`, it uses another watcher's "
+	    "login: connect to etcd directly",
+	    cause.text);
+	if (ew->is_proxied) {
+		grpc_abort(etcd_line_grpc(&ew->rider), err);
+	}
+}
+
 static void opening_cb(struct sched_timer *t)
 {
 	struct etcd_watch *ew = kv_container_of(t, struct etcd_watch, opening);
@@ -136,6 +163,9 @@ static void opening_cb(struct sched_timer *t)
 	(void)kv_fail(&err, KV_NOT_REACHABLE,
 		      "%s:%s: the watch was not created in time", s->host,
 		      s->port);
+	if (ew->phase == WATCH_CREATING && ew->e->client->token != NULL) {
+		blame_shared_login(ew, &err);
+	}
 	etcd_client_drop_token(ew->e->client, ew->token_gen);
 	etcd_watch_try_elsewhere(ew, &err);
 }

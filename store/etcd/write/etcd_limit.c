@@ -11,6 +11,8 @@
 
 /* etcd lets gRPC accept so much more than --max-request-bytes. */
 #define GRPC_ALLOWANCE ((size_t)512 * 1024)
+/* `etcd grpc-proxy` names this, which says nothing about the server. */
+#define GRPC_DEFAULT_LIMIT ((size_t)4 * 1024 * 1024)
 /* A guarded put may name its key three times. PUT_OVERHEAD is room for the
  * repetitions of a usual name, and for the server's own header. */
 #define KEY_COPIES 3
@@ -74,7 +76,7 @@ void etcd_take_limit(struct etcd *e, struct etcd_call *call)
 	if (call->err.status == KV_TOO_LARGE && at != NULL) {
 		size_t limit = strtoul(at + strlen(before), NULL, 10);
 
-		if (limit > GRPC_ALLOWANCE) {
+		if (limit > GRPC_ALLOWANCE && limit != GRPC_DEFAULT_LIMIT) {
 			set_limit(e, limit - GRPC_ALLOWANCE);
 		}
 	}

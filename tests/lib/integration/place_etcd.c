@@ -33,7 +33,9 @@ static const char *etcd_missing(void)
 
 static void etcd_start(struct place *p, const char *tag, bool killed)
 {
-	struct etcd_options o = {.fsync = killed, .next = place_is_next()};
+	struct etcd_options o = {.fsync = killed,
+				 .next = place_is_next(),
+				 .proxy = getenv("KVTEST_ETCD_PROXY") != NULL};
 	struct place_etcd *e = calloc(1, sizeof *e);
 
 	(void)tag;
@@ -63,7 +65,7 @@ static void etcd_uri(const struct place *p, const char *prefix,
 	const struct place_etcd *e = p->own;
 
 	(void)snprintf(buf, PLACE_URI_MAX, "etcd://%s%s",
-		       etcd_server_endpoints(e->server), prefix);
+		       etcd_server_endpoints_for(e->server, prefix), prefix);
 }
 
 /* ---- reading and writing --------------------------------------------------*/

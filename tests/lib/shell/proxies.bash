@@ -39,3 +39,12 @@ haproxy_start() {
 	proc_start "$1" haproxy -db -f "$T/$1.conf"
 	await 10 port_taken "${PROXY_PORT[$1]}"
 }
+
+# grpc_proxy_start NAME SERVER: `etcd grpc-proxy` before that server.
+grpc_proxy_start() {
+	proxy_plan "$1"
+	proc_start "$1" etcd grpc-proxy start --endpoints "$(etcd_endpoints "$2")" \
+		--listen-addr "$(proxy_host "$1")" --advertise-client-url "$(proxy_host "$1")" \
+		--data-dir "$T/data-$1"
+	await 20 port_taken "${PROXY_PORT[$1]}"
+}

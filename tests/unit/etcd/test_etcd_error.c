@@ -58,6 +58,13 @@ static const struct {
      ETCD_REMEDY_ROTATE},
     {16, "etcdserver: invalid auth token", KV_DENIED, KV_DENIED,
      ETCD_REMEDY_TOKEN},
+    /* passed on by `etcd grpc-proxy` */
+    {2, "etcdserver: mvcc: required revision has been compacted",
+     KV_HISTORY_LOST, KV_HISTORY_LOST, ETCD_REMEDY_NONE},
+    {2, "etcdserver: invalid auth token", KV_DENIED, KV_DENIED,
+     ETCD_REMEDY_TOKEN},
+    {2, "etcdserver: no leader", KV_TIMED_OUT, KV_UNKNOWN_OUTCOME,
+     ETCD_REMEDY_ROTATE},
     /* the HTTP status of a proxy */
     {413, "", KV_TOO_LARGE, KV_TOO_LARGE, ETCD_REMEDY_SMALLER},
     {429, "", KV_NOT_REACHABLE, KV_NOT_REACHABLE, ETCD_REMEDY_NONE},

@@ -8,6 +8,7 @@
  */
 #include "store/etcd/client/etcd_pb.h"
 #include "store/etcd/etcd.h"
+#include "store/etcd/watch/etcd_watch.h"
 #include "tests/unit/etcd/test_etcd_played.h"
 
 /* In [created, gone), or to this day. */
@@ -128,6 +129,7 @@ static void answer_watch(struct conn *c, int32_t id)
 	world->conn = c;
 	world->stream = id;
 	m.created = 1;
+	m.watch_id = ETCD_WATCH_ID;
 	tell_watch(&m);
 	open_reply(c, id, (nghttp2_data_provider){{.ptr = NULL}, send_next});
 }
