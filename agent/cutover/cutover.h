@@ -183,7 +183,9 @@ struct cutover_status {
 	struct finding found[FINDING_KINDS];
 	char unmarked[KV_ERR_TEXT_MAX]; /* why no mark can be used, or "" */
 	bool old_answers;		/* in LOOK */
-	bool needs_force;		/* because the old store answers */
+	bool needs_force;		/* because the old store is alive */
+	/* The error if the old store refuses our certificate, or "". */
+	char old_refusal[KV_ERR_TEXT_MAX];
 	/* Why the new primary's contents need --force, or "". */
 	char damage[KV_ERR_TEXT_MAX];
 	/* Which servers are not one store with the others, or "". */
@@ -200,6 +202,12 @@ struct cutover_status {
 	struct cutover_keys overwritten, deleted;
 	struct forget_facts forget;
 };
+
+/* May applications still be using the old store, even if we cannot? */
+static inline bool cutover_old_is_alive(const struct cutover_status *st)
+{
+	return st->old_answers || st->old_refusal[0] != '\0';
+}
 
 /* Can the two routes write the same key? */
 bool cutover_routes_share_keys(const struct store_registry *registry,

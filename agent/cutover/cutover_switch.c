@@ -55,6 +55,7 @@ enum cutover_result cutover_check_marks(struct cutover *c)
 		return cutover_fail(c, &q->err);
 	}
 	c->st.old_answers = q->old_answers;
+	memcpy(c->st.old_refusal, q->old_refusal, sizeof c->st.old_refusal);
 	return CUTOVER_PROCEED;
 }
 

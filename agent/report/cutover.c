@@ -109,6 +109,12 @@ static void next_of_failover(struct agent *a, const struct cutover_status *st,
 			       LONG_ROUTE_WORD(st->name), back,
 			       suggest_switch_options());
 	} else if (st->end == CUTOVER_LOOKED && st->needs_force &&
+		   !st->old_answers) {
+		(void)snprintf(
+		    text, cap,
+		    "the %s still answers, so a failover needs --force: %s",
+		    st->order.back ? "target" : "source", st->old_refusal);
+	} else if (st->end == CUTOVER_LOOKED && st->needs_force &&
 		   is_at_shared_target(a, st)) {
 		(void)snprintf(
 		    text, cap,
@@ -234,7 +240,8 @@ static void add_count(json_t *object, const struct failover_count *count)
 static void add_failover(json_t *object, const struct cutover_status *st)
 {
 	if (st->order.kind == CUTOVER_FAILOVER) {
-		json_add_bool(object, "source_answers", st->old_answers);
+		json_add_bool(object, "source_answers",
+			      cutover_old_is_alive(st));
 		json_add_bool(object, "state_known", st->facts.known);
 		json_add_bool(object, "source_went_back",
 			      st->facts.source_went_back);

@@ -186,6 +186,7 @@ static bool is_source_down(const struct route_status *s)
 	const struct kv_err *err = is_in_outage ? &s->outage.error : &s->error;
 
 	return err->text[0] != '\0' && (err->tags & KV_TAG_SOURCE) != 0 &&
+	       !kv_err_has(err, KV_TAG_CLIENT_REFUSED) &&
 	       kv_status_class(err->status) != KV_CLASS_FATAL;
 }
 

@@ -133,6 +133,10 @@ static void join_errors(const struct survey *s, struct kv_err *out)
 			       text + common_start(first, text));
 		out->tags &= s->members[i].err.tags;
 	}
+	/* One running server is enough for this one. */
+	for (size_t i = 0; i < s->n; i++) {
+		out->tags |= s->members[i].err.tags & KV_TAG_CLIENT_REFUSED;
+	}
 }
 
 static void log_change(const struct survey *s, const struct roster_verdict *v)

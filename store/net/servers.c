@@ -267,6 +267,7 @@ int servers_unreachable(const struct servers *s, const char *who,
 	char text[KV_ERR_TEXT_MAX];
 	/* These tags are kept if all errors have them. */
 	unsigned tags = KV_TAG_CERTIFICATE | KV_TAG_REMEDY;
+	unsigned refused = 0; /* one running server is enough */
 	int status = KV_OK;
 	size_t i, n = 0;
 
@@ -278,6 +279,7 @@ int servers_unreachable(const struct servers *s, const char *who,
 	for (i = 0; i < s->n; i++) {
 		const struct kv_err *e = &s->all[i].last;
 
+		refused |= e->tags & KV_TAG_CLIENT_REFUSED;
 		if (e->status == KV_OK || n >= sizeof text) {
 			continue;
 		}
@@ -294,6 +296,7 @@ int servers_unreachable(const struct servers *s, const char *who,
 			       s->all[0].host, s->all[0].port,
 			       s->n > 1 ? ", ..." : "");
 	}
+	tags |= refused;
 	if (tags != 0) { /* the text says what to change */
 		return kv_fail_tagged(err, status, tags, "%s: %s", who, text);
 	}

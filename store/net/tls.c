@@ -12,6 +12,7 @@
 
 #include "store/base/files/ca_bundle.h"
 #include "store/base/text/shown.h"
+#include "store/net/client_cert.h"
 
 struct tls {
 	SSL_CTX *ctx;
@@ -19,7 +20,7 @@ struct tls {
 	BIO *in;  /* encrypted bytes from the socket; `ssl` owns it */
 	BIO *out; /* encrypted bytes for the socket; `ssl` owns it */
 	bool up;
-	bool has_cert;
+	const char *cert; /* of struct tls_config */
 	const char *alpn; /* of struct tls_config */
 };
 
@@ -89,6 +90,11 @@ static int load_system_ca(SSL_CTX *ctx, struct kv_err *err)
 
 static int load_ca(SSL_CTX *ctx, const struct tls_config *c, struct kv_err *err)
 {
+	/* Trust an intermediate CA without its root, as curl and Go do. Set on
+	 * the X509_STORE, the flag would also shorten the chain that OpenSSL
+	 * builds from `ca` for our own certificate. */
+	(void)X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ctx),
+					  X509_V_FLAG_PARTIAL_CHAIN);
 	if (c->ca == NULL) {
 		return load_system_ca(ctx, err);
 	}
@@ -218,7 +224,7 @@ int tls_open(const struct tls_config *c, const char *host, struct tls **out,
 		return kv_fail(err, KV_NO_MEMORY, "no memory for TLS");
 	}
 	ERR_clear_error();
-	t->has_cert = c->cert != NULL;
+	t->cert = c->cert;
 	rv = make_ctx(t, c, err);
 	if (rv != KV_OK) {
 		goto err_free;
@@ -284,13 +290,21 @@ bool tls_feed(struct tls *t, const uint8_t *p, size_t n)
 	return true;
 }
 
+static int fail_alpn(const struct tls *t, struct kv_err *err)
+{
+	return kv_fail_tagged(
+	    err, KV_NOT_REACHABLE, KV_TAG_REMEDY,
+	    "the server does not speak %s over TLS: check the port; a proxy "
+	    "that terminates TLS needs ALPN %s",
+	    t->alpn, t->alpn);
+}
+
 /* Sets err to the reason why a handshake or session has ended, with advice. */
 static int session_err(struct tls *t, int ssl_error, struct kv_err *err)
 {
 	long verify = SSL_get_verify_result(t->ssl);
-	unsigned long e = ERR_peek_last_error();
-	const char *hint = "";
-	unsigned tags = KV_TAG_TLS;
+	int reason = ERR_GET_REASON(ERR_peek_last_error());
+	const char *why = complaint();
 
 	if (ssl_error == SSL_ERROR_ZERO_RETURN) {
 		return kv_fail(err, KV_NOT_REACHABLE,
@@ -298,24 +312,27 @@ static int session_err(struct tls *t, int ssl_error, struct kv_err *err)
 	}
 	if (!t->up && verify != X509_V_OK &&
 	    SSL_get_verify_mode(t->ssl) != SSL_VERIFY_NONE) {
-		ERR_clear_error();
 		return kv_fail_tagged(
 		    err, KV_DENIED, KV_TAG_CERTIFICATE,
 		    "the server's certificate is not accepted: %s "
 		    "(options ca and server_name)",
 		    X509_verify_cert_error_string(verify));
 	}
-	if (ERR_GET_REASON(e) == SSL_R_WRONG_VERSION_NUMBER) {
-		tags |= KV_TAG_REMEDY;
-		hint = "; " TLS_CLEAR_TEXT_ADVICE;
-	} else if (ERR_GET_REASON(e) > SSL_AD_REASON_OFFSET) {
-		tags |= KV_TAG_CERTIFICATE;
-		hint = t->has_cert ? ": does it accept our client certificate?"
-				   : ": does it require a client certificate "
-				     "(options cert and key)?";
+	if (reason == SSL_R_TLSV1_ALERT_NO_APPLICATION_PROTOCOL &&
+	    t->alpn != NULL) {
+		return fail_alpn(t, err);
 	}
-	return kv_fail_tagged(err, KV_NOT_REACHABLE, tags, "TLS: %s%s",
-			      complaint(), hint);
+	(void)kv_fail_tagged(err, KV_NOT_REACHABLE, KV_TAG_TLS, "TLS: %s", why);
+	if (reason == SSL_R_WRONG_VERSION_NUMBER) {
+		err->tags |= KV_TAG_REMEDY;
+		kv_append(err, "; " TLS_CLEAR_TEXT_ADVICE);
+	} else if (reason > SSL_AD_REASON_OFFSET) {
+		client_cert_explain(t->cert, err);
+	}
+	if (client_cert_is_refused(t->cert, why)) {
+		err->tags |= KV_TAG_CLIENT_REFUSED;
+	}
+	return err->status;
 }
 
 /* Has the server agreed to use the protocol? */
@@ -344,10 +361,7 @@ enum tls_progress tls_handshake(struct tls *t, struct kv_err *err)
 		return TLS_FAILED;
 	}
 	if (!agreed(t)) {
-		(void)kv_fail(err, KV_NOT_REACHABLE,
-			      "the server does not speak %s over TLS: is it "
-			      "the right port?",
-			      t->alpn);
+		(void)fail_alpn(t, err);
 		return TLS_FAILED;
 	}
 	t->up = true;

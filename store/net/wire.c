@@ -35,6 +35,7 @@ struct wire {
 	enum phase phase;
 	bool tcp_open;	    /* the loop uses the handle, until tcp_closed_cb */
 	bool is_unanswered; /* it is connected, and has received nothing */
+	bool has_data; /* TLS has delivered data, so the server accepts us */
 	bool writing;
 	bool closing;
 	bool tcp_closing;
@@ -197,6 +198,13 @@ static void alloc_cb(uv_handle_t *handle, size_t hint KV_UNUSED, uv_buf_t *buf)
 	*buf = uv_buf_init((char *)w->in, (unsigned)READ_BUFFER);
 }
 
+/* Is the result of explain_failed_write() about to be reported? Reading on
+ * would only replace it with a vaguer error. */
+static bool has_failed_early(const struct wire *w)
+{
+	return w->tls != NULL && !w->has_data && w->trouble.status != KV_OK;
+}
+
 /* Decrypts bytes from the socket, and passes them on. */
 static void read_tls(struct wire *w, const uint8_t *p, size_t n)
 {
@@ -211,14 +219,16 @@ static void read_tls(struct wire *w, const uint8_t *p, size_t n)
 	if (w->phase == HANDSHAKE) {
 		continue_handshake(w);
 	}
-	while (w->phase == UP && !w->closing) {
+	while (w->phase == UP && !w->closing && !has_failed_early(w)) {
 		got = tls_read(w->tls, w->plain, READ_BUFFER, &err);
 		if (got < 0) {
+			(void)kv_wrap(&err, "%s:%s", w->host, w->port);
 			go_down(w, &err);
 		}
 		if (got <= 0) {
 			return;
 		}
+		w->has_data = true;
 		w->events->data(w->ctx, w->plain, (size_t)got);
 	}
 }
@@ -245,7 +255,8 @@ static void read_cb(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 {
 	struct wire *w = stream->data;
 
-	if (nread == 0 || w->closing || w->phase == DOWN) {
+	if (nread == 0 || w->closing || w->phase == DOWN ||
+	    has_failed_early(w)) {
 		return;
 	}
 	w->is_unanswered = w->is_unanswered && nread < 0;
@@ -356,6 +367,25 @@ static void resolved_cb(void *ctx, const struct resolved *r)
 
 static void flush_tls(struct wire *w);
 
+/* A server that refuses our certificate sends an alert and resets the
+ * connection. A write can fail before the loop has read that alert. */
+static void explain_failed_write(struct wire *w, int rv, struct kv_err *err)
+{
+	uint8_t rest[1024];
+	ssize_t n = 0;
+	uv_os_fd_t fd;
+
+	if (w->tls != NULL && !w->has_data &&
+	    uv_fileno((uv_handle_t *)&w->tcp, &fd) == 0) {
+		n = recv(fd, rest, sizeof rest, MSG_DONTWAIT);
+	}
+	if (n <= 0 || !tls_feed(w->tls, rest, (size_t)n) ||
+	    tls_read(w->tls, rest, sizeof rest, err) >= 0) {
+		(void)kv_fail(err, KV_NOT_REACHABLE, "%s", uv_strerror(rv));
+	}
+	(void)kv_wrap(err, "%s:%s", w->host, w->port);
+}
+
 static void written_cb(uv_write_t *req, int status)
 {
 	struct wire *w = req->data;
@@ -366,8 +396,7 @@ static void written_cb(uv_write_t *req, int status)
 		return;
 	}
 	if (status != 0) {
-		(void)kv_fail(&err, KV_NOT_REACHABLE, "%s:%s: %s", w->host,
-			      w->port, uv_strerror(status));
+		explain_failed_write(w, status, &err);
 		go_down(w, &err);
 		return;
 	}
@@ -404,8 +433,7 @@ static void send_bytes(struct wire *w, const uint8_t *p, size_t n)
 		w->writing = rv == 0;
 	}
 	if (rv < 0) {
-		(void)kv_fail(&err, KV_NOT_REACHABLE, "%s:%s: %s", w->host,
-			      w->port, uv_strerror(rv));
+		explain_failed_write(w, rv, &err);
 		go_down_later(w, &err);
 	}
 }

@@ -122,6 +122,12 @@ enum cutover_result failover_check_force(struct cutover *c)
 		    "the %s %s; use --force to make it primary anyway",
 		    c->st.order.back ? "source" : "target", c->st.damage);
 	}
+	if (c->st.needs_force && !c->st.old_answers) {
+		return cutover_abort(
+		    c, CUTOVER_ABORTED,
+		    "the %s still answers, so a failover needs --force: %s",
+		    c->st.order.back ? "target" : "source", c->st.old_refusal);
+	}
 	if (c->st.needs_force) {
 		return cutover_abort(
 		    c, CUTOVER_ABORTED,
@@ -293,7 +299,7 @@ enum cutover_result failover_check_facts(struct cutover *c)
 	}
 	c->st.index = f->index;
 	is_held = f->held.n > 0 || f->is_in_doubt || now.phase == ROUTE_HELD;
-	c->st.needs_force = c->st.old_answers && !is_held;
+	c->st.needs_force = cutover_old_is_alive(&c->st) && !is_held;
 	return CUTOVER_PROCEED;
 }
 

@@ -149,7 +149,7 @@ void failover_all_begin_journal(struct cutover *c)
 {
 	const struct agent_route *r = agent_find(c->agent, c->st.from);
 
-	if (!c->st.order.is_for_all || !c->st.old_answers) {
+	if (!c->st.order.is_for_all || !cutover_old_is_alive(&c->st)) {
 		return;
 	}
 	if (r == NULL || agent_lead(r) == NULL || agent_leads(r)) {

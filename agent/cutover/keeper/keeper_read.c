@@ -218,7 +218,13 @@ static void note_answers(struct keeper *k)
 	}
 	note_forced(k);
 	if (keeper_request(k) == PRIMARY_LOOK) {
-		k->ask->old_answers = k->side[mark_other(k->needed)].answers;
+		const struct keeper_side *old = &k->side[mark_other(k->needed)];
+		bool refuses =
+		    kv_err_has(&old->read.err, KV_TAG_CLIENT_REFUSED);
+
+		k->ask->old_answers = old->answers;
+		(void)snprintf(k->ask->old_refusal, sizeof k->ask->old_refusal,
+			       "%s", refuses ? old->read.err.text : "");
 	}
 }
 

@@ -3,6 +3,7 @@
 
 #include <uv.h>
 
+#include "store/net/client_cert.h"
 #include "store/store_ops.h"
 
 void failure_set_epoch(struct http_call *call)
@@ -33,6 +34,49 @@ static const char *why_not_connected(const struct http_call *call,
 	return uv_strerror(uv_translate_sys_error((int)os_errno));
 }
 
+bool failure_is_certificate_page(const struct http_call *call)
+{
+	/* "The SSL certificate error", "No required SSL certificate was sent"
+	 */
+	static const char words[] = " SSL certificate ";
+	long code = 0;
+
+	(void)curl_easy_getinfo(call->easy, CURLINFO_RESPONSE_CODE, &code);
+	return code == 400 && call->reply.n > 0 && call->reply.p[0] == '<' &&
+	       memmem(call->reply.p, call->reply.n, words, sizeof words - 1) !=
+		   NULL;
+}
+
+/* Has the server refused our certificate? */
+static bool is_refused(const struct http_call *call, CURLcode rc)
+{
+	const struct servers *s = &call->client->servers;
+
+	if (rc == CURLE_HTTP_RETURNED_ERROR ||
+	    client_cert_is_refused(s->tls.cert, call->why)) {
+		return true;
+	}
+	/* This is how curl reports the alert "certificate expired" in TLS 1.2.
+	 * If the server's certificate is at fault, it names the problem. */
+	if (strcmp(call->why, "SSL certificate verification failed") == 0) {
+		return true;
+	}
+	/* If a reset follows the alert, curl may report only the reset. It
+	 * reads the alert while it closes the connection. */
+	return rc == CURLE_SEND_ERROR && s->use_tls &&
+	       client_cert_take_alert(s->tls.cert);
+}
+
+static void set_refused(struct http_call *call)
+{
+	const struct http_client *c = call->client;
+
+	(void)kv_fail_tagged(
+	    &call->err, KV_NOT_REACHABLE, KV_TAG_CLIENT_REFUSED,
+	    "consul: %s refuses the TLS connection", c->bases[call->server]);
+	client_cert_explain(c->servers.tls.cert, &call->err);
+}
+
 void failure_translate(struct http_call *call, CURLcode rc)
 {
 	const struct http_client *c = call->client;
@@ -55,6 +99,10 @@ void failure_translate(struct http_call *call, CURLcode rc)
 				  : kv_status_text(call->data_status));
 		return;
 	}
+	if (is_refused(call, rc)) {
+		set_refused(call);
+		return;
+	}
 	if (rc == CURLE_OUT_OF_MEMORY) {
 		status = KV_NO_MEMORY;
 	} else if (is_trust(rc)) {
@@ -62,11 +110,6 @@ void failure_translate(struct http_call *call, CURLcode rc)
 		tags = KV_TAG_CERTIFICATE;
 		hint = " (the server's certificate: options ca and "
 		       "server_name)";
-	} else if (strstr(why, "alert") != NULL &&
-		   strstr(why, "certificate") != NULL) {
-		/* curl has no code for the alerts of TLS. */
-		tags = KV_TAG_CERTIFICATE;
-		hint = " (options cert and key)";
 	} else if (rc == CURLE_SSL_CONNECT_ERROR &&
 		   strstr(why, "wrong version") != NULL) {
 		tags = KV_TAG_REMEDY;

@@ -606,6 +606,8 @@ void http_finished(struct http_call *call, CURLcode rc)
 		/* When an answer ends within its header, curl takes it for a
 		 * complete one without a body. */
 		rc = CURLE_PARTIAL_FILE;
+	} else if (rc == CURLE_OK && failure_is_certificate_page(call)) {
+		rc = CURLE_HTTP_RETURNED_ERROR;
 	}
 	(void)curl_easy_getinfo(call->easy, CURLINFO_SIZE_DOWNLOAD_T, &bytes);
 	call->bytes = (uint64_t)bytes;

@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "store/net/client_cert.h"
+
 struct row {
 	int code;
 	const char *text; /* NULL: any text */
@@ -192,6 +194,11 @@ int etcd_fault_err(struct etcd_fault f, int code, const char *text,
 	unsigned tags =
 	    strstr(text, "permission denied") != NULL ? KV_TAG_RIGHTS : 0;
 
+	if (code == HTTP_CLIENT_REFUSED) {
+		return kv_fail_tagged(
+		    err, f.status, KV_TAG_CERTIFICATE | KV_TAG_CLIENT_REFUSED,
+		    "etcd: %s", text);
+	}
 	if (is_http_status(code)) {
 		return kv_fail(err, f.status, "etcd: %s: %s", text, advice);
 	}

@@ -16,6 +16,7 @@
 #include <stdio.h>
 
 #include "store/etcd/client/grpc_impl.h"
+#include "store/net/client_cert.h"
 
 #define CONNECTION_WINDOW (32 * 1024 * 1024)
 #define PING_ANSWER_MS 6000
@@ -490,19 +491,12 @@ static void wire_down_cb(void *ctx, const struct kv_err *why)
 	struct kv_err err = *why;
 
 	/* With TLS 1.3, the client's handshake succeeds before the server has
-	 * checked the client certificate. If it refuses, it closes the
-	 * connection right after that. */
-	if (g->wire_up && !g->up && strcmp(g->scheme, "https") == 0 &&
+	 * checked the client certificate. Some proxies refuse it without an
+	 * alert, but they close in the same way if no server is left. */
+	if (g->wire_up && !g->up && g->tls != NULL &&
 	    !kv_err_has(&err, KV_TAG_CERTIFICATE)) {
-		(void)kv_fail_tagged(
-		    &err, err.status, KV_TAG_CERTIFICATE,
-		    "%s: closed right after the TLS handshake (%s): "
-		    "%s",
-		    g->authority, why->text,
-		    g->has_client_cert ? "does the server accept our client "
-					 "certificate?"
-				       : "does the server require a client "
-					 "certificate (options cert and key)?");
+		kv_append(&err, ", right after the TLS handshake");
+		client_cert_explain(g->tls->cert, &err);
 	} else if (g->wire_up && !g->up && !g->heard_any &&
 		   strcmp(g->scheme, "http") == 0) {
 		(void)kv_fail_tagged(
@@ -615,7 +609,7 @@ int grpc_open(const struct grpc_params *p, struct grpc **out,
 	g->events = p->events;
 	g->ctx = p->ctx;
 	g->scheme = p->tls != NULL ? "https" : "http";
-	g->has_client_cert = p->tls != NULL && p->tls->cert != NULL;
+	g->tls = p->tls;
 	g->connect_ms = p->connect_ms;
 	g->ping_ms = p->ping_ms;
 	g->alive.fire = alive_cb;

@@ -23,7 +23,7 @@ struct grpc {
 	nghttp2_session *session;
 	char *authority;
 	const char *scheme;
-	bool has_client_cert;
+	const struct tls_config *tls; /* or NULL */
 	bool wire_up;
 	bool up;      /* the server's SETTINGS have come */
 	bool down;    /* lost: `down` was called or is about to be */

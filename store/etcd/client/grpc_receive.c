@@ -12,6 +12,7 @@
 
 #include "store/base/log.h"
 #include "store/etcd/client/grpc_impl.h"
+#include "store/net/client_cert.h"
 
 /* The longest time between two PINGs. */
 #define PING_MOST_MS (3600u * 1000)
@@ -154,6 +155,24 @@ static void close_early(struct grpc_call *call)
 	close_call(call, NGHTTP2_NO_ERROR);
 }
 
+static void take_http_status(const struct grpc *g, struct grpc_call *call)
+{
+	struct kv_err err;
+
+	call->has_status = true;
+	call->code = call->http_status;
+	(void)kv_fail(&err, KV_NOT_REACHABLE, "%s answers with HTTP status %d",
+		      g->authority, call->http_status);
+	/* nginx completes the handshake with any client certificate, and then
+	 * refuses each request. It never answers 400 for a dead server. */
+	if (call->http_status == 400 && g->tls != NULL) {
+		call->code = HTTP_CLIENT_REFUSED;
+		client_cert_explain(g->tls->cert, &err);
+	}
+	(void)snprintf(call->text, sizeof call->text, "%.*s",
+		       (int)sizeof call->text - 1, err.text);
+}
+
 /* A gRPC server always answers with HTTP status 200. Any other comes from a
  * proxy, and is followed by a web page. */
 static void on_headers(struct grpc *g, int32_t id)
@@ -165,11 +184,7 @@ static void on_headers(struct grpc *g, int32_t id)
 		return;
 	}
 	if (!call->has_status) {
-		call->has_status = true;
-		call->code = call->http_status;
-		(void)snprintf(call->text, sizeof call->text,
-			       "%s answers with HTTP status %d", g->authority,
-			       call->http_status);
+		take_http_status(g, call);
 	}
 	close_early(call);
 }
