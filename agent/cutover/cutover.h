@@ -184,7 +184,7 @@ struct cutover_status {
 	char unmarked[KV_ERR_TEXT_MAX]; /* why no mark can be used, or "" */
 	bool old_answers;		/* in LOOK */
 	bool needs_force;		/* because the old store is alive */
-	/* The error if the old store refuses our certificate, or "". */
+	/* Why the old store is alive but cannot be read, or "". */
 	char old_refusal[KV_ERR_TEXT_MAX];
 	/* Why the new primary's contents need --force, or "". */
 	char damage[KV_ERR_TEXT_MAX];

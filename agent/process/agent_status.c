@@ -133,6 +133,8 @@ void agent_status(const struct agent_route *r, struct route_status *out)
 	struct route_health own = agent_standby_health(r);
 
 	fill_status(r, out);
+	out->is_source_partly_down =
+	    roster_is_partly_down(survey_roster(&r->surveys, SURVEY_SOURCE));
 	for (enum survey_side side = 0; side < SURVEY_SIDES; side++) {
 		const struct roster *roster = survey_roster(&r->surveys, side);
 

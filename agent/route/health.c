@@ -199,7 +199,9 @@ enum wait_reason route_wait_reason(const struct route_status *s)
 		return WAIT_PAUSED;
 	}
 	if (is_source_down(s)) {
-		return s->keys > 0 ? WAIT_SOURCE_DOWN : WAIT_NONE;
+		bool may_be_lost = s->keys > 0 && !s->is_source_partly_down;
+
+		return may_be_lost ? WAIT_SOURCE_DOWN : WAIT_NONE;
 	}
 	return count_differences(s) > 0 ? WAIT_KEYS_DIFFER : WAIT_NONE;
 }

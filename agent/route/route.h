@@ -189,6 +189,8 @@ struct route_status {
 	/* For the source and the target: its stray servers, or NULL. Only the
 	 * agent fills this in. */
 	const struct roster_verdict *stray_servers[2];
+	/* Likewise: some servers of the source are down, and others work. */
+	bool is_source_partly_down;
 	struct route_health health;
 };
 

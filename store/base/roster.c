@@ -129,6 +129,22 @@ bool roster_is_asked(const struct roster *r)
 	return r != NULL && r->is_asked;
 }
 
+static bool has_standing(const struct roster *r, enum roster_standing standing)
+{
+	for (size_t i = 0; i < r->n; i++) {
+		if (r->standing[i] == standing) {
+			return true;
+		}
+	}
+	return false;
+}
+
+bool roster_is_partly_down(const struct roster *r)
+{
+	return r != NULL && has_standing(r, ROSTER_ADMITTED) &&
+	       has_standing(r, ROSTER_UNCHECKED);
+}
+
 const char *roster_complaint(const struct roster *r)
 {
 	return r == NULL || r->verdict.n_strays == 0 ? NULL : r->verdict.text;

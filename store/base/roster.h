@@ -91,6 +91,9 @@ enum roster_standing roster_standing(const struct roster *r, size_t server);
 bool roster_ask(struct roster *r);
 /* Is the verdict that roster_ask() has asked for still to come? */
 bool roster_is_asked(const struct roster *r);
+/* Did some servers answer the judge the last time, and others not? Then the
+ * store works, even if a call to it has just failed. */
+bool roster_is_partly_down(const struct roster *r);
 /* What is wrong with the servers, or NULL if they agree. */
 const char *roster_complaint(const struct roster *r);
 

@@ -162,11 +162,12 @@ static int settle_place(struct consul *c, struct kv_err *err)
 
 /* Base64 makes 4 bytes of 3. Each operation needs some bytes of the request,
  * and keys may need escapes. */
-static void set_caps(struct store *st, const struct consul *c)
+static void set_caps(struct store *st, struct consul *c)
 {
 	struct store_caps *caps = &st->caps;
 	size_t room = c->max_request - CONSUL_OPS_NEW * CONSUL_OP_BYTES;
 
+	c->max_read = c->max_request / 2;
 	st->revalidate = consul_revalidate;
 	caps->atomic = true;
 	caps->sorted_keys = true;

@@ -76,6 +76,7 @@ integration_needs() {
 	[[ $text != *get-traefik* ]] || echo get:traefik
 	[[ $text != *need_patroni* ]] || patroni_needs
 	[[ $text != *need_proxies* ]] || proxy_needs
+	[[ $text != *iptables* ]] || apt iptables
 	[[ $text != *zsh* ]] || apt zsh fish
 	[[ $text != *krb5* ]] || apt libsasl2-modules-gssapi-mit
 	[[ $text != *cmake* ]] || { echo release:kvstore && apt build-essential git; }

@@ -106,7 +106,7 @@ struct keeper_ask {
 	char
 	    retrying[KV_ERR_TEXT_MAX]; /* until `done`: the last error, or "" */
 	bool old_answers;	       /* LOOK */
-	/* LOOK: the error if the old store refuses our certificate, or "". */
+	/* LOOK: why the old store is alive but cannot be read, or "". */
 	char old_refusal[KV_ERR_TEXT_MAX];
 	/* LOOK: the side has no mark for the route, or has it only because
 	 * an agent has written it again. */

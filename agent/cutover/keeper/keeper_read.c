@@ -166,6 +166,15 @@ static void read_side(struct keeper *k, enum mark_side side)
 	}
 }
 
+static struct roster *old_roster(const struct keeper *k)
+{
+	const struct agent_route *r = agent_find(k->agent, k->cut->name);
+	enum survey_side old =
+	    k->needed == MARK_TARGET ? SURVEY_SOURCE : SURVEY_TARGET;
+
+	return r == NULL ? NULL : survey_roster(&r->surveys, old);
+}
+
 void keeper_begin_read(struct keeper *k)
 {
 	if (k->ask != NULL) {
@@ -176,6 +185,9 @@ void keeper_begin_read(struct keeper *k)
 	scope_timer_start(&k->scope, &k->timer, READ_MS, cancel_reads, k);
 	read_side(k, MARK_SOURCE);
 	read_side(k, MARK_TARGET);
+	if (keeper_request(k) == PRIMARY_LOOK) {
+		(void)roster_ask(old_roster(k)); /* for why_old_is_alive() */
+	}
 }
 
 void keeper_start_over(struct keeper *k)
@@ -205,6 +217,23 @@ static void note_forced(struct keeper *k)
 	}
 }
 
+/* What shows that the old store is alive although its read has failed, or "".
+ * A server without a leader keeps a read for longer than we wait. */
+static const char *why_old_is_alive(const struct keeper *k)
+{
+	const struct kv_err *err = &k->side[mark_other(k->needed)].read.err;
+	const struct roster *roster = old_roster(k);
+
+	if (kv_err_has(err, KV_TAG_CLIENT_REFUSED)) {
+		return err->text;
+	}
+	if (err->status == KV_TIMED_OUT && !roster_is_asked(roster) &&
+	    roster_is_partly_down(roster)) {
+		return "only some of its servers are down";
+	}
+	return "";
+}
+
 static void note_answers(struct keeper *k)
 {
 	/* Both sides, since a switch may follow that changes which is old. */
@@ -218,13 +247,9 @@ static void note_answers(struct keeper *k)
 	}
 	note_forced(k);
 	if (keeper_request(k) == PRIMARY_LOOK) {
-		const struct keeper_side *old = &k->side[mark_other(k->needed)];
-		bool refuses =
-		    kv_err_has(&old->read.err, KV_TAG_CLIENT_REFUSED);
-
-		k->ask->old_answers = old->answers;
+		k->ask->old_answers = k->side[mark_other(k->needed)].answers;
 		(void)snprintf(k->ask->old_refusal, sizeof k->ask->old_refusal,
-			       "%s", refuses ? old->read.err.text : "");
+			       "%s", why_old_is_alive(k));
 	}
 }
 

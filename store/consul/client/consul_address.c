@@ -126,15 +126,25 @@ void address_release(struct http_call *call)
 	call->addresses = NULL;
 }
 
-void address_failed(struct http_call *call, CURLcode rc)
+void address_avoid(const struct http_call *call)
 {
 	struct http_host *host = host_of(call);
 
 	/* Only the first of several calls that have met the same address. */
-	if (rc == CURLE_OPERATION_TIMEDOUT && host->known) {
+	if (host->known) {
 		resolved_note_silent(
 		    &host->resolved,
 		    call->client->servers.all[call->server].host, 0);
+	}
+	host->known = false;
+}
+
+void address_failed(struct http_call *call, CURLcode rc)
+{
+	struct http_host *host = host_of(call);
+
+	if (rc == CURLE_OPERATION_TIMEDOUT) {
+		address_avoid(call);
 	}
 	host->known = false;
 	if (rc != CURLE_COULDNT_RESOLVE_HOST) {

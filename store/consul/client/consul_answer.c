@@ -42,6 +42,66 @@ bool http_lacks_rights(const struct http_call *call)
 	return call->code == 403 && says(call, "Permission denied");
 }
 
+enum http_excess http_excess_of(const struct http_call *call)
+{
+	if (call->code != 413) {
+		return HTTP_EXCESS_NONE;
+	}
+	if (says(call, "Value for key")) {
+		return HTTP_EXCESS_VALUE;
+	}
+	return says(call, "too many operations") ? HTTP_EXCESS_OPS
+						 : HTTP_EXCESS_BYTES;
+}
+
+/* Consul also uses status 500 for requests that every server would refuse. */
+static bool blames_request(const struct http_call *call)
+{
+	static const char *const texts[] = {
+	    "Permission denied",	 "ACL not found",   "invalid key name",
+	    "invalid session",		 "Invalid Session", "session lookup",
+	    "Missing node registration", "does not exist"};
+
+	for (size_t i = 0; i < KV_COUNT(texts); i++) {
+		if (call->code == 500 && says(call, texts[i])) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Could the error come from another datacenter? An agent puts "rpc error"
+ * before the errors of requests that it has forwarded. */
+static bool may_be_remote(const struct http_call *call)
+{
+	if (memmem(call->path.p, call->path.n, "dc=", 3) == NULL) {
+		return false;
+	}
+	return call->head.no_leader || says(call, "rpc error") ||
+	       says(call, "No path to datacenter") || says(call, "Remote DC");
+}
+
+/* Has the roster found that other servers work, and this one does not? */
+static bool do_only_others_work(const struct http_call *call)
+{
+	const struct servers *s = &call->client->servers;
+
+	return roster_is_partly_down(s->roster) &&
+	       servers_standing(s, call->server) != ROSTER_ADMITTED;
+}
+
+bool http_is_unavailable(const struct http_call *call)
+{
+	bool is_result = call->code == 200 || call->code == 404;
+	bool has_failed = is_result ? call->head.no_leader : call->code >= 500;
+
+	if (!has_failed || call->oversized || http_is_limited(call) ||
+	    blames_request(call)) {
+		return false;
+	}
+	return !may_be_remote(call) || do_only_others_work(call);
+}
+
 /* Does the server not know the token yet, because it has just started? */
 static bool is_starting(const struct http_call *call)
 {
@@ -110,7 +170,7 @@ static const char *said(const struct http_call *call, char *buf, size_t cap)
 
 int http_check(struct http_call *call, bool empty_ok)
 {
-	const struct http_client *c = call->client;
+	const char *server = call->client->bases[call->server];
 	bool wrote = call->mutates && !call->probing;
 	char text[SLICE_PRINT_MAX];
 	int status;
@@ -121,7 +181,7 @@ int http_check(struct http_call *call, bool empty_ok)
 	if (call->code == 200 && is_page(call)) {
 		status = wrote ? KV_UNKNOWN_OUTCOME : KV_BROKEN;
 		return kv_fail(&call->err, status, "consul: %s answers %s",
-			       c->bases[c->cur], said(call, text, sizeof text));
+			       server, said(call, text, sizeof text));
 	}
 	empty_ok = empty_ok && !is_page(call);
 	if (call->code == 200 || (call->code == 404 && empty_ok)) {
@@ -130,7 +190,7 @@ int http_check(struct http_call *call, bool empty_ok)
 		}
 		status = wrote ? KV_UNKNOWN_OUTCOME : KV_NOT_REACHABLE;
 		return kv_fail(&call->err, status, "consul: %s has no leader",
-			       c->bases[c->cur]);
+			       server);
 	}
 	if (call->code == 400 && says(call, "Consul Enterprise feature")) {
 		return kv_fail(
@@ -138,19 +198,18 @@ int http_check(struct http_call *call, bool empty_ok)
 		    "consul: %s is not Consul Enterprise, and has no "
 		    "namespaces or partitions: remove the options "
 		    "namespace and partition from the URI",
-		    c->bases[c->cur]);
+		    server);
 	}
 	if (call->code == 400 && says(call, "HTTPS")) {
 		return kv_fail(&call->err, KV_BROKEN,
-			       "consul: %s uses TLS; write consuls://",
-			       c->bases[c->cur]);
+			       "consul: %s uses TLS; write consuls://", server);
 	}
 	if (http_is_limited(call)) {
 		return kv_fail(
 		    &call->err, KV_NOT_REACHABLE,
 		    "consul: %s answers %ld: a rate limit is blocking all "
 		    "requests; raise its rpc_rate or request_limits",
-		    c->bases[c->cur], call->code);
+		    server, call->code);
 	}
 	if (is_starting(call)) {
 		status = KV_NOT_REACHABLE;
@@ -166,6 +225,6 @@ int http_check(struct http_call *call, bool empty_ok)
 	return kv_fail_tagged(&call->err, status,
 			      says(call, "Permission denied") ? KV_TAG_RIGHTS
 							      : 0,
-			      "consul: %s answers %ld: %s", c->bases[c->cur],
-			      call->code, said(call, text, sizeof text));
+			      "consul: %s answers %ld: %s", server, call->code,
+			      said(call, text, sizeof text));
 }

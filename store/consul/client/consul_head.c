@@ -48,6 +48,9 @@ void http_take_line(struct http_head *h, struct slice line)
 	if (value.p != NULL) {
 		h->index = number_of(value);
 	}
+	if (slice_eq(value_of(line, "Connection"), slice_str("close"))) {
+		h->closes = true;
+	}
 	value = value_of(line, "X-Consul-KnownLeader");
 	if (value.p != NULL) {
 		h->no_leader = slice_eq(value, slice_str("false"));

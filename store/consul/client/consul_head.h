@@ -9,6 +9,7 @@ struct http_head {
 	bool whole;	/* the empty line that ends the header has come */
 	uint64_t index; /* X-Consul-Index; 0: missing, or not a number */
 	bool no_leader; /* X-Consul-KnownLeader is false */
+	bool closes;	/* "Connection: close" */
 };
 
 /* Takes the next header line, with the "\r\n" at its end. */

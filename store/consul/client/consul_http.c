@@ -186,6 +186,9 @@ static size_t on_header(char *line, size_t size, size_t n, void *ctx)
 
 	note_moved(call);
 	http_take_line(&call->head, slice_of(line, size * n));
+	if (call->head.whole && call->head.closes) {
+		loop_expect_close(call);
+	}
 	return size * n;
 }
 
@@ -326,6 +329,7 @@ static void set_all(struct http_call *call)
 	SET(call, CURLOPT_HEADERFUNCTION, on_header);
 	SET(call, CURLOPT_HEADERDATA, call);
 	SET(call, CURLOPT_CONNECTTIMEOUT_MS, (long)connect_ms(c));
+	SET(call, CURLOPT_MAXAGE_CONN, HTTP_IDLE_S);
 	SET(call, CURLOPT_TCP_KEEPALIVE, 1L);
 	SET(call, CURLOPT_TCP_KEEPIDLE, 15L);
 	SET(call, CURLOPT_TCP_KEEPINTVL, 5L);
@@ -339,10 +343,20 @@ static void set_all(struct http_call *call)
 	loop_watch_sockets(call);
 }
 
+/* A write cannot be repeated at another server. So a read goes ahead of it,
+ * until the server is known to work. */
+static bool must_find_server(const struct http_call *call)
+{
+	const struct http_client *c = call->client;
+
+	return call->mutates && c->servers.n > 1 && !c->is_available;
+}
+
 /* Starts one attempt. False: it could not begin, and call->err says why. */
 static bool attempt(struct http_call *call)
 {
 	call->body_at = 0;
+	call->code = 0;
 	call->reply.n = 0;
 	call->too_long = false;
 	call->needs_lookup = false;
@@ -350,7 +364,7 @@ static bool attempt(struct http_call *call)
 	call->data_status = KV_OK;
 	call->why[0] = '\0';
 	call->was_strict = call->client->strict && call->strict_path.n > 0;
-	call->probing = place_needs_probe(call);
+	call->probing = place_needs_probe(call) || must_find_server(call);
 	call->server = call->client->cur;
 	call->born = call->client->epoch;
 	call->easy = curl_easy_init();
@@ -426,6 +440,7 @@ void http_start(struct http_client *c, struct http_call *call)
 	call->looked_up = false;
 	call->code = 0;
 	place_operations(call);
+	call->body_bytes = call->body.n;
 	buf_end(&call->path);
 	list_init(&call->link);
 	list_init(&call->turn);
@@ -530,7 +545,7 @@ static bool try_if_denied(struct http_call *call)
 	return attempt_again(call);
 }
 
-/* The probe was answered. If the server took the namespace, the transaction
+/* The probe was answered. If the server has accepted it, the request
  * follows; otherwise the call ends with the probe's error. The token need not
  * have rights to the probe's key. */
 static bool try_after_probe(struct http_call *call)
@@ -539,7 +554,7 @@ static bool try_after_probe(struct http_call *call)
 	    (!http_lacks_rights(call) && http_check(call, true) != KV_OK)) {
 		return false;
 	}
-	if (call->server == call->client->cur) {
+	if (place_needs_probe(call) && call->server == call->client->cur) {
 		call->client->enterprise_epoch = call->client->epoch;
 	}
 	call->code = 0;
@@ -549,16 +564,33 @@ static bool try_after_probe(struct http_call *call)
 /* True: the server's answer has led to another attempt. */
 static bool try_after_answer(struct http_call *call)
 {
+	if (http_is_unavailable(call) && try_next(call)) {
+		return true;
+	}
 	return try_secrets(call) || try_strict(call) || try_if_denied(call) ||
 	       try_after_probe(call);
 }
 
-/* The first connection of an epoch that fails begins a new epoch, with the next
- * server. */
-static void on_failure(struct http_call *call, CURLcode rc, uint64_t epoch)
+/* Begins a new epoch at the next server, unless another call that failed there
+ * has done so. */
+static void leave_server(const struct http_call *call, uint64_t epoch)
 {
 	struct http_client *c = call->client;
+	bool is_first =
+	    c->servers.n > 1 ? call->server == c->cur : epoch == c->epoch;
 
+	c->failed_ms = sched_now(c->sched);
+	loop_drop_idle(call);
+	if (is_first) {
+		http_raise(c);
+		c->is_available = false;
+		c->cur = (c->cur + 1) % c->servers.n;
+		c->line = (struct consul_line){0};
+	}
+}
+
+static void on_failure(struct http_call *call, CURLcode rc, uint64_t epoch)
+{
 	failure_translate(call, rc);
 	if (call->wrong_epoch || call->data_status != KV_OK ||
 	    call->err.status == KV_NO_MEMORY) {
@@ -568,13 +600,8 @@ static void on_failure(struct http_call *call, CURLcode rc, uint64_t epoch)
 		call->attempts++; /* the server was not tried */
 		return;
 	}
-	c->failed_ms = sched_now(c->sched);
 	address_failed(call, rc);
-	if (epoch == c->epoch) {
-		http_raise(c);
-		c->cur = (c->cur + 1) % c->servers.n;
-		c->line = (struct consul_line){0};
-	}
+	leave_server(call, epoch);
 }
 
 /* Counts a complete answer in the estimate of the line. libcurl takes its
@@ -597,6 +624,23 @@ static void note_line(const struct http_call *call)
 		  call->values ? call->bytes : 0);
 }
 
+static void on_answer(struct http_call *call, uint64_t epoch)
+{
+	(void)curl_easy_getinfo(call->easy, CURLINFO_RESPONSE_CODE,
+				&call->code);
+	call->epoch = epoch;
+	kv_err_clear(&call->err);
+	if (http_is_unavailable(call)) {
+		address_avoid(call);
+		leave_server(call, epoch);
+		return;
+	}
+	call->client->is_available |= call->server == call->client->cur;
+	call->client->served |= call->code == 200;
+	note_line(call);
+	loop_note_answer(call);
+}
+
 void http_finished(struct http_call *call, CURLcode rc)
 {
 	uint64_t epoch = loop_epoch_of(call);
@@ -613,13 +657,7 @@ void http_finished(struct http_call *call, CURLcode rc)
 	call->bytes = (uint64_t)bytes;
 	call->client->bytes += call->bytes;
 	if (rc == CURLE_OK) {
-		(void)curl_easy_getinfo(call->easy, CURLINFO_RESPONSE_CODE,
-					&call->code);
-		call->epoch = epoch;
-		call->client->served |= call->code == 200;
-		kv_err_clear(&call->err);
-		note_line(call);
-		loop_note_answer(call);
+		on_answer(call, epoch);
 	} else {
 		on_failure(call, rc, epoch);
 	}

@@ -22,14 +22,20 @@
  * through for the client's timeout.
  *
  * Epochs: connections are kept and used again. The client's `epoch` grows by
- * one whenever a server closes a connection or a call fails on its way. A call
- * with need_epoch belongs to that epoch: its body is not sent in a later one,
- * and when it is a read that is under way, it fails as soon as the epoch ends.
+ * one whenever a server closes a connection without notice, or a call fails on
+ * its way. A call with need_epoch belongs to that epoch: its body is not sent
+ * in a later one, and when it is a read that is under way, it fails as soon as
+ * the epoch ends.
  *
- * Errors: a call that was surely not sent is tried at the next server. When a
- * call that mutates fails with KV_NOT_REACHABLE, KV_TIMED_OUT or KV_DENIED, the
- * server has surely not done it; when nobody can know, the error is
- * KV_UNKNOWN_OUTCOME. */
+ * Servers: if a call fails on its way, or its answer means "unavailable"
+ * (http_is_unavailable), a new epoch begins at the next server. A single
+ * address gets new connections, because a balancer may then choose another
+ * member.
+ *
+ * Errors: a read, or a call that was surely not sent, is tried at the next
+ * server. When a call that mutates fails with KV_NOT_REACHABLE, KV_TIMED_OUT or
+ * KV_DENIED, the server has surely not done it; when nobody can know, the error
+ * is KV_UNKNOWN_OUTCOME. */
 #ifndef KV_CONSUL_HTTP_H
 #define KV_CONSUL_HTTP_H
 
@@ -52,6 +58,10 @@ struct http_socket; /* private to consul_loop.c */
 #define HTTP_WAIT_SHORT_MS 2000
 /* The longest wait. Servers and proxies often end an answer after 30 s. */
 #define HTTP_WAIT_LONG_MS 25000
+/* A connection that is idle for this long is closed when the next call begins.
+ * Otherwise a proxy would close it, which looks like a restart of the server.
+ */
+#define HTTP_IDLE_S 20L
 /* Connections for calls that do not wait: HTTP_CONNECTIONS_MORE while fewer
  * than HTTP_WAITS_LONG calls wait, else HTTP_CONNECTIONS. */
 #define HTTP_CONNECTIONS 16
@@ -130,6 +140,7 @@ struct http_client {
 	uint64_t bytes;	    /* of all bodies received, as packed as they came */
 	uint64_t moved_ms;  /* when any call last sent or received something */
 	bool served;	    /* a call was answered with success */
+	bool is_available;  /* the server in use has shown that it is */
 	uint64_t failed_ms; /* when a call last failed on its way; 0: never */
 	struct consul_line line; /* estimate for the server in use */
 	bool curl_up;		 /* curl_global_init has succeeded */
@@ -176,8 +187,9 @@ struct http_call {
 	void *ctx;
 	/* out, set when `done` is called */
 	struct kv_err err;
-	bool too_long; /* the reply is longer than max_reply */
-	long code;     /* the HTTP status, when err is KV_OK */
+	size_t body_bytes; /* the length that `body` had */
+	bool too_long;	   /* the reply is longer than max_reply */
+	long code;	   /* the HTTP status, when err is KV_OK */
 	struct consul_buf reply;
 	struct http_head head;
 	uint64_t bytes; /* length of the body, as packed as it came */
@@ -248,6 +260,18 @@ bool http_is_refused(const struct http_call *call);
 /* Does that refusal show that the server needs every strict_path? */
 bool http_demands_strict(const struct http_call *call);
 
+/* Does the answer mean that this server cannot serve, while another one may? */
+bool http_is_unavailable(const struct http_call *call);
+
+/* What was too large, if the server or a proxy has answered 413. */
+enum http_excess {
+	HTTP_EXCESS_NONE,
+	HTTP_EXCESS_OPS,
+	HTTP_EXCESS_VALUE,
+	HTTP_EXCESS_BYTES /* of the whole request */
+};
+enum http_excess http_excess_of(const struct http_call *call);
+
 /* Did a rate limit refuse the call? Then it was not done. */
 bool http_is_limited(const struct http_call *call);
 /* Adjusts the pace after any other answer. */
@@ -262,7 +286,7 @@ void place_operations(struct http_call *call);
 /* Is the call a transaction with a namespace, for a server that is not yet
  * known to have namespaces? */
 bool place_needs_probe(const struct http_call *call);
-/* Appends the path of the read that finds that out. */
+/* Appends the path of the read that finds that out. It has the call's query. */
 void place_probe_path(const struct http_call *call, struct consul_buf *b);
 
 /* For http_call.done: returns the status that the answer stands for, and sets

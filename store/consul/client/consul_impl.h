@@ -59,6 +59,7 @@ struct consul {
 	char *ns;
 	char *partition;
 	size_t max_request; /* the server's txn_max_req_len */
+	size_t max_read;    /* bytes of a transaction that reads */
 	uint32_t txn_ops;   /* operations that a transaction takes */
 	/* average value of the latest keys, in bytes; 0: not known */
 	size_t pair_size;

@@ -34,11 +34,12 @@ struct http_socket {
 	curl_socket_t fd;
 	size_t server; /* its number */
 	union address peer;
-	ino_t inode;	  /* tells it from a later file with the same number */
-	uint64_t opened;  /* the epoch when it was opened */
-	uint64_t epoch;	  /* the last epoch in which it was alive */
-	bool ended_by_us; /* we close it */
-	bool answered;	  /* it has brought an answer */
+	ino_t inode;	 /* tells it from a later file with the same number */
+	uint64_t opened; /* the epoch when it was opened */
+	uint64_t epoch;	 /* the last epoch in which it was alive */
+	bool ends_as_planned; /* we close it, or were given notice */
+	bool answered;	      /* it has brought an answer */
+	uint64_t answered_ms; /* the last time */
 	struct http_poll *poll;
 };
 
@@ -153,7 +154,7 @@ static curl_socket_t on_open(void *ctx, curlsocktype purpose KV_UNUSED,
 	p->fd = s->fd;
 	s->poll = p;
 	s->server = call->server;
-	s->ended_by_us = call->oversized;
+	s->ends_as_planned = call->oversized;
 	s->inode = inode_of(s->fd);
 	memcpy(&s->peer, &address->addr,
 	       KV_MIN(address->addrlen, sizeof s->peer));
@@ -199,7 +200,7 @@ void loop_drop_moved(struct http_client *c, size_t server)
 		    kv_container_of(l, struct http_socket, link);
 
 		if (is_open_to(s, server) && !addresses_have(now, &s->peer)) {
-			s->ended_by_us = true;
+			s->ends_as_planned = true;
 			(void)shutdown(s->fd, SHUT_RDWR);
 		}
 	}
@@ -210,7 +211,7 @@ void loop_drop_moved(struct http_client *c, size_t server)
 static bool has_server_left(const struct http_client *c,
 			    const struct http_socket *s)
 {
-	return s->answered && !c->we_close && !s->ended_by_us &&
+	return s->answered && !c->we_close && !s->ends_as_planned &&
 	       loop_peer_left(s->fd);
 }
 
@@ -290,7 +291,7 @@ void loop_leave(const struct http_call *call)
 	struct http_socket *s = socket_of(call);
 
 	if (s != NULL) {
-		s->ended_by_us = true;
+		s->ends_as_planned = true;
 	}
 }
 
@@ -300,6 +301,62 @@ void loop_note_answer(const struct http_call *call)
 
 	if (s != NULL) {
 		s->answered = true;
+		s->answered_ms = sched_now(call->client->sched);
+	}
+}
+
+/* -1: it is not known. */
+static long local_port_of(const struct http_socket *s)
+{
+	union address a = {0};
+	socklen_t n = sizeof a;
+
+	if (getsockname(s->fd, &a.any, &n) != 0) {
+		return -1;
+	}
+	return ntohs(a.any.sa_family == AF_INET6 ? a.v6.sin6_port
+						 : a.v4.sin_port);
+}
+
+/* During a transfer, curl names the port of its connection, but not the socket.
+ */
+void loop_expect_close(const struct http_call *call)
+{
+	struct http_client *c = call->client;
+	long port = 0;
+
+	(void)curl_easy_getinfo(call->easy, CURLINFO_LOCAL_PORT, &port);
+	for (struct list *l = c->sockets.next; l != &c->sockets; l = l->next) {
+		struct http_socket *s =
+		    kv_container_of(l, struct http_socket, link);
+
+		if (s->server == call->server && local_port_of(s) == port) {
+			s->ends_as_planned = true;
+		}
+	}
+}
+
+/* curl watches a connection only while a transfer uses it. */
+static bool is_idle(const struct http_socket *s)
+{
+	return !s->poll->live ||
+	       uv_is_active((const uv_handle_t *)&s->poll->poll) == 0;
+}
+
+void loop_drop_idle(const struct http_call *call)
+{
+	struct http_client *c = call->client;
+	const struct http_socket *own = socket_of(call);
+
+	for (struct list *l = c->sockets.next; l != &c->sockets; l = l->next) {
+		struct http_socket *s =
+		    kv_container_of(l, struct http_socket, link);
+		bool works = s != own && s->answered_ms > call->sent_ms;
+
+		if (!works && is_idle(s) && is_open_to(s, call->server)) {
+			s->ends_as_planned = true;
+			(void)shutdown(s->fd, SHUT_RDWR);
+		}
 	}
 }
 

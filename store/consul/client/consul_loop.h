@@ -16,6 +16,14 @@ uint64_t loop_epoch_of(const struct http_call *call);
  * closes it later. */
 void loop_leave(const struct http_call *call);
 
+/* Notes that the answer under way is announced as the last on its connection.
+ * Proxies do that after some number of requests, and it is no break. */
+void loop_expect_close(const struct http_call *call);
+
+/* Ends the idle connections to the server of a failed call, except those that
+ * have worked since it was sent. A balancer keeps each at the same member. */
+void loop_drop_idle(const struct http_call *call);
+
 /* Notes that the call's connection has brought an answer. */
 void loop_note_answer(const struct http_call *call);
 
@@ -41,6 +49,9 @@ bool address_init(struct http_client *c) KV_MUSTCHECK;
 /* Gives the attempt to curl, if necessary after a lookup of at most
  * `timeout_ms`. False: no memory. */
 bool address_submit(struct http_call *call, uint64_t timeout_ms) KV_MUSTCHECK;
+/* The server accepts connections, but does not serve: the next attempt prefers
+ * another address of its name. */
+void address_avoid(const struct http_call *call);
 /* The attempt has failed on its way: the next one looks the name up again. */
 void address_failed(struct http_call *call, CURLcode rc);
 /* Frees what address_submit has added to the call. */

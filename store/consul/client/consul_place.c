@@ -78,8 +78,9 @@ bool place_needs_probe(const struct http_call *call)
 
 void place_probe_path(const struct http_call *call, struct consul_buf *b)
 {
-	size_t n = strlen(txn_path);
+	const char *query = strchr((const char *)call->path.p, '?');
 
+	PRE(query != NULL);
 	buf_str(b, "/v1/kv/kvmirror-no-such-key?keys&");
-	buf_add(b, call->path.p + n, call->path.n - n);
+	buf_str(b, query + 1);
 }

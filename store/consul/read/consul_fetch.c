@@ -4,7 +4,7 @@
  *   lane: [items from..to] --> txn --> all there: results
  *                           ^      `-> some missing or denied: marked --.
  *                           |------------------ the others again <------'
- *                           `-- half of them <-- the answer is too long
+ *                           `-- half of them <-- too large, or its answer is
  *
  * If the server refuses a whole transaction, the names that are to blame count
  * as hidden (consul_search.h), and the others are read again.
@@ -162,8 +162,7 @@ static bool next_items(struct fetch_lane *lane)
 	lane->from = f->next;
 	while (f->next < f->n && f->next - lane->from < limit) {
 		bytes += item_bytes(&f->items[f->next]);
-		if (f->next > lane->from &&
-		    bytes > f->consul->max_request / 2) {
+		if (f->next > lane->from && bytes > f->consul->max_read) {
 			break;
 		}
 		f->next++;
@@ -429,17 +428,25 @@ static void take_answer(struct fetch_lane *lane)
 	arena_free(&scratch);
 }
 
-/* 413: the server takes fewer operations than we thought. */
-static bool is_too_many(struct fetch *f, const struct http_call *call)
+/* The request was too large: reads half as many items. The limit follows from
+ * what was sent, because several lanes may be refused at the same time. */
+static void split_request(struct fetch_lane *lane)
 {
-	struct consul *c = f->consul;
+	struct consul *c = lane->fetch->consul;
+	struct consul_item *first = &lane->fetch->items[lane->from];
+	size_t n = lane->to - lane->from;
 
-	if (call->err.status != KV_OK || call->code != 413 ||
-	    c->txn_ops <= CONSUL_OPS_OLD) {
-		return false;
+	if (n == 1) {
+		consul_note_refused(c, first->key, true);
+		hide_refused(first);
+		return;
 	}
-	consul_set_ops(c, CONSUL_OPS_OLD);
-	return true;
+	if (http_excess_of(&lane->call) == HTTP_EXCESS_OPS) {
+		consul_set_ops(c, CONSUL_OPS_OLD);
+	} else {
+		c->max_read = KV_MIN(c->max_read, lane->call.body_bytes / 2);
+	}
+	lane->to = lane->from + n / 2;
 }
 
 /* No lane has anything left to do. */
@@ -535,13 +542,8 @@ static void on_answer(struct http_call *call)
 		search_lane(lane);
 		return;
 	}
-	if (is_too_many(f, call)) {
-		struct kv_err err;
-
-		(void)kv_fail(&err, KV_NOT_REACHABLE,
-			      "consul: the server allows fewer operations in a "
-			      "transaction than were sent");
-		fail_fetch(f, &err);
+	if (http_excess_of(call) != HTTP_EXCESS_NONE) {
+		split_request(lane);
 	} else if (call->too_long && f->kind == FETCH_GET) {
 		ask_fewer(lane);
 	} else if (call->code == 409 && call->err.status == KV_OK) {

@@ -301,20 +301,31 @@ static void take_answer(struct consul_writing *w)
 	}
 }
 
-/* 413: too many operations, a value that is too large, or too many bytes.
- * Nothing was done. */
+/* The server or a proxy takes less than option txn_max_bytes says. The limit
+ * follows from what was sent, because several writes may be refused at the same
+ * time. */
+static void lower_max_bytes(struct consul_writing *w)
+{
+	struct store *st = w->c->st;
+	size_t decoded = w->call.body_bytes / 4 * 3;
+
+	/* With a fence, max_bytes also limits a single value, so a guess would
+	 * refuse values that fit. */
+	if (st->fence == NULL) {
+		st->caps.max_bytes = KV_MIN(st->caps.max_bytes, decoded / 2);
+	}
+}
+
+/* 413: nothing was done. */
 static void fail_too_large(struct consul_writing *w)
 {
-	struct store_caps *caps = &w->c->st->caps;
 	const struct http_call *call = &w->call;
+	enum http_excess excess = http_excess_of(call);
 
-	if (memmem(call->reply.p, call->reply.n, "too many operations", 19) !=
-	    NULL) {
+	if (excess == HTTP_EXCESS_OPS) {
 		consul_set_ops(w->c, CONSUL_OPS_OLD);
-	} else if (w->req->n_ops > 1 &&
-		   caps->max_bytes > CONSUL_MAX_REQUEST / 4) {
-		/* The server takes less than option txn_max_bytes says. */
-		caps->max_bytes /= 2;
+	} else if (excess == HTTP_EXCESS_BYTES && w->req->n_ops > 1) {
+		lower_max_bytes(w);
 	}
 	consul_write_fail(w, &call->err);
 }

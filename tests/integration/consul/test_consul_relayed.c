@@ -15,6 +15,7 @@ struct world {
 	struct ew e;
 	struct http_relay relay;
 	struct store *st;
+	const char *answer; /* of answer_with() */
 	unsigned refused;
 	unsigned placed;	/* operations that named the namespace */
 	unsigned waits, checks; /* blocking queries, and reads of the index */
@@ -465,6 +466,126 @@ static void a_missing_node_is_final_only_in_another_datacenter(void **state)
 	}
 }
 
+/* ---- servers that cannot serve ------------------------------------------- */
+
+static const char *answer_with(void *ctx, const char *request KV_UNUSED)
+{
+	const struct world *w = ctx;
+
+	return w->answer;
+}
+
+/* Lists the relay, and then the server itself. */
+static void open_two_servers(struct world *w, const char *options)
+{
+	char rest[128];
+
+	world_open(w);
+	(void)snprintf(rest, sizeof rest, ",127.0.0.1:%d/two%s",
+		       consul_server_port(server), options);
+	world_store(w, rest);
+	w->relay.instead = answer_with;
+}
+
+static void only_an_unavailable_server_is_left(void **state)
+{
+	static const struct {
+		const char *options;
+		const char *answer;
+		bool is_left;
+	} cases[] = {
+	    {"", "500 E\nNo cluster leader", true},
+	    {"", "500 E\nrpc error making call: EOF", true},
+	    {"", "504 E\n<html>", true},
+	    {"", "500 E\nrpc error making call: ACL not found", false},
+	    {"", "500 E\ninvalid session", false},
+	    {"?timeout_ms=2s", "503 E\nrate limit exceeded", false},
+	    {"?dc=dc1", "500 E\nNo cluster leader", true},
+	    {"?dc=dc1", "500 E\nNo known Consul servers", true},
+	    {"?dc=dc1", "502 E\n<html>", true},
+	    {"?dc=dc1", "500 E\nNo path to datacenter", false},
+	    {"?dc=dc1", "500 E\nrpc error making call: No cluster leader",
+	     false},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < KV_COUNT(cases); i++) {
+		struct kv_err err;
+		struct world w;
+
+		open_two_servers(&w, cases[i].options);
+		w.answer = cases[i].answer;
+		err = ew_get(&w.e, w.st, "/none");
+		if ((err.status == KV_KEY_NOT_FOUND) != cases[i].is_left) {
+			fail_msg("%s: %s", w.answer, err.text);
+		}
+		world_close(&w);
+	}
+}
+
+static const char *answer_puts_with(void *ctx, const char *request)
+{
+	const struct world *w = ctx;
+
+	return strstr(request, "\"Verb\":\"set\"") != NULL ? w->answer : NULL;
+}
+
+static void a_write_is_not_repeated_at_the_next_server(void **state)
+{
+	struct world w;
+
+	(void)state;
+	open_two_servers(&w, "");
+	w.relay.instead = answer_puts_with;
+	w.answer = "502 Bad Gateway\n<html>";
+	CHECK_STATUS(ew_put(&w.e, w.st, "/k", slice_str("1")),
+		     KV_UNKNOWN_OUTCOME);
+	CHECK_STATUS(ew_get(&w.e, w.st, "/k"), KV_KEY_NOT_FOUND);
+	CHECK_STATUS(ew_put(&w.e, w.st, "/k", slice_str("1")), KV_OK);
+	world_close(&w);
+}
+
+/* ---- size limits --------------------------------------------------------- */
+
+/* Returns max_bytes after four simultaneous writes of 300 KB were refused. */
+static size_t limit_after(const char *answer)
+{
+	struct store_write writes[4];
+	bool done[KV_COUNT(writes)] = {0};
+	struct arena a = {0};
+	struct world w;
+	size_t limit;
+
+	world_open(&w);
+	w.relay.instead = answer_puts_with;
+	w.answer = answer;
+	world_store(&w, "/sizes");
+	for (size_t i = 0; i < KV_COUNT(writes); i++) {
+		writes[i] =
+		    (struct store_write){.ops = ew_ops(&a, "/d", 0, 3, 100000),
+					 .n_ops = 3,
+					 .cb = ew_write_cb,
+					 .data = &done[i]};
+		CHECK(store_write(w.st, &writes[i]) == KV_OK);
+	}
+	for (size_t i = 0; i < KV_COUNT(writes); i++) {
+		test_loop_until(&w.e.loop, &done[i]);
+		CHECK_STATUS(writes[i].err, KV_TOO_LARGE);
+	}
+	limit = store_capabilities(w.st)->max_bytes;
+	arena_free(&a);
+	world_close(&w);
+	return limit;
+}
+
+static void a_limit_follows_from_what_was_sent(void **state)
+{
+	(void)state;
+	assert_in_range(limit_after("413 E\n<html>"), 150000, 151000);
+	assert_true(limit_after("413 E\nValue for key \"k\" is too large") >
+		    300000);
+}
+
 /* ---- rate limits --------------------------------------------------------- */
 
 #define LEADER_LIMIT                                                           \
@@ -805,6 +926,9 @@ int main(void)
 	    cmocka_unit_test(only_enterprise_has_namespaces),
 	    cmocka_unit_test(
 		a_missing_node_is_final_only_in_another_datacenter),
+	    cmocka_unit_test(only_an_unavailable_server_is_left),
+	    cmocka_unit_test(a_write_is_not_repeated_at_the_next_server),
+	    cmocka_unit_test(a_limit_follows_from_what_was_sent),
 	    cmocka_unit_test(a_refused_call_is_repeated),
 	    cmocka_unit_test(a_limit_that_lets_nothing_through),
 	    cmocka_unit_test(all_arrives_behind_rpc_rate),
