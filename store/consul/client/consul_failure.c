@@ -47,6 +47,14 @@ bool failure_is_certificate_page(const struct http_call *call)
 		   NULL;
 }
 
+/* If a reset follows an alert, curl may report only the reset. It reads the
+ * alert while it closes the connection, and its next handshake discards it. */
+void failure_note_close(struct http_client *c, size_t server)
+{
+	c->hosts[server].has_alert =
+	    c->servers.use_tls && client_cert_take_alert(c->servers.tls.cert);
+}
+
 /* Has the server refused our certificate? */
 static bool is_refused(const struct http_call *call, CURLcode rc)
 {
@@ -61,10 +69,8 @@ static bool is_refused(const struct http_call *call, CURLcode rc)
 	if (strcmp(call->why, "SSL certificate verification failed") == 0) {
 		return true;
 	}
-	/* If a reset follows the alert, curl may report only the reset. It
-	 * reads the alert while it closes the connection. */
-	return rc == CURLE_SEND_ERROR && s->use_tls &&
-	       client_cert_take_alert(s->tls.cert);
+	return rc == CURLE_SEND_ERROR &&
+	       call->client->hosts[call->server].has_alert;
 }
 
 static void set_refused(struct http_call *call)

@@ -10,6 +10,8 @@ void failure_set_epoch(struct http_call *call);
 /* Is the answer the page with which nginx refuses a client certificate? Pass
  * CURLE_HTTP_RETURNED_ERROR to failure_translate() then. */
 bool failure_is_certificate_page(const struct http_call *call);
+/* Call this when curl closes a connection to that server. */
+void failure_note_close(struct http_client *c, size_t server);
 /* Sets call->err for curl's code. */
 void failure_translate(struct http_call *call, CURLcode rc);
 /* When a write may have reached the server, and there is no answer, nobody

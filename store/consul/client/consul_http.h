@@ -91,6 +91,9 @@ struct http_host {
 	bool is_name; /* and not an IP address */
 	bool known;   /* `resolved` may be used without a lookup */
 	struct resolved resolved;
+	/* The connection that closed last had an unreported refusal of our
+	 * certificate. */
+	bool has_alert;
 };
 
 struct http_client {

@@ -15,6 +15,8 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "store/consul/client/consul_failure.h"
+
 /* Bytes that may wait in the kernel for a thin line (see wire.c). */
 #define UNSENT_MAX (128 * 1024)
 
@@ -221,6 +223,7 @@ static int on_close(void *ctx, curl_socket_t fd)
 	struct http_socket *s = find_socket(c, fd);
 
 	if (s != NULL) {
+		failure_note_close(c, s->server);
 		if (s->epoch == c->epoch && has_server_left(c, s)) {
 			c->hosts[s->server].known = false;
 			http_raise(c);
