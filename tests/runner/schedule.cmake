@@ -21,6 +21,7 @@ set(LONG_TESTS
 # another in as many queues as there are CPUs, beside the other tests. A pattern
 # for names, and about how many seconds.
 set(WAITING_TESTS
+  "^conformance/etcd_proxy/server$ 120"
   "^integration/test_(zk_refused|lease_zk|lease_consul|etcd_rights)$ 110"
   "^conformance/(consul|etcd|zk).*/lease$ 60"
   "^integration/test_(consul_watching|etcd_backend|cut_etcd)$ 70"
