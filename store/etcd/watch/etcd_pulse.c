@@ -3,6 +3,9 @@
 
 /* The proxy waits at least 800 ms before it tries a member again. */
 #define PAUSE_MS 500
+/* The proxy sends each call to the next member, and one bad member is no
+ * outage. So this many calls share the time-out. */
+#define MISSES_MAX 8
 #define GRPC_UNAVAILABLE 14
 
 static void end_connections(struct etcd_pulse *p, const char *why)
@@ -50,27 +53,33 @@ static void message_cb(struct grpc_call *call, uint8_t *bytes, size_t n)
 					"has restarted, or has a new leader");
 		}
 		note_revision(p, m->header);
+		if (m->leader != 0) {
+			p->misses = 0;
+		}
 	}
 	arena_free(&arena);
 	kv_free(bytes);
 }
 
-/* Any other error, such as a lack of rights, comes from a member. */
 static void done_cb(struct grpc_call *call)
 {
 	struct etcd_pulse *p = kv_container_of(call, struct etcd_pulse, call);
 
 	if (call->end == GRPC_END_STATUS && call->code == GRPC_UNAVAILABLE) {
 		end_connections(p, "is not reachable");
-	} else {
-		sched_timer_start(p->client->sched, &p->timer, PAUSE_MS);
+		return;
 	}
+	if (call->code != 0) {
+		p->misses = 0; /* for example, the user may not ask */
+	}
+	sched_timer_start(p->client->sched, &p->timer, PAUSE_MS);
 }
 
 static bool start_call(struct etcd_pulse *p)
 {
 	static const uint8_t empty[GRPC_PREFIX];
 
+	p->misses++;
 	p->revision_at_call = p->known.revision;
 	p->call = (struct grpc_call){.path = "/etcdserverpb.Maintenance/Status",
 				     .token = p->client->token,
@@ -85,17 +94,20 @@ static void timer_cb(struct sched_timer *t)
 {
 	struct etcd_pulse *p = kv_container_of(t, struct etcd_pulse, timer);
 	struct sched *sched = p->client->sched;
-	uint64_t patience_ms = p->client->servers.timeout_ms;
+	uint64_t patience_ms = KV_MAX(
+	    p->client->servers.timeout_ms / MISSES_MAX, (uint64_t)PAUSE_MS);
 
-	if (grpc_call_is_open(&p->call)) {
-		/* On a slow link, the answer may wait behind events. */
-		if (sched_now(sched) - grpc_any_moved(p->g) >= patience_ms) {
-			end_connections(p, "does not answer");
-		}
+	sched_timer_start(sched, t, patience_ms);
+	if (grpc_call_is_open(&p->call) &&
+	    sched_now(sched) - grpc_any_moved(p->g) < patience_ms) {
+		return; /* on a slow link, the answer may wait behind events */
+	}
+	grpc_cancel(&p->call);
+	if (p->misses == MISSES_MAX) {
+		end_connections(p, "is silent, or has no leader");
 	} else if (!start_call(p)) {
 		end_connections(p, "cannot be checked on this connection");
 	}
-	sched_timer_start(sched, t, patience_ms);
 }
 
 void etcd_pulse_note(struct etcd_pulse *p, struct etcd_client *c,

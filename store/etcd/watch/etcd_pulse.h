@@ -20,6 +20,8 @@ struct etcd_pulse {
 	/* What the first member that has answered is known to have reached. */
 	Etcdserverpb__ResponseHeader known;
 	int64_t revision_at_call;
+	unsigned misses; /* calls in a row that no member with a leader has
+			    answered */
 };
 
 /* Call this with the header of each watch response that the proxy passes on
