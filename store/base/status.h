@@ -82,7 +82,8 @@ enum kv_tag {
 	KV_TAG_WENT_BACK = 1 << 10,
 	/* With KV_TAG_DOCUMENT: the file was read, but does not parse. */
 	KV_TAG_SYNTAX = 1 << 11,
-	/* A server refuses our client certificate, so it is running. */
+	/* A server or its proxy turns this client away, for example for its
+	   certificate or by a rate limit. It may well serve others. */
 	KV_TAG_CLIENT_REFUSED = 1 << 12,
 };
 

@@ -94,6 +94,8 @@ struct keeper {
 	bool again;		/* its reads are canceled, or out of date */
 	struct keeper_stores stores;
 	struct keeper_side side[2];
+	struct roll_call *roll_call; /* while LOOK reads the old store */
+	const char *sign_of_life;    /* its result */
 	struct direction_out decision;
 	struct ends_look ends;
 	struct mark_write write;

@@ -6,6 +6,7 @@
 #include "agent/process/ha/fitness.h"
 #include "agent/route/fingerprint.h"
 #include "agent/rules/advice/ways_out.h"
+#include "agent/survey/roll_call.h"
 #include "conf/suggest.h"
 #include "store/base/log.h"
 #include "store/base/text/shell_word.h"
@@ -144,6 +145,10 @@ static void read_cb(struct mark_read *r)
 	if (r->err.status == KV_CANCELED) {
 		(void)kv_fail(&r->err, KV_TIMED_OUT, "timed out");
 	}
+	if (r->side != k->needed && k->roll_call != NULL) {
+		k->sign_of_life = roll_call_end(k->roll_call);
+		k->roll_call = NULL;
+	}
 	if (scope_end(&k->side[r->side].reading) && r->side == k->needed) {
 		scope_timer_start(&k->scope, &k->timer, KEEPER_SILENT_MS,
 				  cancel_reads, k);
@@ -166,13 +171,14 @@ static void read_side(struct keeper *k, enum mark_side side)
 	}
 }
 
-static struct roster *old_roster(const struct keeper *k)
+static void start_roll_call(struct keeper *k)
 {
-	const struct agent_route *r = agent_find(k->agent, k->cut->name);
-	enum survey_side old =
-	    k->needed == MARK_TARGET ? SURVEY_SOURCE : SURVEY_TARGET;
+	const struct store_registry *registry = k->agent->p.registry;
+	struct sched *sched = agent_sched(k->agent);
+	const struct uri *old =
+	    store_uri(k->stores.named[mark_other(k->needed)]);
 
-	return r == NULL ? NULL : survey_roster(&r->surveys, old);
+	k->roll_call = roll_call_start(registry, sched, old);
 }
 
 void keeper_begin_read(struct keeper *k)
@@ -183,11 +189,11 @@ void keeper_begin_read(struct keeper *k)
 		k->needed = k->cut->row.back ? MARK_SOURCE : MARK_TARGET;
 	}
 	scope_timer_start(&k->scope, &k->timer, READ_MS, cancel_reads, k);
+	if (keeper_request(k) == PRIMARY_LOOK) {
+		start_roll_call(k);
+	}
 	read_side(k, MARK_SOURCE);
 	read_side(k, MARK_TARGET);
-	if (keeper_request(k) == PRIMARY_LOOK) {
-		(void)roster_ask(old_roster(k)); /* for why_old_is_alive() */
-	}
 }
 
 void keeper_start_over(struct keeper *k)
@@ -218,20 +224,15 @@ static void note_forced(struct keeper *k)
 }
 
 /* What shows that the old store is alive although its read has failed, or "".
- * A server without a leader keeps a read for longer than we wait. */
+ */
 static const char *why_old_is_alive(const struct keeper *k)
 {
 	const struct kv_err *err = &k->side[mark_other(k->needed)].read.err;
-	const struct roster *roster = old_roster(k);
 
 	if (kv_err_has(err, KV_TAG_CLIENT_REFUSED)) {
 		return err->text;
 	}
-	if (err->status == KV_TIMED_OUT && !roster_is_asked(roster) &&
-	    roster_is_partly_down(roster)) {
-		return "only some of its servers are down";
-	}
-	return "";
+	return err->status == KV_OK ? "" : k->sign_of_life;
 }
 
 static void note_answers(struct keeper *k)

@@ -120,6 +120,12 @@ static void slow_down(const struct http_call *call)
 	}
 }
 
+bool http_is_being_limited(const struct http_client *c)
+{
+	return c->refused_ms != 0 &&
+	       sched_now(c->sched) - c->refused_ms < CALM_MS;
+}
+
 void http_speed_up(const struct http_call *call)
 {
 	struct http_pace *p = pace_of(call);

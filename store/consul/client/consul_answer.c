@@ -205,11 +205,13 @@ int http_check(struct http_call *call, bool empty_ok)
 			       "consul: %s uses TLS; write consuls://", server);
 	}
 	if (http_is_limited(call)) {
-		return kv_fail(
-		    &call->err, KV_NOT_REACHABLE,
+		return kv_fail_tagged(
+		    &call->err, KV_NOT_REACHABLE, KV_TAG_CLIENT_REFUSED,
 		    "consul: %s answers %ld: a rate limit is blocking all "
-		    "requests; raise its rpc_rate or request_limits",
-		    server, call->code);
+		    "requests; raise %s",
+		    server, call->code,
+		    is_page(call) ? "the proxy's limit"
+				  : "its rpc_rate or request_limits");
 	}
 	if (is_starting(call)) {
 		status = KV_NOT_REACHABLE;

@@ -277,6 +277,8 @@ enum http_excess http_excess_of(const struct http_call *call);
 
 /* Did a rate limit refuse the call? Then it was not done. */
 bool http_is_limited(const struct http_call *call);
+/* Has it refused any call in the last few seconds? */
+bool http_is_being_limited(const struct http_client *c);
 /* Adjusts the pace after any other answer. */
 void http_speed_up(const struct http_call *call);
 

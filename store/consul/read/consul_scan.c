@@ -664,6 +664,9 @@ int consul_scan(struct store *st, struct store_scan *req)
 void consul_scan_cancel(struct store_scan *req)
 {
 	(void)kv_fail(&req->err, KV_CANCELED, "consul: the scan was canceled");
+	if (http_is_being_limited(consul_of(req->req.store)->http)) {
+		req->err.tags |= KV_TAG_CLIENT_REFUSED;
+	}
 	free_scan(req->req.impl);
 	store_done(&req->req);
 }

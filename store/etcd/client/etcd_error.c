@@ -186,13 +186,21 @@ struct etcd_fault etcd_fault_find(int code, const char *text, bool mutates)
 	return f;
 }
 
+static unsigned tags_of(int code, const char *text)
+{
+	if (code == 401 || code == 403 || code == 429 ||
+	    strstr(text, "too many requests") != NULL) {
+		return KV_TAG_CLIENT_REFUSED;
+	}
+	return strstr(text, "permission denied") != NULL ? KV_TAG_RIGHTS : 0;
+}
+
 int etcd_fault_err(struct etcd_fault f, int code, const char *text,
 		   struct kv_err *err)
 {
 	const struct row *row = find_row(code, text);
 	const char *advice = row == NULL ? NULL : row->advice;
-	unsigned tags =
-	    strstr(text, "permission denied") != NULL ? KV_TAG_RIGHTS : 0;
+	unsigned tags = tags_of(code, text);
 
 	if (code == HTTP_CLIENT_REFUSED) {
 		return kv_fail_tagged(
@@ -200,7 +208,8 @@ int etcd_fault_err(struct etcd_fault f, int code, const char *text,
 		    "etcd: %s", text);
 	}
 	if (is_http_status(code)) {
-		return kv_fail(err, f.status, "etcd: %s: %s", text, advice);
+		return kv_fail_tagged(err, f.status, tags, "etcd: %s: %s", text,
+				      advice);
 	}
 	if (strncmp(text, "etcdserver: ", 12) == 0) {
 		text += 12;

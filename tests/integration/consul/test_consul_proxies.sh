@@ -23,6 +23,11 @@ for proxy in answers502 answers503 closes silent; do
 	check "get after $proxy" key_is "$uri" /k $proxy
 done
 
+note "a source behind a rate limit is alive"
+nginx_start limits "" "return 429;"
+echo "{state: app.db, routes: [{name: app, source: 'consul://$(proxy_host limits)/a', target: '$(consul_uri c /one)'}]}" >app.yaml
+failover_finds_source_alive true
+
 put_key sqlite:from.db /first v
 file_sql from.db "INSERT INTO kv(key, value)
 	SELECT printf('/%0400d', value), printf('%0500d', value) FROM generate_series(1, 1000)"

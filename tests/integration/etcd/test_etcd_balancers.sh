@@ -67,6 +67,14 @@ said "HTTP status 502"
 refuse "HAProxy" 3 "$KVMIRROR" store get "etcd://$(proxy_host second)" /k --timeout 1s
 said "HTTP status 503"
 
+note "a source that turns us away is alive"
+for status in 403:true 429:true 502:false; do
+	nginx_start refusing http2 "return ${status%:*};"
+	echo "{state: other.db, routes: [{name: app, source: 'etcd://$(proxy_host refusing)/a', target: '$(etcd_uri e /balanced)'}]}" >app.yaml
+	failover_finds_source_alive "${status#*:}"
+	proc_kill refusing
+done
+
 note "writes that are refused together lower the limit once"
 etcd_start low --max-txn-ops=20
 line_start far "${ETCD_PORTS[low]%% *}" 30

@@ -48,3 +48,9 @@ grpc_proxy_start() {
 		--data-dir "$T/data-$1"
 	await 20 port_taken "${PROXY_PORT[$1]}"
 }
+
+# failover_finds_source_alive true|false: for the route app of app.yaml.
+failover_finds_source_alive() {
+	equal "the source is alive" "$1" \
+		"$("$KVMIRROR_RELEASE" failover app --dry-run --json -c app.yaml 2>/dev/null | jq .source_answers)"
+}

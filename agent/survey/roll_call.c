@@ -1,0 +1,117 @@
+/* roll_call.c: reads each server of a URI until one answers; see roll_call.h.
+ */
+#include "agent/survey/roll_call.h"
+
+#define PAUSE_MS 500
+#define ROUNDS 10
+/* A read is canceled after so many rounds. Only then does it report that it was
+ * waiting for a rate limit. */
+#define PATIENCE 6
+
+struct listed_server {
+	struct store *store; /* NULL: not open */
+	struct store_scan reads[ROUNDS];
+};
+
+struct roll_call {
+	const struct store_registry *registry;
+	struct sched *sched;
+	const struct uri *uri;
+	struct roster *roster; /* or NULL */
+	struct sched_timer timer;
+	unsigned round;
+	unsigned users; /* the caller, and each read that is under way */
+	const char *sign_of_life;
+	struct listed_server servers[];
+};
+
+static void release(struct roll_call *c)
+{
+	if (--c->users == 0) {
+		kv_free(c);
+	}
+}
+
+static void read_cb(struct store_scan *read)
+{
+	struct roll_call *c = read->data;
+
+	if (read->err.status == KV_OK) {
+		c->sign_of_life = "only some of its servers are down";
+		sched_timer_stop(&c->timer);
+	} else if (kv_err_has(&read->err, KV_TAG_CLIENT_REFUSED)) {
+		c->sign_of_life =
+		    "it refuses our requests, or limits their rate";
+	}
+	store_page_free(read->page);
+	release(c);
+}
+
+static void read_server(struct roll_call *c, size_t i)
+{
+	struct listed_server *s = &c->servers[i];
+	struct store_scan *read = &s->reads[c->round];
+
+	if (c->round >= PATIENCE) {
+		store_cancel(&s->reads[c->round - PATIENCE].req);
+	}
+	*read = (struct store_scan){.names_only = true,
+				    .origin_only = true,
+				    .limit = 1,
+				    .cb = read_cb,
+				    .data = c};
+	if (s->store == NULL &&
+	    store_open_member(c->registry, c->sched, c->uri->text, i, &s->store,
+			      &read->err) != KV_OK) {
+		return;
+	}
+	if (store_scan(s->store, read) == KV_OK) {
+		c->users++;
+	}
+}
+
+static void run_round(struct sched_timer *t)
+{
+	struct roll_call *c = kv_container_of(t, struct roll_call, timer);
+
+	for (size_t i = 0; i < c->uri->n_endpoints; i++) {
+		if (roster_standing(c->roster, i) != ROSTER_SHUNNED) {
+			read_server(c, i);
+		}
+	}
+	if (++c->round < ROUNDS) {
+		sched_timer_start(c->sched, t, PAUSE_MS);
+	}
+}
+
+struct roll_call *roll_call_start(const struct store_registry *registry,
+				  struct sched *sched, const struct uri *uri)
+{
+	struct roll_call *c =
+	    kv_calloc(1, sizeof *c + uri->n_endpoints * sizeof *c->servers);
+
+	c->registry = registry;
+	c->sched = sched;
+	c->uri = uri;
+	c->users = 1;
+	c->sign_of_life = "";
+	c->timer.fire = run_round;
+	c->roster = store_roster_of(registry, sched, uri);
+	sched_timer_start(sched, &c->timer, PAUSE_MS);
+	return c;
+}
+
+const char *roll_call_end(struct roll_call *c)
+{
+	const char *sign_of_life = c->sign_of_life;
+
+	sched_timer_stop(&c->timer);
+	for (size_t i = 0; i < c->uri->n_endpoints; i++) {
+		if (c->servers[i].store != NULL) {
+			store_close(c->servers[i].store, NULL, NULL);
+		}
+	}
+	roster_drop(c->roster);
+	release(c);
+	return sign_of_life;
+}
