@@ -3,13 +3,16 @@
 #include "agent/survey/roll_call.h"
 
 #define PAUSE_MS 500
-#define ROUNDS 10
+#define ROUNDS 9
+/* A TCP balancer chooses a member for each connection. So after this many
+ * rounds, the reads get another one. */
+#define ROUNDS_PER_STORE 3
 /* A read is canceled after so many rounds. Only then does it report that it was
  * waiting for a rate limit. */
 #define PATIENCE 6
 
 struct listed_server {
-	struct store *store; /* NULL: not open */
+	struct store *stores[ROUNDS / ROUNDS_PER_STORE]; /* NULL: not open */
 	struct store_scan reads[ROUNDS];
 };
 
@@ -47,10 +50,38 @@ static void read_cb(struct store_scan *read)
 	release(c);
 }
 
+/* The store for this round, or NULL if it cannot be opened. */
+static struct store *store_for(struct roll_call *c, size_t i)
+{
+	struct store **st = &c->servers[i].stores[c->round / ROUNDS_PER_STORE];
+	const char *uri = c->uri->text;
+	struct kv_err err = {0};
+	int status = KV_OK;
+
+	if (*st == NULL && c->round < ROUNDS_PER_STORE) {
+		status =
+		    store_open_member(c->registry, c->sched, uri, i, st, &err);
+	} else if (*st == NULL) {
+		status = store_open_member_alone(c->registry, c->sched, uri, i,
+						 st, &err);
+	}
+	return status == KV_OK ? *st : NULL;
+}
+
+static void close_stores(struct listed_server *s)
+{
+	for (size_t i = 0; i < KV_COUNT(s->stores); i++) {
+		if (s->stores[i] != NULL) {
+			store_close(s->stores[i], NULL, NULL);
+		}
+	}
+}
+
 static void read_server(struct roll_call *c, size_t i)
 {
 	struct listed_server *s = &c->servers[i];
 	struct store_scan *read = &s->reads[c->round];
+	struct store *st = store_for(c, i);
 
 	if (c->round >= PATIENCE) {
 		store_cancel(&s->reads[c->round - PATIENCE].req);
@@ -60,12 +91,7 @@ static void read_server(struct roll_call *c, size_t i)
 				    .limit = 1,
 				    .cb = read_cb,
 				    .data = c};
-	if (s->store == NULL &&
-	    store_open_member(c->registry, c->sched, c->uri->text, i, &s->store,
-			      &read->err) != KV_OK) {
-		return;
-	}
-	if (store_scan(s->store, read) == KV_OK) {
+	if (st != NULL && store_scan(st, read) == KV_OK) {
 		c->users++;
 	}
 }
@@ -107,9 +133,7 @@ const char *roll_call_end(struct roll_call *c)
 
 	sched_timer_stop(&c->timer);
 	for (size_t i = 0; i < c->uri->n_endpoints; i++) {
-		if (c->servers[i].store != NULL) {
-			store_close(c->servers[i].store, NULL, NULL);
-		}
+		close_stores(&c->servers[i]);
 	}
 	roster_drop(c->roster);
 	release(c);

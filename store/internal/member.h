@@ -19,6 +19,11 @@ int store_open_member(const struct store_registry *r, struct sched *s,
 		      const char *uri, size_t server, struct store **out,
 		      struct kv_err *err) KV_MUSTCHECK;
 
+/* The same, with connections that no other store uses. */
+int store_open_member_alone(const struct store_registry *r, struct sched *s,
+			    const char *uri, size_t server, struct store **out,
+			    struct kv_err *err) KV_MUSTCHECK;
+
 /* Asks the one server of a store what it knows of its cluster, beyond the
  * origin of a scan. It needs no rights. The results say nothing about a store's
  * history, and are only good for comparing servers at about the same time. */

@@ -96,6 +96,7 @@ struct keeper {
 	struct keeper_side side[2];
 	struct roll_call *roll_call; /* while LOOK reads the old store */
 	const char *sign_of_life;    /* its result */
+	unsigned old_retries;	     /* that this read has left */
 	struct direction_out decision;
 	struct ends_look ends;
 	struct mark_write write;

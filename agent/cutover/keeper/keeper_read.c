@@ -12,6 +12,8 @@
 #include "store/base/text/shell_word.h"
 
 #define READ_MS 20000
+/* Before a failover. A balancer may choose another member each time. */
+#define OLD_RETRIES 3
 
 /* ---- the stores ---- */
 
@@ -134,8 +136,25 @@ static void cancel_reads(void *ctx)
 {
 	struct keeper *k = ctx;
 
+	k->old_retries = 0;
 	mark_read_cancel(&k->side[MARK_SOURCE].read);
 	mark_read_cancel(&k->side[MARK_TARGET].read);
+}
+
+static void read_side(struct keeper *k, enum mark_side side);
+
+/* True: the old store is read again. */
+static bool retry_old_store(struct keeper *k, const struct mark_read *r)
+{
+	if (r->err.status != KV_NOT_REACHABLE ||
+	    kv_err_has(&r->err, KV_TAG_CLIENT_REFUSED) || k->old_retries == 0 ||
+	    k->scope.canceled) {
+		return false;
+	}
+	k->old_retries--;
+	(void)scope_end(&k->side[r->side].reading);
+	read_side(k, r->side);
+	return true;
 }
 
 static void read_cb(struct mark_read *r)
@@ -146,6 +165,9 @@ static void read_cb(struct mark_read *r)
 		(void)kv_fail(&r->err, KV_TIMED_OUT, "timed out");
 	}
 	if (r->side != k->needed && k->roll_call != NULL) {
+		if (retry_old_store(k, r)) {
+			return;
+		}
 		k->sign_of_life = roll_call_end(k->roll_call);
 		k->roll_call = NULL;
 	}
@@ -178,6 +200,7 @@ static void start_roll_call(struct keeper *k)
 	const struct uri *old =
 	    store_uri(k->stores.named[mark_other(k->needed)]);
 
+	k->old_retries = old->n_endpoints == 1 ? OLD_RETRIES : 0;
 	k->roll_call = roll_call_start(registry, sched, old);
 }
 

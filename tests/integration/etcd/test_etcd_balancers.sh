@@ -67,12 +67,32 @@ said "HTTP status 502"
 refuse "HAProxy" 3 "$KVMIRROR" store get "etcd://$(proxy_host second)" /k --timeout 1s
 said "HTTP status 503"
 
+# source_behind PROXY: the route app, without an agent.
+source_behind() {
+	cat >app.yaml <<-END
+		state: other.db
+		routes:
+		- {name: app, source: "etcd://$(proxy_host "$1")/a", target: "$(etcd_uri e /balanced)"}
+	END
+}
+
 note "a source that turns us away is alive"
 for status in 403:true 429:true 502:false; do
 	nginx_start refusing http2 "return ${status%:*};"
-	echo "{state: other.db, routes: [{name: app, source: 'etcd://$(proxy_host refusing)/a', target: '$(etcd_uri e /balanced)'}]}" >app.yaml
+	source_behind refusing
 	failover_finds_source_alive "${status#*:}"
 	proc_kill refusing
+done
+
+note "so is one whose balancer first chooses a member that is dead, or silent"
+haproxy_start silent "" 'tcp-request inspect-delay 1h' 'tcp-request content accept if WAIT_END'
+for bad in refusing silent; do
+	# The first server gets the connection of haproxy_start.
+	haproxy_start tcp "" "balance roundrobin" "retries 0" "server unused $(proxy_host $bad)" \
+		"server bad $(proxy_host $bad)" "server good $(etcd_endpoints e)"
+	source_behind tcp
+	failover_finds_source_alive true
+	proc_kill tcp
 done
 
 note "writes that are refused together lower the limit once"
