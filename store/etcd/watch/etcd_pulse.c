@@ -4,7 +4,7 @@
 /* The proxy waits at least 800 ms before it tries a member again. */
 #define PAUSE_MS 500
 /* The proxy sends each call to the next member, and one bad member is no
- * outage. So this many calls share the time-out. */
+ * outage. So this many calls in a row must fail. */
 #define MISSES_MAX 8
 #define GRPC_UNAVAILABLE 14
 
@@ -69,7 +69,9 @@ static void done_cb(struct grpc_call *call)
 		end_connections(p, "is not reachable");
 		return;
 	}
-	if (call->code != 0) {
+	if (call->code != 0 &&
+	    etcd_fault_find(call->code, call->text, false).remedy !=
+		ETCD_REMEDY_ROTATE) {
 		p->misses = 0; /* for example, the user may not ask */
 	}
 	sched_timer_start(p->client->sched, &p->timer, PAUSE_MS);
@@ -90,17 +92,25 @@ static bool start_call(struct etcd_pulse *p)
 	return grpc_is_usable(p->g) && grpc_start(p->g, &p->call) == KV_OK;
 }
 
+/* Most calls are given up early. The last one gets the whole time-out, in case
+ * the link is only slow. There, its answer may also wait behind events. */
+static bool may_still_be_answered(const struct etcd_pulse *p)
+{
+	uint64_t silent_ms = sched_now(p->client->sched) - grpc_any_moved(p->g);
+	uint64_t patience_ms = p->misses == MISSES_MAX
+				   ? p->client->servers.timeout_ms
+				   : 2 * PAUSE_MS;
+
+	return grpc_call_is_open(&p->call) && silent_ms < patience_ms;
+}
+
 static void timer_cb(struct sched_timer *t)
 {
 	struct etcd_pulse *p = kv_container_of(t, struct etcd_pulse, timer);
-	struct sched *sched = p->client->sched;
-	uint64_t patience_ms = KV_MAX(
-	    p->client->servers.timeout_ms / MISSES_MAX, (uint64_t)PAUSE_MS);
 
-	sched_timer_start(sched, t, patience_ms);
-	if (grpc_call_is_open(&p->call) &&
-	    sched_now(sched) - grpc_any_moved(p->g) < patience_ms) {
-		return; /* on a slow link, the answer may wait behind events */
+	sched_timer_start(p->client->sched, t, PAUSE_MS);
+	if (may_still_be_answered(p)) {
+		return;
 	}
 	grpc_cancel(&p->call);
 	if (p->misses == MISSES_MAX) {
