@@ -192,21 +192,21 @@ int store_open_member(const struct store_registry *r, struct sched *s,
 	return open_backend(r, st, out, err);
 }
 
-int store_open_member_alone(const struct store_registry *r, struct sched *s,
-			    const char *uri_text, size_t server,
-			    struct store **out, struct kv_err *err)
+int store_open_member_in(const struct store_registry *r, unsigned set,
+			 struct sched *s, const char *uri_text, size_t server,
+			 struct store **out, struct kv_err *err)
 {
-	struct store_registry own = *r;
-	int rv;
+	struct store_registry other = *r;
 
-	*out = NULL;
-	own.shares = share_table_new();
-	if (own.shares == NULL) {
-		return kv_fail(err, KV_NO_MEMORY, "no memory to open a store");
+	for (unsigned i = 0; i < set; i++) {
+		other.shares = share_table_spare(other.shares);
+		if (other.shares == NULL) {
+			*out = NULL;
+			return kv_fail(err, KV_NO_MEMORY,
+				       "no memory to open a store");
+		}
 	}
-	rv = store_open_member(&own, s, uri_text, server, out, err);
-	share_table_drop(own.shares);
-	return rv;
+	return store_open_member(&other, s, uri_text, server, out, err);
 }
 
 /* Would the backend refuse to open the store, whatever its servers and files

@@ -1,17 +1,19 @@
-/* roll_call.c: reads each server of a URI until one answers; see roll_call.h.
+/* roll_call.c: reads each server of a URI until it answers; see roll_call.h.
  */
 #include "agent/survey/roll_call.h"
 
 #define PAUSE_MS 500
 #define ROUNDS 9
 /* A TCP balancer chooses a member for each connection. So after this many
- * rounds, the reads get another one. */
+ * rounds, the reads of a single address get another one. */
 #define ROUNDS_PER_STORE 3
 /* A read is canceled after so many rounds. Only then does it report that it was
  * waiting for a rate limit. */
 #define PATIENCE 6
 
 struct listed_server {
+	struct roll_call *call;
+	const char *sign_of_life;			 /* or NULL */
 	struct store *stores[ROUNDS / ROUNDS_PER_STORE]; /* NULL: not open */
 	struct store_scan reads[ROUNDS];
 };
@@ -24,7 +26,6 @@ struct roll_call {
 	struct sched_timer timer;
 	unsigned round;
 	unsigned users; /* the caller, and each read that is under way */
-	const char *sign_of_life;
 	struct listed_server servers[];
 };
 
@@ -37,35 +38,32 @@ static void release(struct roll_call *c)
 
 static void read_cb(struct store_scan *read)
 {
-	struct roll_call *c = read->data;
+	struct listed_server *s = read->data;
 
 	if (read->err.status == KV_OK) {
-		c->sign_of_life = "only some of its servers are down";
-		sched_timer_stop(&c->timer);
+		s->sign_of_life = "only some of its servers are down";
 	} else if (kv_err_has(&read->err, KV_TAG_CLIENT_REFUSED)) {
-		c->sign_of_life =
+		s->sign_of_life =
 		    "it refuses our requests, or limits their rate";
 	}
 	store_page_free(read->page);
-	release(c);
+	release(s->call);
 }
 
 /* The store for this round, or NULL if it cannot be opened. */
 static struct store *store_for(struct roll_call *c, size_t i)
 {
-	struct store **st = &c->servers[i].stores[c->round / ROUNDS_PER_STORE];
-	const char *uri = c->uri->text;
+	unsigned set =
+	    c->uri->n_endpoints == 1 ? c->round / ROUNDS_PER_STORE : 0;
+	struct store **st = &c->servers[i].stores[set];
 	struct kv_err err = {0};
-	int status = KV_OK;
 
-	if (*st == NULL && c->round < ROUNDS_PER_STORE) {
-		status =
-		    store_open_member(c->registry, c->sched, uri, i, st, &err);
-	} else if (*st == NULL) {
-		status = store_open_member_alone(c->registry, c->sched, uri, i,
-						 st, &err);
+	if (*st == NULL &&
+	    store_open_member_in(c->registry, set, c->sched, c->uri->text, i,
+				 st, &err) != KV_OK) {
+		return NULL;
 	}
-	return status == KV_OK ? *st : NULL;
+	return *st;
 }
 
 static void close_stores(struct listed_server *s)
@@ -83,6 +81,7 @@ static void read_server(struct roll_call *c, size_t i)
 	struct store_scan *read = &s->reads[c->round];
 	struct store *st = store_for(c, i);
 
+	s->call = c;
 	if (c->round >= PATIENCE) {
 		store_cancel(&s->reads[c->round - PATIENCE].req);
 	}
@@ -90,7 +89,7 @@ static void read_server(struct roll_call *c, size_t i)
 				    .origin_only = true,
 				    .limit = 1,
 				    .cb = read_cb,
-				    .data = c};
+				    .data = s};
 	if (st != NULL && store_scan(st, read) == KV_OK) {
 		c->users++;
 	}
@@ -101,7 +100,7 @@ static void run_round(struct sched_timer *t)
 	struct roll_call *c = kv_container_of(t, struct roll_call, timer);
 
 	for (size_t i = 0; i < c->uri->n_endpoints; i++) {
-		if (roster_standing(c->roster, i) != ROSTER_SHUNNED) {
+		if (c->servers[i].sign_of_life == NULL) {
 			read_server(c, i);
 		}
 	}
@@ -120,7 +119,6 @@ struct roll_call *roll_call_start(const struct store_registry *registry,
 	c->sched = sched;
 	c->uri = uri;
 	c->users = 1;
-	c->sign_of_life = "";
 	c->timer.fire = run_round;
 	c->roster = store_roster_of(registry, sched, uri);
 	sched_timer_start(sched, &c->timer, PAUSE_MS);
@@ -129,11 +127,18 @@ struct roll_call *roll_call_start(const struct store_registry *registry,
 
 const char *roll_call_end(struct roll_call *c)
 {
-	const char *sign_of_life = c->sign_of_life;
+	const char *sign_of_life = "";
 
 	sched_timer_stop(&c->timer);
 	for (size_t i = 0; i < c->uri->n_endpoints; i++) {
-		close_stores(&c->servers[i]);
+		struct listed_server *s = &c->servers[i];
+
+		/* A stray may have answered before it was found out. */
+		if (s->sign_of_life != NULL &&
+		    roster_standing(c->roster, i) != ROSTER_SHUNNED) {
+			sign_of_life = s->sign_of_life;
+		}
+		close_stores(s);
 	}
 	roster_drop(c->roster);
 	release(c);

@@ -9,11 +9,12 @@
 struct share_table {
 	struct list all; /* struct share */
 	unsigned holders;
+	struct share_table *spare; /* or NULL */
 };
 
 struct share_table *share_table_new(void)
 {
-	struct share_table *t = kv_malloc(sizeof *t);
+	struct share_table *t = kv_calloc(1, sizeof *t);
 
 	if (t != NULL) {
 		list_init(&t->all);
@@ -34,8 +35,19 @@ void share_table_drop(struct share_table *t)
 	if (--t->holders == 0) {
 		while (list_pop_front(&t->all) != NULL) {
 		}
+		if (t->spare != NULL) {
+			share_table_drop(t->spare);
+		}
 		kv_free(t);
 	}
+}
+
+struct share_table *share_table_spare(struct share_table *t)
+{
+	if (t->spare == NULL) {
+		t->spare = share_table_new();
+	}
+	return t->spare;
 }
 
 /* ---- keys ---------------------------------------------------------------- */

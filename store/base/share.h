@@ -34,6 +34,9 @@ struct share_table *share_table_new(void) KV_MUSTCHECK;
 struct share_table *share_table_hold(struct share_table *t);
 /* Removes a holder. The last one frees the table, but not the clients. */
 void share_table_drop(struct share_table *t);
+/* A second table, for stores that must not use the clients of t, which holds
+ * it. NULL: memory is out. */
+struct share_table *share_table_spare(struct share_table *t) KV_MUSTCHECK;
 
 /* A key, made of parts. Fill it with zeros first. Two keys are equal only if
  * all parts are; NULL and "" are different parts. */

@@ -19,10 +19,11 @@ int store_open_member(const struct store_registry *r, struct sched *s,
 		      const char *uri, size_t server, struct store **out,
 		      struct kv_err *err) KV_MUSTCHECK;
 
-/* The same, with connections that no other store uses. */
-int store_open_member_alone(const struct store_registry *r, struct sched *s,
-			    const char *uri, size_t server, struct store **out,
-			    struct kv_err *err) KV_MUSTCHECK;
+/* The same with another set of connections, which all stores with that number
+ * share. 0 is the usual set. */
+int store_open_member_in(const struct store_registry *r, unsigned set,
+			 struct sched *s, const char *uri, size_t server,
+			 struct store **out, struct kv_err *err) KV_MUSTCHECK;
 
 /* Asks the one server of a store what it knows of its cluster, beyond the
  * origin of a scan. It needs no rights. The results say nothing about a store's

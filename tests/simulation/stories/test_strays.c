@@ -297,6 +297,17 @@ static void failover_warns(void **state KV_UNUSED)
 }
 
 /* The command has no connection to the old store whose loss it would notice. */
+static void stray_does_not_keep_a_dead_source_alive(void **state KV_UNUSED)
+{
+	begin_mirror(MEMBERS);
+	pass_time(10 * SECONDS);
+	kill_agent(host_a);
+	split_off(east);
+	east->silence_ms = 30 * SECONDS;
+	set_others_down(east, true);
+	run(host_a, "failover app", 0, "failed over");
+}
+
 static void notice_is_not_written_to_a_new_stray(void **state KV_UNUSED)
 {
 	struct process *failover;
@@ -538,6 +549,7 @@ int main(int argc, char **argv)
 	    STORY(replacement_of_the_store_is_followed),
 	    STORY(replacement_waits_for_agreement),
 	    STORY(failover_warns),
+	    STORY(stray_does_not_keep_a_dead_source_alive),
 	    STORY(notice_is_not_written_to_a_new_stray),
 	    STORY(standby_takes_over_beside_a_stray),
 	    STORY(new_route_waits_for_agreement),
