@@ -7,8 +7,9 @@
 /* A key that keeps changing is read at most this often, and then counts as
  * equal: the route would have noticed a wrong value when it wrote the key. */
 #define ROUNDS_MAX 16
-/* How often a key that the source lacks is read; see judge_suspect(). */
+/* See rounds_for_absence(). */
 #define ABSENT_ROUNDS 4
+#define ABSENT_ROUNDS_RELISTED 12
 
 enum stage {
 	STAGE_COMPARE,	 /* diff goes on */
@@ -23,10 +24,8 @@ enum stage {
 struct suspect {
 	struct diff_entry e;	 /* as it was read in the last round */
 	struct diff_side target; /* as it is read in this one */
-	/* For this many rounds the source has lacked the key, and the target
-	 * has not changed it. */
-	unsigned absent;
-	uint64_t absent_at; /* the source's index when it lacked it first */
+	unsigned calm_rounds;	 /* in a row, without a change at either side */
+	uint64_t calm_since;	 /* the source's index before the first one */
 };
 
 struct verify {
@@ -92,16 +91,40 @@ static bool same_content(const struct diff_side *a, const struct diff_side *b)
 	       (!a->present || kv_hash_eq(&a->hash, &b->hash));
 }
 
+/* An absent key has no index, so it may have been created and deleted between
+ * two reads, as a lock is. A watch that compares lists also says nothing about
+ * a key that comes or goes while it is being checked, and may do so several
+ * times in a row. */
+static unsigned rounds_for_absence(const struct store *st)
+{
+	return store_capabilities(st)->told_deletes ? ABSENT_ROUNDS
+						    : ABSENT_ROUNDS_RELISTED;
+}
+
+/* How many calm rounds show that no change of the key is on its way. */
+static unsigned rounds_needed(const struct route_env *env,
+			      const struct suspect *s)
+{
+	if (!s->e.source.present) {
+		return rounds_for_absence(env->source);
+	}
+	if (!env->pair.active) {
+		return 1;
+	}
+	if (!s->target.present) {
+		return rounds_for_absence(env->target);
+	}
+	/* The other route skips a value that has been replaced already. The
+	 * second round shows that this one was not. */
+	return 2;
+}
+
 enum verdict { EQUAL, DIFFERENT, UNCLEAR };
 
 /* Both sides were read again, the target first; `source` is what the source has
- * now. The route had passed s->e.source_at before that.
- *
- * A key that exists has an index, which proves that it did not change between
- * two reads. An absent key has none: it may have been created and deleted in
- * between. It is therefore read several times, and the owner also checks
- * whether the ledger has a later index. */
-static enum verdict judge_suspect(struct suspect *s,
+ * now. Before that, the route had copied what the source had last time. */
+static enum verdict judge_suspect(const struct route_env *env,
+				  struct suspect *s,
 				  const struct diff_side *source)
 {
 	const struct diff_side *before = &s->e.source;
@@ -112,17 +135,14 @@ static enum verdict judge_suspect(struct suspect *s,
 		return EQUAL;
 	}
 	if (!same_side(source, before)) {
-		s->absent = 0;
+		s->calm_rounds = 0;
 		return UNCLEAR;
 	}
-	if (source->present) {
-		return DIFFERENT;
+	if (s->calm_rounds == 0 || !same_side(&s->target, &s->e.target)) {
+		s->calm_rounds = 0;
+		s->calm_since = s->e.source_at;
 	}
-	if (s->absent == 0 || !same_side(&s->target, &s->e.target)) {
-		s->absent = 0;
-		s->absent_at = s->e.source_at;
-	}
-	return ++s->absent < ABSENT_ROUNDS ? UNCLEAR : DIFFERENT;
+	return ++s->calm_rounds < rounds_needed(env, s) ? UNCLEAR : DIFFERENT;
 }
 
 static void set_kind(struct diff_entry *e)
@@ -147,7 +167,7 @@ static void judge_all(struct verify *v)
 		struct suspect s = v->all[i];
 		struct diff_side source =
 		    diff_source_side(&v->read, v->p.env->conf, s.e.source_key);
-		enum verdict verdict = judge_suspect(&s, &source);
+		enum verdict verdict = judge_suspect(v->p.env, &s, &source);
 
 		if (verdict == EQUAL) {
 			continue;
@@ -159,7 +179,7 @@ static void judge_all(struct verify *v)
 		v->all[n] = s;
 		if (verdict == DIFFERENT) {
 			s.e.source_at =
-			    source.present ? s.e.source_at : s.absent_at;
+			    source.present ? s.e.source_at : s.calm_since;
 			v->all[n] = v->all[v->n_sure];
 			v->all[v->n_sure++] = s;
 		}
@@ -211,6 +231,27 @@ static void retry_fire(struct sched_timer *timer)
 	read_side(v, v->stage);
 }
 
+/* The index that a route must pass to have copied what was read of a key. The
+ * index of the page is only a lower bound: Consul reads it before the keys. */
+static uint64_t index_to_pass(const struct diff_side *side, uint64_t page_at)
+{
+	return KV_MAX(side->index, page_at);
+}
+
+static void take_target(struct verify *v)
+{
+	v->index = 0;
+	for (size_t i = v->n_sure; i < v->n; i++) {
+		struct suspect *s = &v->all[i];
+
+		s->target = diff_side_of(named_find(&v->read, s->e.key));
+		v->index = KV_MAX(v->index,
+				  index_to_pass(&s->target, v->read.page->at));
+	}
+	v->stage = STAGE_PASS_BACK;
+	verify_moved(v);
+}
+
 static void read_cb(struct named *read)
 {
 	struct verify *v = read->data;
@@ -227,13 +268,7 @@ static void read_cb(struct named *read)
 		judge_all(v);
 	} else {
 		backoff_reset(&v->backoff);
-		for (size_t i = v->n_sure; i < v->n; i++) {
-			v->all[i].target =
-			    diff_side_of(named_find(read, v->all[i].e.key));
-		}
-		v->index = read->page->at;
-		v->stage = STAGE_PASS_BACK;
-		verify_moved(v);
+		take_target(v);
 	}
 	named_free(read);
 }
@@ -264,7 +299,10 @@ static void begin_round(struct verify *v)
 {
 	v->index = 0;
 	for (size_t i = v->n_sure; i < v->n; i++) {
-		v->index = KV_MAX(v->index, v->all[i].e.source_at);
+		const struct diff_entry *e = &v->all[i].e;
+
+		v->index =
+		    KV_MAX(v->index, index_to_pass(&e->source, e->source_at));
 	}
 	v->stage = STAGE_PASS;
 	verify_moved(v);
@@ -273,14 +311,15 @@ static void begin_round(struct verify *v)
 static void task_run(struct sched_task *task)
 {
 	struct verify *v = kv_container_of(task, struct verify, task);
+	bool hurry = v->rounds > 0; /* many more rounds may follow */
 
 	if (v->closing) {
 		return;
 	}
-	if (v->stage == STAGE_PASS && v->p.passed(v->p.ctx, v->index)) {
+	if (v->stage == STAGE_PASS && v->p.passed(v->p.ctx, v->index, hurry)) {
 		read_side(v, STAGE_TARGET);
 	} else if (v->stage == STAGE_PASS_BACK &&
-		   v->p.passed_back(v->p.ctx, v->index)) {
+		   v->p.passed_back(v->p.ctx, v->index, hurry)) {
 		read_side(v, STAGE_SOURCE);
 	}
 }

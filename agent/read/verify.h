@@ -4,16 +4,16 @@
  *   diff --> a few keys differ: suspects
  *     ^        |
  *     |        v
- *     |      wait until the route has passed the source's index at which they
- *     |      were read --> read the target --> read the source again
+ *     |      wait until the route has copied what was read of them at the
+ *     |      source --> read the target --> read the source again
  *     |        ^                                       |
  *     |        `--- a side has changed meanwhile <-----+--> equal: forget it
  *     |                                                `--> still different
  *   verify_go_on <-- the owner saves the part <-- part()
  *
  * The source had the same value all the time, and the route had copied it
- * before the target was read. So the target should have had it. (A key that the
- * source lacks takes more readings.)
+ * before the target was read. So the target should have had it. (An absent key
+ * takes more rounds.)
  *
  * In a pair, a change at the target is copied back to the source. There the
  * other route has to pass the target's index, too, before the source is read
@@ -44,11 +44,12 @@ struct verify_params {
 	struct route_env *env;
 	struct slice after; /* begin after this key; it is copied */
 	uint64_t step;	    /* the most keys of a part */
-	/* Has the route copied everything up to this index of its source? */
-	bool (*passed)(void *ctx, uint64_t index);
+	/* Has the route copied everything up to this index of its source?
+	 * `hurry`: if not, it is worth asking a silent watch how far it is. */
+	bool (*passed)(void *ctx, uint64_t index, bool hurry);
 	/* In a pair: has the other route copied everything up to this index of
 	 * the target? */
-	bool (*passed_back)(void *ctx, uint64_t index);
+	bool (*passed_back)(void *ctx, uint64_t index, bool hurry);
 	/* Compares nothing more until verify_again, or verify_go_on, which may
 	 * not be called from here. */
 	void (*part)(void *ctx, const struct verify_part *part);

@@ -31,11 +31,25 @@ static bool may_run(const struct verifier *v)
 
 /* ---- has the route passed an index? ---- */
 
+/* A silent watch is confirmed only every few seconds. That is too slow for the
+ * many rounds that an absent key takes where deletes are not reported. */
+static void hurry_watch(struct upkeep *u, uint64_t index)
+{
+	if (upkeep_streams(u) &&
+	    index > KV_MAX(u->stream->want, u->wants.index) &&
+	    !store_capabilities(u->env->source)->told_deletes) {
+		upkeep_want(u)->index = index;
+	}
+}
+
 /* Not while a key must be read again that the source may have lost by then. */
-static bool has_passed(struct verifier *v, uint64_t index)
+static bool has_passed(struct verifier *v, uint64_t index, bool hurry)
 {
 	uint64_t reached = follow_reached(v->u->stream);
 
+	if (hurry && reached < index) {
+		hurry_watch(v->u, index);
+	}
 	return upkeep_streams(v->u) && reached >= index &&
 	       !unreported_is_due(&v->u->env->unreported, reached);
 }
@@ -49,18 +63,18 @@ static bool repair_is_over(const struct verifier *v)
 			     !follow_carries(v->u->stream, b));
 }
 
-static bool passed_cb(void *ctx, uint64_t index)
+static bool passed_cb(void *ctx, uint64_t index, bool hurry)
 {
 	struct verifier *v = ctx;
 
-	return has_passed(v, index) && repair_is_over(v);
+	return has_passed(v, index, hurry) && repair_is_over(v);
 }
 
-static bool passed_back_cb(void *ctx, uint64_t index)
+static bool passed_back_cb(void *ctx, uint64_t index, bool hurry)
 {
 	struct verifier *v = ctx;
 
-	return v->peer == NULL || has_passed(v->peer, index);
+	return v->peer == NULL || has_passed(v->peer, index, hurry);
 }
 
 void verifier_moved(struct verifier *v)
