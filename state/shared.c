@@ -91,6 +91,7 @@ static int read_rows(struct stake_reader *r, struct kv_err *err)
 	for (size_t i = 0; status == KV_OK && i < r->n; i++) {
 		struct state_stake stake = {
 		    .hash = rows[i].hash,
+		    .is_stale = rows[i].kind == STATE_ROW_STALE,
 		    .is_overridden = state_row_is_overridden(&rows[i])};
 
 		if (is_stake(&rows[i])) {

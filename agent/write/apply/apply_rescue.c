@@ -118,6 +118,9 @@ void apply_rescue_start(struct apply *a)
 			break;
 		}
 		bytes += weight_of(it);
+		if (it->shared.is_override && !it->conflict) {
+			q->overrides++;
+		}
 		a->op_items[q->n] = i;
 		pairs[q->n++] =
 		    (struct saved_pair){.key = it->key, .value = it->replaced};

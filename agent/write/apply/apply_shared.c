@@ -183,11 +183,21 @@ static enum shared_left find_left(const struct batch_item *it,
 	return LEFT_NOTHING;
 }
 
+static bool is_override(const struct batch_item *it,
+			const struct reconcile_in *in)
+{
+	const struct state_stake *s = ownership_explain(it->shared.stakes, in);
+
+	return in->share == SHARE_THEIRS && s != NULL &&
+	       s->kind != STAKE_HANDED && !s->is_stale;
+}
+
 void apply_shared_read(struct batch_item *it, struct reconcile_in *in)
 {
 	in->share = ownership_judge(it->shared.stakes, in);
 	it->shared.share = in->share;
 	it->shared.left = find_left(it, in);
+	it->shared.is_override = is_override(it, in);
 	if (row_is_ours(&it->row) && share_was_other_routes(in->share)) {
 		/* Another route has taken the key, and was interrupted before
 		 * it could save that. */

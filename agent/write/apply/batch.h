@@ -71,6 +71,7 @@ struct shared_item {
 	struct state_stakes stakes; /* from LOOKUP */
 	enum reconcile_share share; /* from READ, like `left` */
 	enum shared_left left;
+	bool is_override; /* the value is still in a later route's source */
 };
 
 struct batch_item {

@@ -36,6 +36,7 @@ struct replaced {
 	bool gave_up;	    /* see replaced_place.is_optional */
 	struct kv_err err;  /* of the last group that was not routine */
 	struct env_log_limit skipped; /* routine values that were not saved */
+	struct env_log_limit overridden;
 
 	/* ---- the group of requests under way */
 	enum { IDLE, MEASURES, SAVES } activity;
@@ -43,6 +44,7 @@ struct replaced {
 	enum replaced_occasion occasion;
 	struct saved_pair *pairs;
 	size_t n, cap;
+	size_t overrides;
 	uint64_t bytes; /* that they will take */
 	struct scope_job measuring;
 	uint64_t today_ms; /* for that job */
@@ -77,6 +79,17 @@ static void log_file(const struct replaced *r)
 		  LOG_S("overwrites", bring_back_overwrites(way)),
 		  LOG_S("restore", command));
 	kv_free(command);
+}
+
+static void log_overrides(struct replaced *r, uint64_t n)
+{
+	uint64_t due = env_log_due(r->env, &r->overridden, n);
+
+	if (due > 0) {
+		LOG_INFO("overriding the values of a later route",
+			 LOG_S("route", r->env->conf->name),
+			 LOG_U("values", due), LOG_S("file", r->path));
+	}
 }
 
 static void close_file(void *ctx)
@@ -203,7 +216,7 @@ static void take_group(struct replaced *r)
 	struct list *first = list_first(&r->queue);
 
 	r->occasion = request_of(first)->occasion;
-	r->n = r->bytes = 0;
+	r->n = r->overrides = r->bytes = 0;
 	do {
 		const struct replaced_request *q = request_of(first);
 
@@ -211,6 +224,7 @@ static void take_group(struct replaced *r)
 			 sizeof *r->pairs);
 		memcpy(r->pairs + r->n, q->pairs, q->n * sizeof *r->pairs);
 		r->n += q->n;
+		r->overrides += q->overrides;
 		r->bytes += bytes_of(q);
 		list_remove(first);
 		list_push_back(&r->group, first);
@@ -398,7 +412,9 @@ static void count_values(struct replaced *r, uint64_t n)
 		known->rollback_from_ms = env->pos.cp.hold.began_ms;
 		known->rollback_ms = sched_wall(env->sched);
 	}
-	if (env_log_due(env, &r->logged, n) > 0) {
+	if (r->overrides == r->n) {
+		log_overrides(r, n);
+	} else if (env_log_due(env, &r->logged, n) > 0) {
 		log_file(r);
 	}
 }

@@ -45,6 +45,9 @@ struct replaced_request {
 	/* Borrowed, and within the limits of saving.h. */
 	const struct saved_pair *pairs;
 	size_t n;
+	/* How many of them need no warning, because a later route of a shared
+	 * target has the value in its source. */
+	size_t overrides;
 	/* Called once, later. Unless `err` is set, the values may be destroyed.
 	 */
 	void (*done)(struct replaced_request *q);

@@ -89,6 +89,8 @@ note "the first source has it again"
 put_at_root one/shared 11
 await 30 all_targets_have /shared 11
 value_stays /shared 11
+! grep "replaced values are saved" "$T/$AGENT.log" || fail "an override is logged as a loss"
+equal "the overridden value is saved" 23 "$("$KVMIRROR" store get "sqlite:$(echo "$T"/state-saved-one-etcd-*.sqlite)" /shared)"
 
 note "the second deletes it, and the first: then it is gone"
 del_at_root two/shared
