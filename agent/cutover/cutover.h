@@ -220,6 +220,11 @@ bool cutover_is_refused_for_sharing(const struct agent_route *r);
 /* What --finish says of such routes, as a new string. NULL: there are none. */
 char *cutover_warning_at_finish(const struct agent_route *r);
 
+/* Would the configuration let the route rejoin after a failover? Ask
+ * cutover_target_is_shared() first. */
+int cutover_check_rejoin(const struct agent_route *r,
+			 struct kv_err *err) KV_MUSTCHECK;
+
 /* Is it ROUTE's source that is primary afterwards? */
 bool cutover_leads_to_source(const struct cutover_status *st);
 /* What messages call the store that is primary afterwards, and the other. */

@@ -82,7 +82,7 @@ static int check_direction(const struct cutover *c, struct kv_err *err)
 }
 
 /* Would another route be in the way of the one that runs afterwards? */
-static int check_other(const struct cutover *c, const struct agent_route *r,
+static int check_other(const struct agent_route *r,
 		       struct store *const stores[2],
 		       const struct agent_route *o, struct kv_err *err)
 {
@@ -90,7 +90,7 @@ static int check_other(const struct cutover *c, const struct agent_route *r,
 	int status =
 	    o->target != NULL
 		? KV_OK
-		: store_name(c->agent->p.registry, o->conf.target, &named, err);
+		: store_name(r->agent->p.registry, o->conf.target, &named, err);
 	const struct store *target = o->target != NULL ? o->target : named;
 
 	if (status == KV_OK && cutover_share_keys(&o->conf, target, &r->conf,
@@ -114,27 +114,33 @@ static int check_other(const struct cutover *c, const struct agent_route *r,
 	return status;
 }
 
+/* What the checks of a reversal need to know of the command. */
+struct reversal {
+	const char *name, *back; /* ROUTE and ROUTE-back */
+	bool ignores_cut_routes;
+	struct conf_route next; /* the route that runs afterwards */
+};
+
 /* Can a route run in the other direction than `r`, which has these stores? */
-static int check_reversal(const struct cutover *c, const struct agent_route *r,
+static int check_reversal(const struct reversal *x, const struct agent_route *r,
 			  struct store *const stores[2], struct kv_err *err)
 {
 	struct agent_route *o = NULL;
-	struct conf_route next;
 	int status = KV_OK;
 
-	if (!c->st.order.back && !agent_is_way_back(c->agent, c->back) &&
-	    agent_find(c->agent, c->back) != NULL) {
+	if (x->next.way_back && !agent_is_way_back(r->agent, x->back) &&
+	    agent_find(r->agent, x->back) != NULL) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "the reverse route of %s would be named %s, but "
 			       "the configuration already has a route with "
 			       "that name: rename that route",
-			       c->name, c->back);
+			       x->name, x->back);
 	}
-	while (status == KV_OK && (o = agent_next(c->agent, o)) != NULL) {
-		if (strcmp(o->conf.name, c->name) != 0 &&
-		    strcmp(o->conf.name, c->back) != 0 &&
-		    !(o->cut && c->st.order.kind == CUTOVER_PLANNED)) {
-			status = check_other(c, r, stores, o, err);
+	while (status == KV_OK && (o = agent_next(r->agent, o)) != NULL) {
+		if (strcmp(o->conf.name, x->name) != 0 &&
+		    strcmp(o->conf.name, x->back) != 0 &&
+		    !(o->cut && x->ignores_cut_routes)) {
+			status = check_other(r, stores, o, err);
 		}
 	}
 	if (status == KV_OK &&
@@ -144,18 +150,59 @@ static int check_reversal(const struct cutover *c, const struct agent_route *r,
 			       "be copied back to it",
 			       agent_uri(r, AGENT_SOURCE));
 	}
-	if (status != KV_OK || cutover_next_conf(c, &next, err) != KV_OK) {
-		return err->status;
+	if (status != KV_OK) {
+		return status;
 	}
-	status =
-	    route_check(&next, stores[MARK_TARGET], stores[MARK_SOURCE], err);
+	status = route_check(&x->next, stores[MARK_TARGET], stores[MARK_SOURCE],
+			     err);
 	if (status == KV_OK) {
-		status = leases_check(c->agent->p.registry, &next, err);
+		status = leases_check(r->agent->p.registry, &x->next, err);
 	}
-	conf_route_clear(&next);
 	return status == KV_OK
 		   ? KV_OK
 		   : kv_wrap(err, "route %s cannot be reversed", r->conf.name);
+}
+
+static int check_reversal_of_order(const struct cutover *c,
+				   const struct agent_route *r,
+				   struct store *const stores[2],
+				   struct kv_err *err)
+{
+	struct reversal x = {.name = c->name,
+			     .back = c->back,
+			     .ignores_cut_routes =
+				 c->st.order.kind == CUTOVER_PLANNED};
+	int status = cutover_next_conf(c, &x.next, err);
+
+	if (status == KV_OK) {
+		status = check_reversal(&x, r, stores, err);
+		conf_route_clear(&x.next);
+	}
+	return status;
+}
+
+int cutover_check_rejoin(const struct agent_route *r, struct kv_err *err)
+{
+	const struct store_registry *registry = r->agent->p.registry;
+	/* A route that is cut matters only if it shares the target. */
+	struct reversal x = {.name = r->conf.name, .ignores_cut_routes = true};
+	struct store *named[2] = {NULL, NULL};
+	int status =
+	    store_name(registry, r->conf.source, &named[MARK_SOURCE], err);
+
+	if (status == KV_OK) {
+		status = store_name(registry, r->conf.target,
+				    &named[MARK_TARGET], err);
+	}
+	if (status == KV_OK) {
+		conf_route_reverse(&r->conf, &x.next);
+		x.back = x.next.name;
+		status = check_reversal(&x, r, named, err);
+		conf_route_clear(&x.next);
+	}
+	store_forget(named[MARK_SOURCE]);
+	store_forget(named[MARK_TARGET]);
+	return status;
 }
 
 /* Do the settings allow the order? `r` need not be open. */
@@ -197,7 +244,7 @@ static int check_settings(const struct cutover *c, const struct agent_route *r,
 	if (status == KV_OK &&
 	    (kind == CUTOVER_PLANNED ||
 	     (kind == CUTOVER_REJOIN && !c->st.order.back))) {
-		status = check_reversal(
+		status = check_reversal_of_order(
 		    c, r,
 		    r->route != NULL ? (struct store *[]){r->source, r->target}
 				     : named,

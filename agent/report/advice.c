@@ -237,12 +237,40 @@ static bool has_deleted_lately(const struct agent_route *r)
 			       cp.hold.keys) > 0;
 }
 
+#define UNTIL_UNSHARED                                                       \
+	"until you remove the other routes of this target. It copies their " \
+	"keys to the old store, too"
+
+/* Returns situation.obstacle as a new string, or NULL. */
+static char *find_obstacle(const struct agent_route *r, enum wait_reason reason)
+{
+	struct kv_err err = {0};
+
+	if (reason != WAIT_FAILED_OVER && reason != WAIT_FORCED_FAILOVER) {
+		return NULL;
+	}
+	if (cutover_target_is_shared(r)) {
+		return kv_strdup(UNTIL_UNSHARED);
+	}
+	if (cutover_check_rejoin(r, &err) != KV_OK) {
+		return kv_asprintf("because %s", err.text);
+	}
+	return NULL;
+}
+
+static void note_obstacle(struct situation *s, const char *obstacle)
+{
+	s->obstacle = obstacle;
+	note(s, WAY_CANNOT_REJOIN, obstacle != NULL);
+}
+
 /* Adds what only the process that runs the route knows. */
 static json_t *advice_of_route(struct situation s, const json_t *route,
 			       const struct agent_route *r)
 {
 	struct lost_values lost = {.files = note_replaced(&s, route),
 				   .stores = bring_back_of(&r->conf)};
+	char *obstacle = find_obstacle(r, s.reason);
 	struct route_status st;
 	json_t *advice;
 
@@ -257,12 +285,13 @@ static json_t *advice_of_route(struct situation s, const json_t *route,
 	     s.reason == WAIT_DELETES_HELD && has_deleted_lately(r));
 	s.base = agent_base_name(r->agent, r->conf.name);
 	note(&s, WAY_CAN_FAIL_OVER, can_fail_over(r));
-	note(&s, WAY_SHARES_TARGET, cutover_target_is_shared(r));
+	note_obstacle(&s, obstacle);
 	note(&s, WAY_HAS_CONFIG, r->agent->p.reload);
 	note(&s, WAY_IS_REVERSE, r->conf.way_back);
 	advice = advice_json(s, &lost, agent_uri(r, AGENT_SOURCE),
 			     agent_uri(r, AGENT_TARGET));
 	json_decref(lost.files);
+	kv_free(obstacle);
 	return advice;
 }
 
@@ -382,7 +411,9 @@ void advice_from_file(json_t *route, const struct report_file *f)
 	note(&s, WAY_HAS_NO_AGENT, !f->in_use);
 	note(&s, WAY_CAN_FAIL_OVER,
 	     !f->in_use && is_between_servers(f->conf, s.route));
-	note(&s, WAY_SHARES_TARGET, has_overlapping_target(f->conf, s.route));
+	if (has_overlapping_target(f->conf, s.route)) {
+		note_obstacle(&s, UNTIL_UNSHARED);
+	}
 	if (f->conf == NULL) {
 		s.switch_options = options; /* needed without an agent */
 	}
@@ -404,23 +435,37 @@ json_t *advice_after_failover(struct agent *a, const struct cutover_status *st)
 {
 	const struct agent_route *r = agent_find(a, st->name);
 	struct situation s = {.reason = reason_after(a, st), .route = st->name};
+	char *obstacle;
+	json_t *advice;
 
 	if (r == NULL || st->order.kind != CUTOVER_FAILOVER ||
 	    st->end != CUTOVER_DONE) {
 		return json_null();
 	}
-	note(&s, WAY_SHARES_TARGET, cutover_target_is_shared(r));
-	return advice_json(s, NULL, agent_uri(r, AGENT_SOURCE),
-			   agent_uri(r, AGENT_TARGET));
+	obstacle = find_obstacle(r, s.reason);
+	note_obstacle(&s, obstacle);
+	advice = advice_json(s, NULL, agent_uri(r, AGENT_SOURCE),
+			     agent_uri(r, AGENT_TARGET));
+	kv_free(obstacle);
+	return advice;
+}
+
+char *advice_rejoin_obstacle(struct agent *a, const struct cutover_status *st)
+{
+	const struct agent_route *r = agent_find(a, st->name);
+
+	return r == NULL ? NULL
+			 : find_obstacle(r, cutover_wait_reason(a, st->name));
 }
 
 char *advice_line_after_failover(struct agent *a,
 				 const struct cutover_status *st, size_t room)
 {
-	const struct agent_route *r = agent_find(a, st->name);
+	char *obstacle = advice_rejoin_obstacle(a, st);
 
-	if (r != NULL && cutover_target_is_shared(r)) {
+	if (obstacle != NULL) {
 		room = 0; /* only `status` says what a rejoin needs there */
 	}
+	kv_free(obstacle);
 	return ways_out_line(st->name, reason_after(a, st), room);
 }

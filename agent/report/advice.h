@@ -20,4 +20,9 @@ char *advice_line_after_failover(struct agent *a,
 				 const struct cutover_status *st,
 				 size_t room) KV_MUSTCHECK;
 
+/* Why the configuration forbids a rejoin after that failover, as a new string
+ * that continues "That is refused". NULL: it does not. */
+char *advice_rejoin_obstacle(struct agent *a,
+			     const struct cutover_status *st) KV_MUSTCHECK;
+
 #endif /* KV_REPORT_ADVICE_H */

@@ -1,6 +1,7 @@
 /* failovers.c: the failovers of several routes as JSON. */
 #include "agent/report/failovers.h"
 
+#include "agent/report/advice.h"
 #include "agent/report/no_route.h"
 #include "agent/report/report.h"
 #include "store/base/text/shown.h"
@@ -14,6 +15,17 @@ static json_t *short_entry(const char *name, enum cutover_kind kind,
 	json_add_text(entry, "kind", cutover_kind_name(kind));
 	json_add_text(entry, "result", result);
 	return entry;
+}
+
+static void add_rejoin(json_t *entry, struct agent *a,
+		       const struct cutover_status *st)
+{
+	char *obstacle = advice_rejoin_obstacle(a, st);
+
+	json_add_text(entry, "rejoin_obstacle", obstacle);
+	json_add_text(entry, "rival",
+		      st->order.rival[0] == '\0' ? NULL : st->order.rival);
+	kv_free(obstacle);
 }
 
 static json_t *entry_of(struct agent *a, const struct cutover_status *st)
@@ -36,6 +48,7 @@ static json_t *entry_of(struct agent *a, const struct cutover_status *st)
 		      st->needs_force || st->damage[0] != '\0');
 	json_add_text(entry, "damage",
 		      st->damage[0] == '\0' ? NULL : st->damage);
+	add_rejoin(entry, a, st);
 	return entry;
 }
 

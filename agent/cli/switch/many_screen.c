@@ -129,6 +129,47 @@ static void print_command(struct out *o, const char *command,
 	}
 }
 
+/* Routes with overlapping sources cannot rejoin in one command. */
+static void print_rivals(struct out *o, const struct cli_args *args,
+			 const char *command, const json_t *rivals)
+{
+	if (json_array_size(rivals) > 1 && !args->back) {
+		out_text(o, "      # Of routes whose sources overlap, only one "
+			    "can rejoin:\n");
+	}
+	for (size_t i = 0; i < json_array_size(rivals); i++) {
+		json_t *one = json_pack("[O]", json_array_get(rivals, i));
+
+		print_command(o, command, one);
+		json_decref(one);
+	}
+}
+
+/* Prints no command that would be refused. */
+static void print_rejoins(struct out *o, const struct cli_args *args,
+			  const char *command, const json_t *routes)
+{
+	json_t *together = json_array(), *rivals = json_array(), *c;
+	size_t i;
+
+	json_array_foreach(routes, i, c)
+	{
+		if (!result_has(c, "rejoin_obstacle", "")) {
+			out_text(o, "      # A rejoin of %s is refused %s.\n",
+				 json_text_of(c, "route"),
+				 json_text_of(c, "rejoin_obstacle"));
+		} else if (!result_has(c, "rival", "")) {
+			(void)json_array_append(rivals, c);
+		} else {
+			(void)json_array_append(together, c);
+		}
+	}
+	print_command(o, command, together);
+	print_rivals(o, args, command, rivals);
+	json_decref(together);
+	json_decref(rivals);
+}
+
 /* The member's text if all routes have the same. */
 static const char *common_text(const json_t *routes, const char *member,
 			       const char *otherwise)
@@ -176,7 +217,11 @@ static void print_ways_out(struct out *o, const struct cli_args *args,
 		char *command = way_expand(ways[i]->steps[0].text, &s);
 
 		out_text(o, "  %s:\n", heading);
-		print_command(o, command, routes);
+		if (strcmp(ways[i]->name, "rejoin") == 0) {
+			print_rejoins(o, args, command, routes);
+		} else {
+			print_command(o, command, routes);
+		}
 		kv_free(heading);
 		kv_free(command);
 	}

@@ -252,7 +252,7 @@ static const struct way rejoin_source = {
 	.when = "If the applications use {target}, and {source} is back",
 	.effect = WAY_OVERWRITES_SOURCE,
 	.steps = {REJOIN_STEPS,
-		  {"That is refused until you remove the other routes of this target. It copies their keys to {source}, too.", WAY_SHARES_TARGET}}};
+		  {"That is refused {obstacle}.", WAY_CANNOT_REJOIN}}};
 
 static const struct way rejoin_target = {
 	.name = "rejoin",

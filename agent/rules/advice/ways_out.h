@@ -31,7 +31,7 @@ enum way_fact {
 	WAY_HAS_NO_AGENT = 1 << 14,
 	WAY_HAS_DELETED = 1 << 15,     /* absent keys, in the last hour */
 	WAY_SIBLING_RESUMED = 1 << 16, /* another route from the source */
-	WAY_SHARES_TARGET = 1 << 17,
+	WAY_CANNOT_REJOIN = 1 << 17,
 	WAY_IS_REFILLED = 1 << 18,	 /* for certain, by another route */
 	WAY_REJOINS_ZOOKEEPER = 1 << 19, /* the old store is one */
 	WAY_ALL_FACTS = (1 << 20) - 1
@@ -46,6 +46,8 @@ struct situation {
 	const char *hold;
 	const char *copy_back; /* the arguments of `sync`, see copy_back.h */
 	const char *unowned;   /* ", such as KEY", or NULL */
+	const char
+	    *obstacle; /* of WAY_CANNOT_REJOIN: "until ..." or "because ..." */
 	/* For way_step_is_for_each_file(): what follows `kvmirror` to bring
 	 * back the values of one file. */
 	const char *saved_to_source, *saved_to_target;

@@ -43,6 +43,7 @@ char *way_expand(const char *text, const struct situation *s)
 	    {"{unowned}", or_else(s->unowned, "")},
 	    {"{saved_to_source}", s->saved_to_source},
 	    {"{saved_to_target}", s->saved_to_target},
+	    {"{obstacle}", s->obstacle},
 	    {"{hold}", s->hold},
 	    {"{copy_back}", s->copy_back},
 	    {"{options}", suggest_options()},

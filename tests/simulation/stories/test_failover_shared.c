@@ -203,6 +203,48 @@ static void routes_that_are_kept_apart_are_not_named(void **state KV_UNUSED)
 	expect_no_shared_target("failover app --json");
 }
 
+#define OTHER(source, target)                                                  \
+	"- {name: other, source: 'fake://" source "', target: 'fake://" target \
+	"'}\n"
+
+static void all_suggests_only_rejoins_that_work(void **state KV_UNUSED)
+{
+	put(east, "/x/a", "1");
+	begin_mirror(APP DEFAULTS OTHER("east:1/x", "west:1/x"));
+	run(host_a, "wait defaults", 0, "");
+	run(host_a, "wait other", 0, "");
+	take_down(east);
+	run(host_a, "failover --all", 0, "kvmirror failover other --rejoin");
+	kill_agent(host_a);
+	run(host_a, "failover --all", 0, "A rejoin of app is refused until");
+	repair(east);
+	run(host_a, "failover other --rejoin", 0, "");
+}
+
+static void a_route_into_the_old_store_forbids_a_rejoin(void **state KV_UNUSED)
+{
+	const char *why = "route other writes to the source of route app";
+
+	begin_mirror(APP OTHER("west:1/x", "east:1/app/x"));
+	take_down(east);
+	run(host_a, "failover --all", 0, why);
+	run(host_a, "status app", 0, why);
+	repair(east);
+	run(host_a, "failover app --rejoin", 2, why);
+}
+
+static void routes_of_one_source_get_a_rejoin_each(void **state KV_UNUSED)
+{
+	begin_mirror(APP OTHER("east:1/app", "west:1/x"));
+	run(host_a, "wait other", 0, "");
+	take_down(east);
+	run(host_a, "failover app other --force", 0,
+	    "only one can rejoin:\n      kvmirror failover app --rejoin");
+	repair(east);
+	run(host_a, "failover app --rejoin", 0, "");
+	run(host_a, "failover other --rejoin", 2, "writes to the source");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -221,6 +263,9 @@ int main(int argc, char **argv)
 	    STORY(a_forget_names_the_routes_that_compare),
 	    STORY(a_refill_leaves_out_other_routes_keys),
 	    STORY(routes_that_are_kept_apart_are_not_named),
+	    STORY(all_suggests_only_rejoins_that_work),
+	    STORY(a_route_into_the_old_store_forbids_a_rejoin),
+	    STORY(routes_of_one_source_get_a_rejoin_each),
 	};
 
 	story_take_arguments(argc, argv);
