@@ -34,6 +34,7 @@ enum cutover_result {
 /* When a stage is checked. */
 enum cutover_waits {
 	AWAITS, /* when it is woken, and no work is under way */
+	QUEUES, /* likewise, and it begins only in its turn */
 	POLLS	/* when it is woken, and at short intervals */
 };
 
@@ -266,6 +267,7 @@ struct cutover {
 	struct sched_task step;
 	struct scope scope; /* canceled when it is over, or the agent stops */
 	struct scope_timer tick;
+	struct turn turn; /* of a stage that QUEUES */
 	struct scope_job job;
 	struct kv_err job_err;
 
@@ -339,6 +341,8 @@ struct agent_switch finish_find(struct agent *a, const char *name);
 
 /* Takes the first stage of the plan soon. */
 void cutover_start(struct cutover *c, const struct cutover_plan *plan);
+/* Ends the turn of a stage that QUEUES, or the wait for it. */
+void cutover_end_turn(struct cutover *c);
 /* Answers the command that has canceled the cutover, if there is one. */
 void cutover_answer_cancel(struct cutover *c);
 

@@ -351,6 +351,7 @@ void cutover_stop_all(struct agent *a)
 				      "the agent is shutting down");
 			cutover_answer_cancel(c);
 		}
+		cutover_end_turn(c);
 		if (!c->scope.canceled) {
 			scope_cancel(&c->scope);
 		}

@@ -18,7 +18,7 @@ static const struct cutover_stage cutover_stages[] = {
     {CUTOVER_LOOK,   POLLS,  cutover_begin_survey,   cutover_check_survey},
     /* Early, since a half-made ledger shows that no mark was sent. */
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
-    {CUTOVER_LOOK,   AWAITS, cutover_begin_look,     cutover_check_look},
+    {CUTOVER_LOOK,   QUEUES, cutover_begin_look,     cutover_check_look},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_left_out, cutover_check_left_out},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_leases,   cutover_check_leases},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_former,   cutover_check_job},
@@ -27,7 +27,7 @@ static const struct cutover_stage cutover_stages[] = {
      * catch-ups is no difference: the route has copied it, or has listed it. */
     {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_open_preview},
     {CUTOVER_LOOK,   POLLS,  cutover_begin_catch_up, cutover_check_catch_up},
-    {CUTOVER_LOOK,   AWAITS, cutover_begin_compare,  cutover_check_compare},
+    {CUTOVER_LOOK,   QUEUES, cutover_begin_compare,  cutover_check_compare},
     {CUTOVER_LOOK,   POLLS,  cutover_begin_catch_up, cutover_check_catch_up},
     {CUTOVER_LOOK,   AWAITS, cutover_end_preview,    cutover_check_judge},
     {CUTOVER_LOOK,   AWAITS, cutover_drop_ledger,    cutover_check_job},
@@ -44,6 +44,7 @@ static const struct cutover_stage cutover_stages[] = {
     /* Whenever the source changes again, the cutover repeats from here. */
     {CUTOVER_FREEZE, POLLS,  cutover_begin_freeze,   cutover_check_freeze},
     {CUTOVER_DRAIN,  POLLS,  cutover_begin_drain,    cutover_check_drain},
+    /* The writers are stopped, so all routes compare at once. */
     {CUTOVER_VERIFY, AWAITS, cutover_begin_compare,  cutover_check_compare},
     {CUTOVER_VERIFY, AWAITS, NULL,                   cutover_check_clients},
     {CUTOVER_VERIFY, POLLS,  cutover_begin_expiry,   cutover_check_expiry},
@@ -83,10 +84,10 @@ static const struct cutover_stage failover_stages[] = {
 static const struct cutover_stage rejoin_stages[] = {
     {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
     {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_check_cut_row},
-    {CUTOVER_LOOK,   AWAITS, rejoin_begin_look,      rejoin_check_look},
+    {CUTOVER_LOOK,   QUEUES, rejoin_begin_look,      rejoin_check_look},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_former,   cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
-    {CUTOVER_LOOK,   AWAITS, rejoin_begin_preview,   rejoin_check_preview},
+    {CUTOVER_LOOK,   QUEUES, rejoin_begin_preview,   rejoin_check_preview},
     {CUTOVER_LOOK,   AWAITS, rejoin_begin_acls,      rejoin_check_acls},
     {CUTOVER_LOOK,   AWAITS, cutover_drop_ledger,    cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
@@ -95,16 +96,16 @@ static const struct cutover_stage rejoin_stages[] = {
     {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_check_cut_row},
     {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_open_file},
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_ledger, cutover_check_job},
-    {CUTOVER_VERIFY, AWAITS, rejoin_begin_save,      rejoin_check_save},
+    {CUTOVER_VERIFY, QUEUES, rejoin_begin_save,      rejoin_check_save},
     {CUTOVER_DRAIN,  AWAITS, NULL,                   rejoin_await_file},
     {CUTOVER_DRAIN,  POLLS,  NULL,                   rejoin_await_client},
-    {CUTOVER_DRAIN,  AWAITS, rejoin_begin_copy,      cutover_check_pass},
+    {CUTOVER_DRAIN,  QUEUES, rejoin_begin_copy,      cutover_check_pass},
     {CUTOVER_SWITCH, AWAITS, rejoin_begin_switch,    cutover_check_switch},
 };
 
 static const struct cutover_stage forget_stages[] = {
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
-    {CUTOVER_LOOK,   AWAITS, forget_begin_preview,   forget_check_preview},
+    {CUTOVER_LOOK,   QUEUES, forget_begin_preview,   forget_check_preview},
     {CUTOVER_LOOK,   AWAITS, cutover_drop_ledger,    cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, NULL,                   forget_note_shared_target},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
@@ -115,7 +116,7 @@ static const struct cutover_stage forget_stages[] = {
  * wipe. So with `ha`, a newer mark at the source outranks it instead. */
 static const struct cutover_stage forget_ha_stages[] = {
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
-    {CUTOVER_LOOK,   AWAITS, forget_begin_preview,   forget_check_preview},
+    {CUTOVER_LOOK,   QUEUES, forget_begin_preview,   forget_check_preview},
     {CUTOVER_LOOK,   AWAITS, cutover_drop_ledger,    cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
     {CUTOVER_LOOK,   POLLS,  NULL,                   forget_check_cut_row},

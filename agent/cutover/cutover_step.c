@@ -7,6 +7,43 @@
 /* How often a stage that POLLS is checked. */
 #define TICK_MS 20
 
+/* ---- turns ----
+ *
+ * A turn lasts for one stage, which reads a whole tree and waits for no other
+ * route of the group. So a group of any size gets through. */
+
+/* A rejoin may copy for hours, which must not delay a cutover. */
+static struct turns *queue_of(const struct cutover *c)
+{
+	return c->st.order.kind == CUTOVER_REJOIN ? &c->agent->rejoins
+						  : &c->agent->previews;
+}
+
+static void turn_begins(struct turn *turn)
+{
+	scope_wake(&kv_container_of(turn, struct cutover, turn)->scope);
+}
+
+static bool take_turn(struct cutover *c)
+{
+	bool has_asked = c->turn.at != TURN_NONE;
+
+	if (turns_take(queue_of(c), &c->turn)) {
+		return true;
+	}
+	if (!has_asked) {
+		LOG_INFO("waiting until other routes are compared",
+			 LOG_S("route", c->name),
+			 LOG_U("at_once", queue_of(c)->max));
+	}
+	return false;
+}
+
+void cutover_end_turn(struct cutover *c)
+{
+	turns_give_back(queue_of(c), &c->turn);
+}
+
 /* ---- from stage to stage ---- */
 
 static void enter_step(struct cutover *c, enum cutover_step step)
@@ -24,6 +61,7 @@ static void go_to(struct cutover *c, const struct cutover_stage *stage)
 {
 	/* The last stage of each plan ends the command. */
 	PRE(stage < c->plan->stages + c->plan->n);
+	cutover_end_turn(c);
 	c->stage = stage;
 	c->has_begun = false;
 	c->stage_ms = cutover_now(c);
@@ -57,13 +95,16 @@ static bool advance(struct cutover *c)
 	enum cutover_result result;
 
 	if (!c->has_begun) {
+		if (stage->waits == QUEUES && !take_turn(c)) {
+			return false;
+		}
 		c->has_begun = true;
 		if (stage->begin != NULL) {
 			stage->begin(c);
 		}
 		return true;
 	}
-	if (stage->waits == AWAITS && !scope_is_empty(&c->scope)) {
+	if (stage->waits != POLLS && !scope_is_empty(&c->scope)) {
 		return false;
 	}
 	result = stage->check(c);
@@ -139,6 +180,7 @@ static void close_stores(struct cutover *c)
  * start drops the ledger. */
 static void clean_up(struct cutover *c)
 {
+	cutover_end_turn(c);
 	close_stores(c);
 	if (c->agent->stopping) {
 		return;
@@ -175,6 +217,7 @@ static void step(struct sched_task *task)
 void cutover_start(struct cutover *c, const struct cutover_plan *plan)
 {
 	c->step.run = step;
+	c->turn.begin = turn_begins;
 	scope_init(&c->scope, agent_sched(c->agent), &c->step);
 	c->plan = plan;
 	c->step_ms = cutover_now(c);

@@ -201,11 +201,33 @@ static void end_cb(void *ctx, const struct kv_err *err)
 	}
 }
 
+static void turn_begins(struct turn *turn)
+{
+	old_store_wake(kv_container_of(turn, struct old_store, turn));
+}
+
+/* A scan that --finish waits for skips the queue. */
+static bool take_turn(struct old_store *w)
+{
+	struct turns *queue = &w->back->agent->old_stores;
+
+	if (!list_empty(&w->looks)) {
+		turns_force(queue, &w->turn);
+	}
+	return turns_take(queue, &w->turn);
+}
+
+static void end_turn(struct old_store *w)
+{
+	turns_give_back(&w->back->agent->old_stores, &w->turn);
+}
+
 static void merge_closed_cb(void *ctx)
 {
 	struct old_store *w = ctx;
 
 	w->merge_paused = false;
+	end_turn(w);
 	(void)scope_end(&w->scanning);
 }
 
@@ -372,6 +394,7 @@ static void pull(struct old_store *w)
 
 static void free_all(struct old_store *w)
 {
+	end_turn(w);
 	sched_unpost(&w->step);
 	named_free(&w->chunk.read);
 	if (w->store != NULL) {
@@ -396,7 +419,7 @@ static void step_scan(struct old_store *w)
 	bool has_ended = w->stage == FAILED || w->stage == COMPLETE;
 
 	if (w->rescan && has_ended && !scope_is_pending(&w->scanning) &&
-	    w->chunk.stage == CHUNK_NONE) {
+	    w->chunk.stage == CHUNK_NONE && take_turn(w)) {
 		begin_scan(w);
 	}
 }
@@ -460,6 +483,10 @@ static void step(struct sched_task *task)
 		step_round(w);
 		fill_queue(w);
 	}
+	if (w->turn.at == TURN_TAKEN && !scope_is_pending(&w->scanning) &&
+	    w->chunk.stage == CHUNK_NONE) {
+		end_turn(w); /* it cannot scan now */
+	}
 }
 
 /* ---- the interface ---- */
@@ -478,6 +505,7 @@ void old_store_open(struct agent_route *back)
 	w->env->way_back.row_saved_ctx = w;
 	w->empty = empty_open(agent_sched(a));
 	w->step.run = step;
+	w->turn.begin = turn_begins;
 	scope_init(&w->scope, agent_sched(a), &w->step);
 	w->backoff.max_ms = RETRY_MS;
 	list_init(&w->looks);

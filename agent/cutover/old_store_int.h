@@ -56,6 +56,7 @@ struct old_store {
 	bool rescan;
 	struct merge *merge; /* NULL: there is none, or it is being closed */
 	struct scope_work scanning; /* until the merge is closed */
+	struct turn turn;	    /* likewise */
 	bool merge_paused;
 	/* LAST_ROUND judges what the scan has queued last. */
 	enum { FAILED, SCANNING, SCANNED, LAST_ROUND, COMPLETE } stage;

@@ -17,6 +17,8 @@
 /* So many routes reconcile at once. With values of 1 MB each needs about 50
  * MiB. */
 #define RECONCILES_MAX 4
+/* The same for each other kind of scan. */
+#define SCANS_MAX 4
 
 /* ---- the end of the agent ---- */
 
@@ -47,6 +49,11 @@ void agent_maybe_finish(struct agent *a)
 	state_watch_stop(&a->state_watch);
 	turns_clear(&a->turns);
 	turns_clear(&a->proofs);
+	turns_clear(&a->verifies.scheduled);
+	turns_clear(&a->verifies.requested);
+	turns_clear(&a->previews);
+	turns_clear(&a->rejoins);
+	turns_clear(&a->old_stores);
 	worker_close(a->worker, worker_closed_cb, a);
 }
 
@@ -227,6 +234,11 @@ int agent_open(const struct agent_params *p, struct agent **out,
 	usage_init(&a->usage, has_file ? p->state_path : NULL, p->sched);
 	turns_init(&a->turns, p->sched, RECONCILES_MAX);
 	turns_init(&a->proofs, p->sched, LAG_PROOFS_MAX);
+	turns_init(&a->verifies.scheduled, p->sched, SCANS_MAX);
+	turns_init(&a->verifies.requested, p->sched, SCANS_MAX);
+	turns_init(&a->previews, p->sched, SCANS_MAX);
+	turns_init(&a->rejoins, p->sched, SCANS_MAX);
+	turns_init(&a->old_stores, p->sched, SCANS_MAX);
 	permits_init(&a->permits, p->sched);
 	*out = a;
 	return KV_OK;

@@ -131,6 +131,11 @@ struct agent {
 	struct prune prune;
 	struct turns turns;  /* routes that may reconcile at once */
 	struct turns proofs; /* see lag_proof.h */
+	/* Other scans have their own queues, so that no kind delays another. */
+	struct verify_turns verifies;
+	struct turns previews; /* of cutovers and --forget */
+	struct turns rejoins;
+	struct turns old_stores; /* see old_store.h */
 	struct permits permits;
 	struct sources sources;
 	struct usage usage;

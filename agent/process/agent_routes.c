@@ -308,7 +308,8 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 	    .doubts_mark = is_configured(r),
 	    .adopt = r->pass.adopt,
 	    .keep_others = a->p.keep_others,
-	    /* Writers are waiting for a pass, so it skips the queue of
+	    .verifies = &a->verifies,
+	    /* A command is waiting for a pass, so it skips the queue of
 	     * reconciles and has a timeout. */
 	    .turns = !is_pass(r) ? &a->turns : NULL,
 	    .permits = !is_pass(r) ? &a->permits : NULL,

@@ -181,6 +181,7 @@ static void add_verify(json_t *object, const struct verify_status *v)
 	add_number(part, "since_ms", v->began_ms);
 	add_number(part, "keys", v->keys);
 	add_number(part, "total", known(v->total));
+	json_add_bool(part, "awaits_turn", v->awaits_turn);
 }
 
 /* null: the route has had no switch. */

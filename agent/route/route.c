@@ -297,7 +297,7 @@ static void init_upkeep(struct route *r)
 	r->verify.u = u;
 	r->verify.lag = &r->lag;
 	r->verify.left_out = &r->left_out;
-	verifier_init(&r->verify);
+	verifier_init(&r->verify, r->p.verifies);
 }
 
 int route_open(const struct route_params *p, struct route **out,

@@ -33,11 +33,11 @@
 
 #include "agent/journal/journal.h"
 #include "agent/read/follow/permits.h"
-#include "agent/route/turns.h"
 #include "agent/rules/advice/wait_reason.h"
 #include "agent/rules/identity/sameness.h"
 #include "agent/rules/reconcile.h"
 #include "agent/upkeep/results.h"
+#include "agent/upkeep/turns/verify_turn.h"
 #include "agent/write/counts.h"
 #include "agent/write/marks/marks.h"
 #include "agent/write/replaced/replaced.h"
@@ -254,6 +254,7 @@ struct route_params {
 	/* Limits how many routes reconcile at once; must outlive the route.
 	 * NULL: no limit. */
 	struct turns *turns;
+	struct verify_turns *verifies; /* likewise */
 	/* Likewise, limits the memory for their changes. */
 	struct permits *permits;
 	uint32_t batch_ops; /* operations a write; 0: as the target allows */

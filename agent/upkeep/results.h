@@ -37,6 +37,7 @@ struct verify_status {
 	uint64_t began_ms; /* of the one under way; 0: there is none */
 	uint64_t keys;	   /* compared by it so far */
 	uint64_t total;	   /* about; 0: not known */
+	bool awaits_turn;  /* it waits for the verifies of other routes */
 	/* When the last complete one ended; 0: there was none. */
 	uint64_t ended_ms;
 	uint64_t ended_keys;

@@ -29,6 +29,12 @@ static bool may_run(const struct verifier *v)
 	return v->u->env->state != NULL && upkeep_may_work(v->u);
 }
 
+/* A comparison would add to the route's load, or wait for a dead store. */
+static bool is_struggling(const struct verifier *v)
+{
+	return v->u->trouble || lag_ms(v->lag) > LAG_MS;
+}
+
 /* ---- has the route passed an index? ---- */
 
 /* A silent watch is confirmed only every few seconds. That is too slow for the
@@ -348,12 +354,9 @@ static void begin(struct verifier *v)
 				  .failed = failed_cb,
 				  .ctx = v};
 
-	LOG_INFO(v->saved.began_ms == 0 ? "verify" : "verify continues",
+	LOG_INFO(v->saved.keys == 0 ? "verify" : "verify continues",
 		 LOG_S("route", v->u->env->conf->name),
 		 LOG_U("keys", v->saved.keys));
-	if (v->saved.began_ms == 0) {
-		v->saved.began_ms = sched_wall(v->u->env->sched);
-	}
 	left_out_watch_count(v->left_out);
 	v->at = VERIFY_COMPARES;
 	v->part_ms = sched_now(v->u->env->sched);
@@ -365,12 +368,35 @@ static void begin(struct verifier *v)
 	v->run = verify_open(&p);
 }
 
+/* A verify is under way from when it first asks for a turn, so that `status`
+ * shows it and a person can cancel it. */
+static void begin_in_turn(struct verifier *v)
+{
+	if (v->saved.began_ms == 0) {
+		v->saved.began_ms = sched_wall(v->u->env->sched);
+	}
+	if (verify_turn_take(&v->slot, v->u->orders.verify_ms != 0)) {
+		begin(v);
+	}
+}
+
+static void turn_granted(void *ctx)
+{
+	struct verifier *v = ctx;
+
+	verifier_step(v);
+	if (v->run == NULL && !verify_turn_is_awaited(&v->slot)) {
+		verify_turn_give_back(&v->slot); /* it cannot run now */
+	}
+}
+
 static void closed_cb(void *ctx)
 {
 	struct verifier *v = ctx;
 
 	v->run = NULL;
 	v->ending = false;
+	verify_turn_give_back(&v->slot);
 	verifier_step(v);
 	scope_wake(v->u->run);
 }
@@ -410,6 +436,10 @@ static void job_done(void *ctx)
 		failed_cb(v, &v->err);
 		return;
 	}
+	if (v->what == VERIFY_PART &&
+	    (v->last || !slice_eq(v->next.place, v->saved.place))) {
+		verify_turn_note_progress(&v->slot, v->last);
+	}
 	verifier_loaded(v);
 	if (v->what == VERIFY_CANCEL) {
 		v->cancel = false;
@@ -428,13 +458,13 @@ static void job_done(void *ctx)
 	verifier_step(v);
 }
 
-/* Saves the part. One without a difference can wait: the next part includes it.
- */
+/* Saves the part. One without a difference can wait, since the next part
+ * includes it, unless the turn may end before that. */
 static void save_part(struct verifier *v)
 {
 	uint64_t now = sched_wall(v->u->env->sched);
 
-	if (!v->last && v->part.n == 0 &&
+	if (!v->last && v->part.n == 0 && !verify_turn_is_wanted(&v->slot) &&
 	    sched_now(v->u->env->sched) - v->saved_ms < SAVE_MS) {
 		v->at = VERIFY_WAITS;
 		verifier_step(v);
@@ -458,6 +488,7 @@ static void save_cancel(struct verifier *v)
 	v->next.place = slice_of(NULL, 0);
 	v->next.tried_ms = sched_wall(v->u->env->sched);
 	v->part = (struct state_verified){0};
+	verify_turn_give_back(&v->slot);
 	submit(v, VERIFY_CANCEL);
 }
 
@@ -495,10 +526,10 @@ void verifier_step(struct verifier *v)
 		/* wait_ms says when, if at all. */
 	} else if (now < v->next_ms) {
 		wait_ms = v->next_ms - now;
-	} else if (lag_ms(v->lag) > LAG_MS) {
+	} else if (is_struggling(v)) {
 		wait_ms = LOOK_AGAIN_MS;
 	} else if (v->run == NULL) {
-		begin(v);
+		begin_in_turn(v);
 	} else {
 		v->at = VERIFY_COMPARES;
 		v->part_ms = now;
@@ -511,7 +542,9 @@ void verifier_step(struct verifier *v)
 
 /* ---- the interface ---- */
 
-/* The comparison continues at its saved place when the route follows again. */
+/* The comparison continues at its saved place when the route follows again,
+ * or in its next turn. One that waits stays in the queue, or a route that often
+ * restarts would never reach the front. */
 static void stop(void *ctx)
 {
 	end_run(ctx, 0);
@@ -522,13 +555,19 @@ static bool is_busy(const void *ctx)
 	return ((const struct verifier *)ctx)->run != NULL;
 }
 
-void verifier_init(struct verifier *v)
+void verifier_init(struct verifier *v, struct verify_turns *turns)
 {
+	v->slot = (struct verify_turn){.all = turns,
+				       .scope = v->u->run,
+				       .granted = turn_granted,
+				       .expired = stop,
+				       .ctx = v};
 	scope_attach(v->u->run, &v->comparing, stop, is_busy, v);
 }
 
 void verifier_clear(struct verifier *v)
 {
+	verify_turn_give_back(&v->slot);
 	for (size_t i = 0; i < 2; i++) {
 		arena_free(&v->keys[i]);
 		arena_free(&v->names[i]);
@@ -565,6 +604,8 @@ void verifier_status(const struct verifier *v, struct verify_status *out)
 	out->began_ms = v->saved.began_ms;
 	out->keys = v->run == NULL ? v->saved.keys : v->next.keys;
 	out->total = m.total == 0 ? 0 : v->keys_before + m.total;
+	out->awaits_turn =
+	    verify_turn_is_awaited(&v->slot) && may_run(v) && !is_struggling(v);
 	out->ended_ms = v->saved.ended_ms;
 	out->ended_keys = v->saved.ended_keys;
 	memcpy(out->n, v->saved.n, sizeof out->n);

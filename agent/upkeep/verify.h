@@ -3,7 +3,8 @@
  *
  * The comparison (agent/read/verify.h) reports one part after another. The
  * worker saves each part's place and differences, so a restart continues there.
- * The next part waits until `rate` allows it and the lag is small.
+ * The next part waits until `rate` allows it and the lag is small. The
+ * verifies of a process take turns (turns/verify_turn.h).
  *
  * It writes nothing to the target. With `repair: yes`, keys that differ go to
  * the stream, which reads them again and decides as usual (reread.h). */
@@ -13,6 +14,7 @@
 #include "agent/read/verify.h"
 #include "agent/upkeep/lag.h"
 #include "agent/upkeep/left_out_watch.h"
+#include "agent/upkeep/turns/verify_turn.h"
 #include "agent/upkeep/upkeep.h"
 
 /* What the worker does for a verifier. */
@@ -28,6 +30,7 @@ struct verifier {
 	struct left_out_watch *left_out;
 	struct verifier *peer; /* of the reverse route in a pair, or NULL */
 	struct scope_work comparing;
+	struct verify_turn slot; /* taken while there is a `run` */
 
 	struct state_verify saved; /* as it is in the state */
 	bool cancel;		   /* a person has ended the comparison */
@@ -70,8 +73,8 @@ struct verifier {
 	struct scope_timer timer;
 };
 
-/* The caller has set the first three members. */
-void verifier_init(struct verifier *v);
+/* The caller has set the first three members. `turns` may be NULL. */
+void verifier_init(struct verifier *v, struct verify_turns *turns);
 void verifier_clear(struct verifier *v);
 /* LOAD reads what the state has of the route, on the worker. The second
  * function then takes it over, on the loop. */

@@ -35,6 +35,8 @@
 #   group    a cutover of GROUP_ROUTES (64) routes between GROUP_PAIRS: the writers'
 #            pause, bytes, and GROUP_SECONDS (120) of idle traffic before and
 #            after it; GROUP_SETTINGS is added to the configuration (group.sh)
+#   turns    peak memory while TURNS_ROUTES (64) routes of 8 MB verify, switch and
+#            rejoin (turns.sh)
 #   zkread   a ZooKeeper tree of ZK_KEYS znodes read both ways, beside a plain
 #            client that keeps 256 requests in flight
 #   zkmem    memory of a watch over that tree, both ways
@@ -145,7 +147,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	PROGRAM=$(realpath "$1")
 	shift
 fi
-PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover refill group zkread zkmem zkseed zkresume zklag \
+PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover refill group turns zkread zkmem zkseed zkresume zklag \
 	zktarget zklist consultarget consulseed consulstream far thin traffic grow memory behind ha hacost haidle team history backup inspect replaced dir file snapshot}
 
 build_bench() {
@@ -1006,6 +1008,8 @@ part_limit() {
 . "$ROOT/tests/bench/refill.sh"
 # shellcheck source=tests/bench/group.sh
 . "$ROOT/tests/bench/group.sh"
+# shellcheck source=tests/bench/turns.sh
+. "$ROOT/tests/bench/turns.sh"
 # shellcheck source=tests/bench/traffic.sh
 . "$ROOT/tests/bench/traffic.sh"
 # shellcheck source=tests/bench/ha.sh

@@ -17,7 +17,7 @@
 #define PAUSE_MIN_MS 20
 #define PAUSE_MAX_MS 1000
 
-enum step { AWAIT_TURN, AWAIT_RESULT, FINISHED };
+enum step { AWAIT_EARLIER, AWAIT_RESULT, FINISHED };
 
 struct verify_wait {
 	const struct cli *cli;
@@ -31,6 +31,7 @@ struct verify_wait {
 	uint64_t asked_ms, earlier_end_ms;
 	uint64_t work;	      /* changes whenever there is progress */
 	uint64_t progress_ms; /* when it last did, by our clock */
+	uint64_t polled_ms;   /* when the status was last read, likewise */
 	struct kv_err err;
 };
 
@@ -72,6 +73,11 @@ static const json_t *running_of(const json_t *route)
 	    json_object_get(json_object_get(route, "verify"), "running");
 
 	return json_is_object(running) ? running : NULL;
+}
+
+static bool awaits_turn(const json_t *route)
+{
+	return json_is_true(json_object_get(running_of(route), "awaits_turn"));
 }
 
 /* ---- requests ---- */
@@ -142,7 +148,15 @@ static int advance(struct verify_wait *w)
 		return KV_OK;
 	}
 	if (running != NULL && number(running, "since_ms") <= w->asked_ms) {
-		return KV_OK;
+		if (!awaits_turn(w->route)) {
+			return KV_OK;
+		}
+		/* If it has compared nothing yet, it counts. Otherwise the
+		 * command only moves it to the shorter queue. */
+		if (number(running, "keys") > 0) {
+			return has_command(w->route, "verify") ? KV_OK
+							       : send_order(w);
+		}
 	}
 	/* The journal, which a standby shows, may be behind the leader. */
 	if (is_standby(w->route)) {
@@ -156,17 +170,22 @@ static int advance(struct verify_wait *w)
 	return KV_OK;
 }
 
-/* A first copy or a reconcile has to end first, so it counts as progress. */
+/* A first copy or a reconcile has to end first, so it counts as progress.
+ * The time in which the comparison waits for its turn does not count. */
 static void note_progress(struct verify_wait *w)
 {
 	const json_t *copy = json_object_get(w->route, "progress");
 	uint64_t work = number(running_of(w->route), "keys") +
 			number(copy, "keys") + number(copy, "bytes");
+	uint64_t now = cli_now_ms();
 
 	if (work != w->work) {
 		w->work = work;
-		w->progress_ms = cli_now_ms();
+		w->progress_ms = now;
+	} else if (awaits_turn(w->route)) {
+		w->progress_ms += now - w->polled_ms;
 	}
+	w->polled_ms = now;
 }
 
 static int poll_route(struct verify_wait *w)
@@ -229,7 +248,7 @@ static int await_result(struct verify_wait *w)
 	if (find_agent(w) != KV_OK || read_clock(w) != KV_OK) {
 		return w->err.status;
 	}
-	w->progress_ms = cli_now_ms();
+	w->progress_ms = w->polled_ms = cli_now_ms();
 	for (uint64_t pause = PAUSE_MIN_MS;;
 	     pause = KV_MIN(2 * pause, PAUSE_MAX_MS)) {
 		int status = poll_route(w);

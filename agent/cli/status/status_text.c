@@ -233,7 +233,10 @@ void status_print_verify(struct out *o, const json_t *r)
 	}
 	out_text(o, "  verify: ");
 	if (json_is_object(running)) {
-		out_text(o, "running, ");
+		bool waits =
+		    json_is_true(json_object_get(running, "awaits_turn"));
+
+		out_text(o, "%s, ", waits ? "waiting for its turn" : "running");
 		if (number(running, "keys") == 0) {
 			out_text(o, "no result yet");
 		} else {

@@ -128,10 +128,16 @@ void rejoin_begin_adopt(struct cutover *c)
 /* A rejoin that repeats looks only once. */
 void rejoin_begin_look(struct cutover *c)
 {
-	if (!c->look.is_done) {
-		c->live = agent_find(c->agent, c->name);
-		cutover_begin_look(c);
+	if (c->look.is_done) {
+		return;
 	}
+	c->live = agent_find(c->agent, c->name);
+	if (c->live == NULL) { /* removed during the wait for a turn */
+		cutover_abort(c, CUTOVER_ABORTED, "route %s no longer exists",
+			      c->name);
+		return;
+	}
+	cutover_begin_look(c);
 }
 
 enum cutover_result rejoin_check_look(struct cutover *c)

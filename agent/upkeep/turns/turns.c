@@ -1,7 +1,7 @@
-/* turns.c: limits how many routes of a process reconcile at once. A turn
+/* turns.c: limits how many routes of a process scan at once. A turn
  * that is given back passes to the next route in a task of its own, as the
  * caller may stand inside a callback of a route. */
-#include "agent/route/turns.h"
+#include "agent/upkeep/turns/turns.h"
 
 /* Gives free turns to those who wait, in the order in which they asked. */
 static void task_run(struct sched_task *task)

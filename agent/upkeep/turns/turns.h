@@ -1,4 +1,4 @@
-/* turns.h: limits how many routes of a process reconcile at once. A scan needs
+/* turns.h: limits how many routes of a process scan at once. A scan needs
  * much memory; with turns it grows with the limit, not with the number of
  * routes.
  *
