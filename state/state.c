@@ -508,6 +508,12 @@ void state_close(struct state *st)
 		 * remove that one's WAL. */
 		(void)sqlite3_db_config(
 		    st->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
+	} else if (st->checkpoint_at != 0) {
+		/* It was open for writing. SQLite would leave the changes in
+		 * the WAL if a reader, such as `status`, has the file open. */
+		(void)sqlite3_busy_timeout(st->db, BUSY_CHECKPOINT_MS);
+		(void)sqlite3_wal_checkpoint_v2(
+		    st->db, "main", SQLITE_CHECKPOINT_FULL, NULL, NULL);
 	}
 	db_close(st);
 	memory_free(st);

@@ -18,11 +18,11 @@ struct pairs {
 };
 
 struct rescue {
-	struct store *file;
+	struct store *file; /* NULL once the keys are counted */
 	struct pairs batches[2], *filling, *saving;
 	struct saving save;
 	struct store_scan count;
-	bool busy; /* one of these two is under way */
+	bool busy; /* one of these two is under way, or the file closes */
 	bool finishing;
 	struct rescue_result result;
 	void (*moved)(void *ctx); /* NULL: it is being closed */
@@ -62,16 +62,28 @@ static void saved_cb(struct saving *s)
 	}
 }
 
+static void closed_cb(void *ctx)
+{
+	struct rescue *r = ctx;
+
+	r->result.finished = true;
+	if (go_on(r, &(struct kv_err){0})) {
+		r->moved(r->ctx);
+	}
+}
+
+/* Only a closed file is complete without its -wal file. */
 static void counted_cb(struct store_scan *scan)
 {
 	struct rescue *r = scan->data;
 
-	r->result.finished = scan->page != NULL;
 	r->result.keys =
 	    scan->page == NULL ? 0 : scan->page->n + scan->page->left;
 	store_page_free(scan->page);
 	if (go_on(r, &scan->err)) {
-		r->moved(r->ctx);
+		r->busy = true;
+		store_close(r->file, closed_cb, r);
+		r->file = NULL;
 	}
 }
 
@@ -164,7 +176,9 @@ void rescue_close(struct rescue *r)
 	}
 	r->moved = NULL;
 	if (!r->busy) {
-		store_close(r->file, NULL, NULL);
+		if (r->file != NULL) {
+			store_close(r->file, NULL, NULL);
+		}
 		arena_free(&r->filling->arena);
 		arena_free(&r->saving->arena);
 		kv_free(r);

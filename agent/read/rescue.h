@@ -2,7 +2,7 @@
  * rejoin overwrites or deletes them.
  *
  *   rescue_add ... --> a batch is full --> saving.h --> `moved`
- *   rescue_finish --> the last batch --> count the file's keys --> `moved`
+ *   rescue_finish --> the last batch --> count the keys --> close --> `moved`
  *
  * Nothing in the file is ever overwritten, so an interrupted rejoin can be
  * repeated. If the file already has the key with another value, the new value

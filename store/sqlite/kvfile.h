@@ -190,7 +190,8 @@ struct kvfile {
 	ino_t ino;
 	int64_t schema_version; /* at the last check; -1: not checked */
 	int64_t data_version;
-	bool doubt; /* there was an I/O error: open the file again */
+	bool needs_wal; /* as far as we know, some changes are only there */
+	bool doubt;	/* there was an I/O error: open the file again */
 	char identity[STORE_IDENTITY_MAX];
 	uint64_t epoch;
 	uint32_t waited_ms;    /* the present wait for another program */
@@ -233,10 +234,14 @@ int kvfile_check_changed(struct kvfile *f, bool *changed,
 			 struct kv_err *err) KV_MUSTCHECK;
 
 /* Copies the -wal file into the file itself, without waiting for anybody.
- * False: other connections are in the way, so try again later. */
-bool kvfile_checkpoint(struct kvfile *f);
+ * Returns SQLite's code. SQLITE_BUSY: other connections are in the way, so try
+ * again later. `stops_writers`: it holds the write lock meanwhile, if that is
+ * free. */
+int kvfile_checkpoint(struct kvfile *f, bool stops_writers);
 
-void kvfile_close(struct kvfile *f);
+/* Closes the file. If it was written, it is then complete without its -wal
+ * file, or else SQLite's code says why not. */
+int kvfile_close(struct kvfile *f);
 
 /* The wall time, by the clock that the times in a file come from. */
 uint64_t kvfile_clock_ms(void);

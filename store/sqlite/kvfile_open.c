@@ -15,8 +15,7 @@
 #include "store/sqlite/kvfile_sql.h"
 
 #define CACHE_KIB 4096
-/* A script may hold a lock on the directory for its own purposes. */
-#define SHM_LOCK_MS 1000
+#define FLOCK_MS 1000
 
 /* SQLite calls this with n = 0, 1, ... while another program has locked the
  * file. Sleeps for a moment, on the worker thread. Returns 0 to give up: when
@@ -81,6 +80,7 @@ static int set_pragmas(struct kvfile *f, struct kv_err *err)
 
 	(void)sqlite3_extended_result_codes(f->h, 1);
 	(void)sqlite3_busy_handler(f->h, on_busy, f);
+	kvfile_guard_checkpoints(f);
 	/* synchronous=FULL: a write that has succeeded survives a power
 	 * failure. */
 	(void)snprintf(sql, sizeof sql,
@@ -333,6 +333,18 @@ static int fail_gone(const struct kvfile *f, int error, struct kv_err *err)
 		       f->path, strerror(error));
 }
 
+/* Gives up after a while: the holder may be stopped, or be a script that locks
+ * a directory for its own purposes. */
+static void await_flock(int fd)
+{
+	for (int ms = 0; ms < FLOCK_MS; ms++) {
+		if (flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK) {
+			return;
+		}
+		(void)sqlite3_sleep(1);
+	}
+}
+
 /* If only the database was moved or deleted, its -shm file is left, and may be
  * in use. A new database must not share it: closing the old one would drop the
  * new one's locks. The lock on the directory keeps two programs that both
@@ -351,10 +363,7 @@ static void remove_stale_shm(const char *path)
 	if (fd < 0) {
 		return;
 	}
-	for (int ms = 0; ms < SHM_LOCK_MS && flock(fd, LOCK_EX | LOCK_NB) != 0;
-	     ms++) {
-		(void)sqlite3_sleep(1);
-	}
+	await_flock(fd);
 	if (access(path, F_OK) != 0) {
 		(void)unlink(shm);
 	}
@@ -427,7 +436,7 @@ err_open:
 	return rv;
 }
 
-static bool is_at_path(const struct kvfile *f)
+bool kvfile_is_at_path(const struct kvfile *f)
 {
 	struct stat now;
 
@@ -438,7 +447,7 @@ static bool is_at_path(const struct kvfile *f)
 int kvfile_be_open(struct kvfile *f, bool create, struct kv_err *err)
 {
 	if (f->h != NULL) {
-		bool same = is_at_path(f);
+		bool same = kvfile_is_at_path(f);
 
 		if (same && !f->doubt) {
 			return KV_OK;
@@ -448,30 +457,33 @@ int kvfile_be_open(struct kvfile *f, bool create, struct kv_err *err)
 	return open_file(f, create, err);
 }
 
-/* A second connection holds the write lock meanwhile. In most versions of
- * SQLite, a commit at the very start of a checkpoint can damage the file. */
-bool kvfile_checkpoint(struct kvfile *f)
+/* Returns -1 if there is none. SQLite has no locks on the -wal file, so the
+ * rule at the top does not apply. */
+static int open_wal(const struct kvfile *f)
 {
-	sqlite3 *locker = NULL;
-	int frames = 0, copied = 0;
-	int rc;
-
-	if (f->h == NULL || !is_at_path(f)) {
-		return true;
-	}
-	rc = sqlite3_open_v2(f->path, &locker, SQLITE_OPEN_READWRITE, NULL);
-	if (rc == SQLITE_OK) {
-		rc = sqlite3_exec(locker, "BEGIN IMMEDIATE", NULL, NULL, NULL);
-	}
-	if (rc == SQLITE_OK) {
-		rc = sqlite3_wal_checkpoint_v2(
-		    f->h, NULL, SQLITE_CHECKPOINT_PASSIVE, &frames, &copied);
-	}
-	(void)sqlite3_close(locker);
-	return (rc & 0xff) != SQLITE_BUSY && copied == frames;
+	return open(sqlite3_filename_wal(sqlite3_db_filename(f->h, "main")),
+		    O_RDONLY | O_CLOEXEC);
 }
 
-void kvfile_close(struct kvfile *f)
+int kvfile_close(struct kvfile *f)
 {
-	close_file(f, !is_at_path(f));
+	int wal = f->h != NULL && kvfile_is_at_path(f) ? open_wal(f) : -1;
+	struct stat sb;
+	int rc;
+
+	if (wal < 0) {
+		close_file(f, !kvfile_is_at_path(f));
+		return SQLITE_OK;
+	}
+	rc = kvfile_last_checkpoint(f);
+	/* Connections take turns. If two close at once, each sees the other,
+	 * and neither removes the -wal file. SQLite would later apply it to
+	 * whatever file is put at the path. */
+	await_flock(wal);
+	close_file(f, !kvfile_is_at_path(f));
+	if (fstat(wal, &sb) == 0 && sb.st_nlink == 0) {
+		rc = SQLITE_OK; /* SQLite has copied and removed it */
+	}
+	(void)close(wal);
+	return rc;
 }

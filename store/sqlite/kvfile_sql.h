@@ -30,6 +30,7 @@ int query_finish(struct query *q) KV_MUSTCHECK;
 
 /* ---- kvfile_open.c ------------------------------------------------------- */
 
+bool kvfile_is_at_path(const struct kvfile *f);
 /* Makes sure that the open file is the one at the path. */
 int kvfile_be_open(struct kvfile *f, bool create,
 		   struct kv_err *err) KV_MUSTCHECK;
@@ -37,6 +38,13 @@ int kvfile_be_open(struct kvfile *f, bool create,
 int kvfile_load_schema(struct kvfile *f, struct kv_err *err) KV_MUSTCHECK;
 /* Adds a part of the schema in a write transaction, unless the file has it. */
 int kvfile_add_part(struct kvfile *f, enum schema_part part) KV_MUSTCHECK;
+
+/* ---- kvfile_wal.c -------------------------------------------------------- */
+
+/* Replaces SQLite's automatic checkpoints with kvfile_checkpoint(). */
+void kvfile_guard_checkpoints(struct kvfile *f);
+/* The checkpoint before the file is closed. It waits briefly for others. */
+int kvfile_last_checkpoint(struct kvfile *f);
 
 /* ---- kvfile_attrs.c ------------------------------------------------------ */
 

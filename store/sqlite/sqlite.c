@@ -19,6 +19,7 @@
 
 #include <sys/stat.h>
 
+#include "store/base/log.h"
 #include "store/internal/allowance.h"
 #include "store/sqlite/place.h"
 #include "store/sqlite/schema.h"
@@ -549,7 +550,7 @@ static int sqlite_peek(const struct store *st, struct store_peek *peek,
 	if (rv == KV_OK) {
 		b.file.keep_given = false;
 		rv = kvfile_peek(&b.file, st, peek, err);
-		kvfile_close(&b.file);
+		(void)kvfile_close(&b.file);
 	}
 	kv_free(b.path);
 	return rv;
@@ -622,15 +623,29 @@ static void worker_closed(void *ctx)
 	store_closed(b->store);
 }
 
-/* Closing the last connection of a file can take long, as SQLite then copies
- * the -wal file back. So the worker does it. */
+/* Closing can take long, as it copies the -wal file back. So the worker does
+ * it. */
 static void work_shut(struct worker_job *job)
 {
-	kvfile_close(&kv_container_of(job, struct backend, shut)->file);
+	struct backend *b = kv_container_of(job, struct backend, shut);
+
+	b->shut_rc = kvfile_close(&b->file);
 }
 
-static void done_shut(struct worker_job *job KV_UNUSED)
+/* Several stores may have written to the file, but one warning is enough. */
+static void done_shut(struct worker_job *job)
 {
+	const struct backend *b = kv_container_of(job, struct backend, shut);
+	const char *reason = b->shut_rc == SQLITE_BUSY
+				 ? "another program has a transaction open"
+				 : sqlite3_errstr(b->shut_rc);
+
+	if (b->shut_rc != SQLITE_OK) {
+		LOG_WARN_ONCE(
+		    "sqlite: the file is incomplete without its -wal file; do "
+		    "not copy it alone, but use sqlite3 FILE '.backup COPY'",
+		    LOG_S("file", b->path), LOG_S("reason", reason));
+	}
 }
 
 static void notice_closed(struct notice *n)

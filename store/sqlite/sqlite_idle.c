@@ -16,7 +16,7 @@ static void work_checkpoint(struct worker_job *job)
 {
 	struct backend *b = kv_container_of(job, struct backend, checkpoint);
 
-	b->is_whole = kvfile_checkpoint(&b->file);
+	b->checkpoint_rc = kvfile_checkpoint(&b->file, true);
 }
 
 static void done_checkpoint(struct worker_job *job)
@@ -24,7 +24,7 @@ static void done_checkpoint(struct worker_job *job)
 	struct backend *b = kv_container_of(job, struct backend, checkpoint);
 
 	b->checkpoints = false;
-	if (!b->is_whole) {
+	if (b->checkpoint_rc == SQLITE_BUSY) {
 		sqlite_await_idle(b);
 	}
 }

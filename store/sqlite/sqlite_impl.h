@@ -32,10 +32,11 @@ struct backend {
 	/* The checkpoint after the last write. */
 	struct sched_timer idle;
 	struct worker_job checkpoint;
-	bool checkpoints; /* the job is under way */
-	bool is_whole;	  /* its result */
+	bool checkpoints;  /* the job is under way */
+	int checkpoint_rc; /* its result */
 
 	struct worker_job shut;
+	int shut_rc; /* its result */
 };
 
 extern const struct option_row sqlite_options[];

@@ -131,7 +131,13 @@ void call_failed(struct call *c, const struct kv_err *err)
 
 static void retry_fire(struct sched_timer *timer)
 {
-	call_submit(kv_container_of(timer, struct call, retry));
+	struct call *c = kv_container_of(timer, struct call, retry);
+
+	if (c->stopped) {
+		call_end(c, CLI_OK);
+	} else {
+		call_submit(c);
+	}
 }
 
 static void deadline_fire(struct sched_timer *timer)
@@ -181,14 +187,42 @@ static bool text_cb(void *ctx, char *buf, size_t cap)
 
 /* ---- the start ---- */
 
+static void die_of(int signum)
+{
+	(void)signal(signum, SIG_DFL);
+	(void)raise(signum);
+}
+
 static void signal_cb(void *ctx, int signum)
 {
 	struct call *c = ctx;
 
-	(void)signum;
+	if (c->row->use == CLI_WRITES) {
+		if (c->stopped) {
+			die_of(signum);
+		}
+		c->signum = signum;
+	}
 	c->stopped = true;
 	if (!c->ended && c->outstanding != NULL) {
 		store_cancel(c->outstanding);
+	}
+}
+
+/* A store on this machine is closed before a signal takes effect, so that its
+ * file is complete. A server's answer is not worth waiting for. */
+static void defer_signals(struct call *c)
+{
+	static const int signums[] = {SIGTERM, SIGINT};
+	struct kv_err ignored = {0};
+	struct sigaction old;
+	/* A script's background jobs ignore SIGINT. */
+	bool ignores_int =
+	    sigaction(SIGINT, NULL, &old) == 0 && old.sa_handler == SIG_IGN;
+
+	if (store_capabilities(c->store)->write_timeout_ms == 0) {
+		(void)!loop_signals(&c->loop, signums, ignores_int ? 1 : 2,
+				    signal_cb, c, &ignored);
 	}
 }
 
@@ -215,6 +249,7 @@ static int start(struct call *c, const struct cli *cli, struct kv_err *err)
 	login_hint_warn(c->args->args[1]);
 	progress_start(&c->progress, c->loop.sched, text_cb, c);
 	if (c->row->use == CLI_WRITES) {
+		defer_signals(c);
 		waiting_probe_start(&c->probe, c->store, c->key, &c->last);
 	}
 	c->retry.fire = retry_fire;
@@ -234,6 +269,9 @@ int call_run(struct call *c, const struct cli *cli, struct kv_err *err)
 	arena_init(&c->after);
 	status = start(c, cli, err);
 	loop_close(&c->loop);
+	if (c->signum != 0) {
+		die_of(c->signum);
+	}
 	store_single_free(&c->single);
 	arena_free(&c->after);
 	return status;

@@ -74,6 +74,7 @@ struct call {
 	struct waiting_probe probe;
 	bool timed_out;
 	bool stopped; /* by a signal */
+	int signum;   /* that has interrupted a write, or 0 */
 	bool ended;
 	int code;
 };

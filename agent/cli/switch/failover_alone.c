@@ -293,6 +293,7 @@ int failover_alone(const struct cli *cli, const struct cli_args *args,
 		saved_values_print(o, json_object_get(x.report, "cutover"),
 				   false);
 	}
+	log_set_level(LOG_LEVEL_WARN); /* a file may be left incomplete */
 	host_close(&x.host);
 	options_defer_reading(false);
 	json_decref(x.report);

@@ -100,6 +100,7 @@ struct refill {
 	struct scope_job job;
 	struct journal_wait journal_wait;
 	struct scope_work asking;
+	struct scope_work closing; /* of `source` or `file` */
 	struct store_scan ask;
 	struct agent_command *cancel; /* answered at the end */
 

@@ -244,6 +244,22 @@ static void finish(struct refill *f)
 	}
 }
 
+static void closed_cb(void *ctx)
+{
+	struct refill *f = ctx;
+
+	(void)scope_end(&f->closing);
+}
+
+/* The refill waits for this, because only a closed SQLite file is complete
+ * without its -wal file. */
+static void close_written(struct refill *f, struct store **st)
+{
+	scope_begin(&f->scope, &f->closing, NULL, NULL);
+	store_close(*st, closed_cb, f);
+	*st = NULL;
+}
+
 static void step(struct sched_task *task)
 {
 	struct refill *f = kv_container_of(task, struct refill, step);
@@ -255,10 +271,16 @@ static void step(struct sched_task *task)
 	    f->st.end != CUTOVER_RUNS) {
 		return;
 	}
-	refill_free_batches(f);
-	refill_unload(f);
-	if (may_retry(f)) {
-		retry(f);
+	if (f->source != NULL) {
+		refill_free_batches(f);
+		refill_unload(f);
+		if (may_retry(f)) {
+			retry(f);
+		} else {
+			close_written(f, &f->source);
+		}
+	} else if (f->file != NULL) {
+		close_written(f, &f->file);
 	} else {
 		finish(f);
 	}
