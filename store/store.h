@@ -145,8 +145,8 @@ struct store_pair {
 struct store_origin {
 	/* A NUL-terminated string chosen by the backend. It is "" while the
 	 * store holds nothing to derive it from (for example, the prefix does
-	 * not exist). Once known, it stays known as long as the history lasts.
-	 */
+	 * not exist). With caps.hierarchical it comes from the prefix's node,
+	 * and also changes when a client recreates that. */
 	char identity[STORE_IDENTITY_MAX];
 	uint64_t index; /* the store's latest index when it answered */
 	/* Counts the connections of this store object, from 1. While it stays

@@ -148,13 +148,26 @@ static enum history judge_target_keys(struct history_check *c,
 							 : HISTORY_SAME;
 }
 
+static enum history judge_identity(const struct history_check *c,
+				   enum mark_side side)
+{
+	const struct store_origin *now =
+	    side == MARK_SOURCE ? &c->source : &c->target;
+
+	/* The route may not have taken the batch with the new identity yet. */
+	if (!c->has_gap && history_outlasts_identity(c->env, side, now)) {
+		return HISTORY_SAME;
+	}
+	return identity_judge(history_known_identity(c->env, side),
+			      now->identity);
+}
+
 static enum history judge_target_origin(const struct history_check *c)
 {
 	if (c->target.index < c->target_index) {
 		return HISTORY_REPLACED;
 	}
-	return identity_judge(history_known_identity(c->env, MARK_TARGET),
-			      c->target.identity);
+	return judge_identity(c, MARK_TARGET);
 }
 
 static void judge_target(struct history_check *c)
@@ -361,8 +374,7 @@ static bool has_index_gone_back(const struct history_check *c)
 
 static void judge_source_origin(struct history_check *c)
 {
-	c->source_history = identity_judge(
-	    history_known_identity(c->env, MARK_SOURCE), c->source.identity);
+	c->source_history = judge_identity(c, MARK_SOURCE);
 	/* The ledger's indexes were made up by another store object. They are
 	 * no sign of a replaced source, and no place to resume from. */
 	if (store_capabilities(c->env->source)->local_indexes &&

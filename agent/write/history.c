@@ -131,6 +131,48 @@ void env_saw_target(struct route_env *env, const struct store_origin *o)
 	env->pos.cp.target_index = KV_MAX(env->pos.cp.target_index, o->index);
 }
 
+bool history_outlasts_identity(const struct route_env *env, enum mark_side side,
+			       const struct store_origin *o)
+{
+	bool is_source = side == MARK_SOURCE;
+	const struct store *st = is_source ? env->source : env->target;
+	uint64_t epoch =
+	    is_source ? env->history.source_epoch : env->history.target_epoch;
+
+	return store_capabilities(st)->hierarchical && o->epoch == epoch;
+}
+
+static void update_identity(struct route_env *env, enum mark_side side,
+			    const char *identity)
+{
+	if (side == MARK_SOURCE) {
+		identity_update(env->history.source_identity, identity);
+		identity_update(env->pos.cp.source_identity, identity);
+	} else {
+		identity_update(env->history.target_identity, identity);
+		identity_update(env->pos.cp.target_identity, identity);
+	}
+	if (env->marks != NULL) {
+		identity_update(env->marks->identity[side], identity);
+	}
+}
+
+void history_watched(struct route_env *env, const struct store_origin *o)
+{
+	struct route_env *reverse = env->pair.reverse;
+	const char *known = env->history.source_identity;
+
+	if (!history_outlasts_identity(env, MARK_SOURCE, o) ||
+	    identity_judge(known, o->identity) != HISTORY_REPLACED) {
+		return;
+	}
+	if (reverse != NULL &&
+	    strcmp(reverse->history.target_identity, known) == 0) {
+		update_identity(reverse, MARK_TARGET, o->identity);
+	}
+	update_identity(env, MARK_SOURCE, o->identity);
+}
+
 void history_note_sign(struct route_env *env, enum env_sign sign)
 {
 	env->history.target_sign = KV_MAX(env->history.target_sign, sign);

@@ -46,6 +46,14 @@ void history_reconciled(struct route_env *env);
  * the answer came over the connection that was checked. */
 void env_saw_source(struct route_env *env, const struct store_origin *o);
 void env_saw_target(struct route_env *env, const struct store_origin *o);
+/* Unless the route had a gap, is this answer from the same history whatever its
+ * identity? It is from ZooKeeper, over the connection that was checked: there
+ * the identity changes when the prefix is deleted and imported again. */
+bool history_outlasts_identity(const struct route_env *env, enum mark_side side,
+			       const struct store_origin *o);
+/* Call this with each batch of the source's watch but the first. It takes over
+ * such a new identity, also for the reverse route of a pair. */
+void history_watched(struct route_env *env, const struct store_origin *o);
 
 /* Notes a sign that the target was set back. */
 void history_note_sign(struct route_env *env, enum env_sign sign);

@@ -109,13 +109,17 @@ static void deliver_next(struct store_req *r)
 }
 
 /* A feed was opened to continue a watch. Its first batch must have the same
- * identity and epoch as the user's last batch. Else the history may have
+ * epoch as the user's last batch, and the same identity unless a client can
+ * change that by recreating the prefix's node. Else the history may have
  * changed in between. */
 static int check_resumed(const struct subscriber *sub,
 			 const struct store_batch *b, struct kv_err *err)
 {
-	if (strcmp(b->origin.identity, sub->origin.identity) != 0 ||
-	    b->origin.epoch != sub->origin.epoch) {
+	bool is_other_store =
+	    !sub->w.store->caps.hierarchical &&
+	    strcmp(b->origin.identity, sub->origin.identity) != 0;
+
+	if (is_other_store || b->origin.epoch != sub->origin.epoch) {
 		return kv_fail(err, KV_NOT_REACHABLE,
 			       "watch: the connection was lost after the watch "
 			       "had fallen behind");

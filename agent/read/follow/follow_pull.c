@@ -382,6 +382,7 @@ static void on_next(struct store_next *req)
 	if (req->batch->init) {
 		on_watch_ready(f, req->batch);
 	} else {
+		history_watched(f->env, &req->batch->origin);
 		judge_missing_keys(f, req->batch);
 		dropped_note_batch(f->dropped, req->batch);
 		lease_warning_note_batch(&f->env->lease_warning, req->batch);

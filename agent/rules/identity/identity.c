@@ -46,6 +46,13 @@ bool identity_learn(char saved[STORE_IDENTITY_MAX], const char *reported)
 	return true;
 }
 
+void identity_update(char saved[STORE_IDENTITY_MAX], const char *reported)
+{
+	if (identity_history(saved) == HISTORY_SAME) {
+		(void)snprintf(saved, STORE_IDENTITY_MAX, "%s", reported);
+	}
+}
+
 uint64_t identity_hash(struct slice bytes)
 {
 	struct kv_hash hash = kv_hash(bytes);

@@ -39,6 +39,10 @@ enum history identity_judge(const char *saved, const char *reported);
 /* Copies the reported identity to `saved` if none was known. True: it did. */
 bool identity_learn(char saved[STORE_IDENTITY_MAX], const char *reported);
 
+/* Replaces the saved identity with a later one of the same history, unless it
+ * stands for an enum history. */
+void identity_update(char saved[STORE_IDENTITY_MAX], const char *reported);
+
 /* A number that stands for an identity, or for other bytes. It is never 0. */
 uint64_t identity_hash(struct slice bytes);
 

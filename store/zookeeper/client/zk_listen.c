@@ -285,8 +285,17 @@ void zk_root_add(struct zk_session *s, struct zk_root *r)
 
 void zk_root_refresh(struct zk_root *r)
 {
-	if (r->session->phase == ZK_UP && !r->there && !r->reading) {
+	if (r->session->phase == ZK_UP && !r->reading) {
 		read_root(r, false);
+	}
+}
+
+void zk_root_note_read(struct zk_root *r, struct slice path,
+		       const struct zk_stat *stat)
+{
+	if (slice_eq(path, r->path)) {
+		r->stat = *stat;
+		r->there = true;
 	}
 }
 

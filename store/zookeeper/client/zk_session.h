@@ -227,9 +227,12 @@ bool zk_session_has_listener(struct zk_session *s, struct slice path);
 
 void zk_root_add(struct zk_session *s, struct zk_root *r);
 void zk_root_remove(struct zk_root *r);
-/* Reads the root again if it did not exist. Call this before other reads, as
- * somebody may have created it since. */
+/* Reads the root again. Call this before other reads, as somebody may have
+ * created or deleted it since. */
 void zk_root_refresh(struct zk_root *r);
+/* A watch has read the znode at `path`, which may be the root. */
+void zk_root_note_read(struct zk_root *r, struct slice path,
+		       const struct zk_stat *stat);
 
 /* How many values may be asked for in one request, for its reply to be
  * accepted. */

@@ -65,11 +65,8 @@ static bool is_standalone(const struct store_origin *o)
 /* A standalone server is a store of its own. Its run tells whether two
  * addresses lead to it. One that has kept the data of an ensemble shows only in
  * its zxid: a scan syncs first, so in one ensemble that never goes back. */
-int zk_identify(struct store *st, struct store_identify *req)
+int zk_identify(struct store *st KV_UNUSED, struct store_identify *req)
 {
-	/* The next scan reads the prefix's znode again. It may have been made
-	 * anew, and servers must not differ in when they were last asked. */
-	zk_of(st)->root_znode.there = false;
 	req->index = req->origin.index;
 	if (is_standalone(&req->origin)) {
 		(void)snprintf(req->cluster, sizeof req->cluster,

@@ -148,6 +148,7 @@ static void root_read_cb(struct zk_call *c)
 
 	if (zk_call_status(c, zw->root, &err) == KV_OK) {
 		zk_get_stat(&c->body, &stat);
+		zk_root_note_read(&zw->zk->root_znode, zw->root, &stat);
 	} else if (c->error != ZK_NO_NODE && c->error != ZK_NO_AUTH) {
 		zk_watch_fail(zw, &err);
 		return;

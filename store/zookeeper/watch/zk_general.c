@@ -282,6 +282,7 @@ static void handle_data(struct zk_watch *zw, struct zk_todo *todo,
 	if (n == NULL) {
 		return;
 	}
+	zk_root_note_read(&zw->zk->root_znode, todo->fetch.path, &r->data.stat);
 	zk_table_arm(n, n->armed || todo->listed);
 	if (zw->phase == ZK_WATCH_ARMING && zw->single) {
 		set_node(n, zw->zk, todo->fetch.path, &r->data);
