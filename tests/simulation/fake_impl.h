@@ -38,9 +38,10 @@ struct fake_req {
 	struct store_req *req;
 	enum fake_stage stage;
 	uint64_t sent_ms;
-	bool has_waited;  /* for fake_world.silence_ms */
-	bool at_server;	  /* a write that was done or refused there */
-	bool is_canceled; /* but its real result may be faster */
+	uint64_t sent_index; /* of the world */
+	bool has_waited;     /* for fake_world.silence_ms */
+	bool at_server;	     /* a write that was done or refused there */
+	bool is_canceled;    /* but its real result may be faster */
 };
 
 /* w->impl of a store_watch. */

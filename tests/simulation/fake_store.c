@@ -395,6 +395,7 @@ static int submit(struct store *st, struct store_req *req, const char *what)
 	}
 	fr->fs = fs;
 	fr->sent_ms = sched_of(fs)->now_ms;
+	fr->sent_index = fs->w->index;
 	fr->req = req;
 	fr->event.fire = req_event;
 	fr->event.what = what;
@@ -686,6 +687,9 @@ static void scan_arrive(struct fake_req *fr)
 		w->counts->pages_mixed +=
 		    scan->after.n > 0 && scan->page->at != fr->fs->last_at;
 		fr->fs->last_at = scan->page->at;
+	}
+	if (w->kind.reads_in_steps) {
+		scan->page->at = KV_MIN(scan->page->at, fr->sent_index);
 	}
 	FAKE_TRACE(w, "%s: scan%s after '%.*s' at %llu: %zu pairs%s", w->name,
 		   scan->keys != NULL ? " of keys" : "", (int)scan->after.n,

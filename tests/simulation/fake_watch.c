@@ -464,6 +464,13 @@ static void sort_changes(struct store_batch *b)
 	}
 }
 
+/* See fake_kind.reads_in_steps. It concerns three of four new deletes. */
+static bool is_postponed(const struct fake_watch *fw, const struct fake_rev *r)
+{
+	return fw->fs->w->kind.reads_in_steps && !r->present &&
+	       r->index > fw->listed && r->index % 4 != 0;
+}
+
 static void queue_puts(struct fake_watch *fw, size_t *cap,
 		       struct store_page **now, size_t *now_cap)
 {
@@ -475,12 +482,18 @@ static void queue_puts(struct fake_watch *fw, size_t *cap,
 		const struct store_pair *p;
 		struct store_change *c;
 
-		if (!r->present || !in_dir(fw, k->key)) {
+		if (!in_dir(fw, k->key)) {
+			continue;
+		}
+		p = known_find(fw, fake_client_key(fw->fs, k->key));
+		if (p != NULL && is_postponed(fw, r)) {
+			known_add(now, now_cap, p->key, p->index);
+		}
+		if (!r->present) {
 			continue;
 		}
 		known_add(now, now_cap, fake_client_key(fw->fs, k->key),
 			  r->index);
-		p = known_find(fw, fake_client_key(fw->fs, k->key));
 		if ((p != NULL && p->index == r->index) || drops(w)) {
 			continue;
 		}
@@ -516,7 +529,8 @@ static void queue_deletes(struct fake_watch *fw, size_t *cap)
 		    fake_find_for(fw->fs, fw->known->pairs[i].key);
 		struct store_change *c;
 
-		if (k != NULL && fake_now(k)->present) {
+		if (k != NULL &&
+		    (fake_now(k)->present || is_postponed(fw, fake_now(k)))) {
 			continue;
 		}
 		c = store_batch_add(fw->queue, cap, fw->known->pairs[i].key,

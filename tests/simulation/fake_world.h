@@ -92,6 +92,9 @@ struct fake_kind {
 	/* As Consul and ZooKeeper: a watch that compares lists reports no put
 	 * at an index that it has passed. A restore makes such puts. */
 	bool only_newer;
+	/* As a distant Consul: a page has the index from before its keys were
+	 * read, and a watch leaves some deletes to its next list. */
+	bool reads_in_steps;
 	/* Writes may be sent behind others. With `goes_on`, one that fails does
 	 * not stop those behind it; see store_room_behind(). */
 	bool has_room;
