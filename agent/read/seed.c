@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "agent/read/adopt.h"
+#include "agent/read/nesting.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
 
@@ -283,6 +284,9 @@ static void on_source_page(void *ctx, const struct store_page *page)
 		forecast_add_page(s->forecast, page);
 	}
 	filter_log_page(&s->filters, page);
+	if (!s->has_warned_of_nesting) {
+		s->has_warned_of_nesting = nesting_warn(s->env, page);
+	}
 }
 
 static void free_findings(struct seed *s)
@@ -473,6 +477,7 @@ void seed_start(struct seed *s, bool dry)
 	s->has_numbered_key = false;
 	s->waits_for_owner = false;
 	s->made_persistent = (struct made_persistent){0};
+	s->skipped = 0;
 	dropped_begin(&s->dropped);
 	begin_findings(s);
 	s->progress = (struct merge_progress){0};

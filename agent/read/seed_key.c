@@ -479,6 +479,7 @@ static void count_item(struct seed *s, const struct merge_item *item)
 	s->scanned++;
 	s->env->counts.scanned++;
 	s->at_target += item->target != NULL && !item->outside;
+	s->skipped += item->skipped;
 	if (is_unowned(item)) {
 		name_unowned(s, item->key);
 	}

@@ -15,8 +15,7 @@ static const char *raw_prefix(const struct store *st)
 	return NULL;
 }
 
-/* What all stored names begin with, as a new string. */
-static char *name_start(const struct store *st)
+char *slashes_name_start(const struct store *st)
 {
 	const char *raw = raw_prefix(st);
 
@@ -52,7 +51,8 @@ bool slashes_differ(const struct store *source, const struct store *target,
 	/* A file with a raw_prefix is etcd's export. */
 	bool has_etcd_names = is_etcd(source) || raw_prefix(source) != NULL;
 	const char *rest = ends_with_slash(source) ? "x" : "/x";
-	char *from = name_start(source), *to = name_start(target);
+	char *from = slashes_name_start(source),
+	     *to = slashes_name_start(target);
 	bool differ =
 	    has_etcd_names && is_etcd(target) && strcmp(from, to) != 0 &&
 	    slice_eq(without_outer_slashes(from), without_outer_slashes(to));

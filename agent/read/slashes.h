@@ -5,6 +5,9 @@
 
 #include "store/store.h"
 
+/* What all stored names begin with, as a new string. */
+char *slashes_name_start(const struct store *st) KV_MUSTCHECK;
+
 /* Do the stored prefixes of two etcds differ only in their slashes? Then every
  * key is renamed, and `text` says how. The stores need not be open. */
 bool slashes_differ(const struct store *source, const struct store *target,

@@ -122,6 +122,7 @@ struct route_status {
 	 * persistent keys at the target, see made_persistent.h. */
 	uint64_t made_persistent;
 	char made_persistent_text[KV_ERR_TEXT_MAX];
+	uint64_t skipped; /* by the last scan, because of `leases: skip` */
 	struct state_dropped dropped; /* attributes that are not copied */
 	const char *lease_warning;    /* or NULL */
 	struct state_replaced replaced;

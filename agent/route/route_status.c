@@ -196,6 +196,7 @@ void route_status(const struct route *r, struct route_status *out)
 				     out->made_persistent_text,
 				     sizeof out->made_persistent_text);
 	}
+	out->skipped = r->seed.skipped;
 	out->forecast = r->seed.forecast;
 	out->has_unlisted = filter_log_has_unlisted(&r->seed.filters, &r->env);
 	out->past = store_past(r->env.source);

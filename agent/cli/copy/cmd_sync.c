@@ -121,6 +121,7 @@ static void report_json(struct sync *s, uint64_t index)
 	json_add_uint(object, "left_out", st->left_out);
 	json_add_text(object, "no_keys_reason", route_no_keys_warning(st));
 	json_add_uint(object, "made_lasting", st->made_persistent);
+	json_add_uint(object, "skipped_leased", st->skipped);
 	report_dropped(object, &st->dropped);
 	json_add_uint(object, "yielded", st->conflicts_open);
 	json_add_text(object, "held", st->held);

@@ -150,6 +150,19 @@ static int report_restore(const struct oneshot *o, const struct cli_args *args,
 	return restore_report(&r);
 }
 
+/* A pass that resumes without a scan has no count. */
+static void report_skipped(const struct oneshot *o, const char *command)
+{
+	char keys[SUMMARY_MAX];
+
+	if (o->last.skipped > 0) {
+		(void)cli_complain(
+		    CLI_OK, "%s: --leases skip left out %s", command,
+		    summary_count(keys, sizeof keys, o->last.skipped,
+				  "leased key", "leased keys"));
+	}
+}
+
 int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 		   const char *command)
 {
@@ -169,6 +182,9 @@ int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 		arena_reset(&arena);
 	}
 	arena_free(&arena);
+	if (!plans && !args->quiet) {
+		report_skipped(o, command);
+	}
 	if (o->last.has_unlisted) {
 		code = CLI_DIFFERENT; /* the log has named the key */
 	}

@@ -34,10 +34,11 @@ check "sync" kvmirror sync 'file:app.json?prefix=/app' "$E/all"
 said "names that begin with _"
 said "not UTF-8"
 said "--leases skip"
-! grep -q 'recursive=true\|U+FFFD' check.out || fail "a needless warning: $(cat check.out)"
+! grep -q 'recursive=true\|U+FFFD\|own prefix' check.out || fail "a needless warning: $(cat check.out)"
 equal "the keys" "/a /blank /db/main/host /lock /members/a" "$(names_in "$E/all")"
 check "a value" etcd_has /all/db/main/host $'"a"\nü'
 check "sorted by jq, from a pipe" kvmirror sync 'file:-?prefix=/app' "$E/skip" --leases skip < <(jq -S . app.json)
+said "left out 2 leased keys"
 equal "the keys without a TTL" "/a /blank /db/main/host" "$(names_in "$E/skip")"
 check "the root" kvmirror sync file:- "$E/root" < <(v2_call '/?recursive=true')
 said_like 'U+FFFD.*/other'
@@ -55,6 +56,16 @@ mkdir folder
 cp app.json folder
 equal "dir: expands it" get "$(kvmirror store get 'dir:folder?expand=json' /app/action)"
 
+note "a prefix that only the target has"
+check "a dump" kvmirror sync file:- "$E/app" <app.json
+said_like "below their own prefix.*/app/app/a"
+check "a view" kvmirror sync "$E?at=r$(ectl e get / -w json | jq .header.revision)" "$C/all" --dry-run
+said_like "below their own prefix.*/all/all/a"
+for uris in "file:app.json?prefix=/ $C/app" "file:app.json $C/ap" "file:app.json?prefix=/app $C/db"; do
+	check "$uris" kvmirror sync "${uris% *}" "${uris#* }" --dry-run
+	! grep "own prefix" check.out || fail "a needless warning for $uris"
+done
+
 note "Consul's API"
 session=$(consul_call c PUT /v1/session/create | jq -r .ID)
 check "put" consul_call c PUT /v1/kv/app/
@@ -68,6 +79,7 @@ said "--leases skip"
 check "the copy" kvmirror diff "$C/app" "$C/copy"
 check "?pretty" kvmirror sync 'file:-?prefix=/app&format=consul-api' "$C/skip" --leases skip \
 	< <(consul_call c GET '/v1/kv/app/?recurse&pretty')
+said "left out 1 leased key"
 equal "the keys without a session" "/ /blank /flags /folder/" "$(names_in "$C/skip")"
 check "Flags" grep -q 18446744073709551615 <(consul_call c GET /v1/kv/skip/flags)
 refuse "a missing prefix" 1 kvmirror sync file:- "$C/none" < <(consul_call c GET '/v1/kv/none?recurse')
