@@ -166,6 +166,7 @@ static int load_verify(struct report_file *f, int64_t route,
 		out->keys = v.keys;
 		out->ended_ms = v.ended_ms;
 		out->ended_keys = v.ended_keys;
+		out->is_outdated = state_verify_is_outdated(&v);
 		memcpy(out->n, v.n, sizeof out->n);
 		out->first = first;
 	}

@@ -173,6 +173,7 @@ static void add_verify(json_t *object, const struct verify_status *v)
 		json_add_key(entry, "key", v->first[i].key);
 		json_array_append_new(list, entry);
 	}
+	json_add_bool(part, "outdated", v->is_outdated);
 	if (v->began_ms == 0) {
 		json_add_text(part, "running", NULL);
 		return;

@@ -304,6 +304,12 @@ static void begin_stage(struct route *r, enum route_stage stage)
 	show_phase(r);
 }
 
+static bool rests_in_hold(const struct route *r)
+{
+	return r->p.follow && r->held.why != WAIT_NONE &&
+	       (r->stage == STAGE_FOLLOW || r->stage == STAGE_HELD);
+}
+
 void route_step(struct route *r)
 {
 	journal_touch(r->env.journal);
@@ -325,6 +331,9 @@ void route_step(struct route *r)
 	follow_stop_pulls(&r->follow, held_maybe_judge(&r->held));
 	backup_step(&r->files.backup);
 	vacated_maybe_check(&r->vacated);
+	if (rests_in_hold(r)) {
+		verifier_note_hold(&r->verify);
+	}
 	show_phase(r);
 	route_maybe_answer(r, false);
 }

@@ -41,7 +41,8 @@ struct verify_status {
 	/* When the last complete one ended; 0: there was none. */
 	uint64_t ended_ms;
 	uint64_t ended_keys;
-	uint64_t n[STATE_DIFFERENCES];	      /* keys that differ, by kind */
+	bool is_outdated;	       /* see state_verify_is_outdated() */
+	uint64_t n[STATE_DIFFERENCES]; /* keys that differ, by kind */
 	const struct state_difference *first; /* some of them */
 	size_t n_first;
 };

@@ -187,13 +187,13 @@ static int end_order(struct verifier *v)
 static void job_work(void *ctx)
 {
 	struct verifier *v = ctx;
+	bool keeps_list = v->what == VERIFY_CANCEL || v->what == VERIFY_OUTDATE;
 	int rv = drop_excused(v);
 
 	if (rv == KV_OK) {
 		rv = state_verify_save(v->u->env->state, v->u->env->route,
-				       v->what == VERIFY_CANCEL ? NULL
-								: &v->part,
-				       &v->next, &v->err);
+				       keeps_list ? NULL : &v->part, &v->next,
+				       &v->err);
 	}
 	if (rv == KV_OK && v->what == VERIFY_PART && v->last) {
 		rv = end_order(v);
@@ -335,8 +335,9 @@ static bool is_due(const struct verifier *v, uint64_t *wait_ms)
 	if (every == 0) {
 		return false;
 	}
-	/* A last time in the future: the clock was set back. */
-	if (now >= due || now < v->saved.tried_ms) {
+	/* A last time in the future: the clock was set back. A hold may have
+	 * added 1. */
+	if (now >= due || now + 1 < v->saved.tried_ms) {
 		return true;
 	}
 	*wait_ms = KV_MIN(due - now, WALL_MS);
@@ -445,7 +446,7 @@ static void job_done(void *ctx)
 		v->cancel = false;
 	} else if (v->what == VERIFY_FORGET) {
 		v->forget = false;
-	} else {
+	} else if (v->what == VERIFY_PART) {
 		v->saved_ms = sched_now(v->u->env->sched);
 		v->at = VERIFY_WAITS;
 		if (v->last) {
@@ -492,7 +493,7 @@ static void save_cancel(struct verifier *v)
 	submit(v, VERIFY_CANCEL);
 }
 
-static void save_forget(struct verifier *v)
+static void copy_saved(struct verifier *v)
 {
 	struct arena *to = &v->keys[1 - v->turn];
 
@@ -500,7 +501,27 @@ static void save_forget(struct verifier *v)
 	v->next = v->saved;
 	v->next.place = slice_dup(to, v->saved.place);
 	v->part = (struct state_verified){0};
+}
+
+static void save_forget(struct verifier *v)
+{
+	copy_saved(v);
 	submit(v, VERIFY_FORGET);
+}
+
+/* A comparison that is under way ends first, and is out of date too. */
+static void maybe_save_hold(struct verifier *v)
+{
+	if (!v->was_held || v->run != NULL || scope_job_is_pending(&v->job)) {
+		return;
+	}
+	if (v->saved.ended_ms == 0 || state_verify_is_outdated(&v->saved)) {
+		v->was_held = false;
+	} else if (sched_now(v->u->env->sched) >= v->next_ms) {
+		copy_saved(v);
+		v->next.tried_ms++;
+		submit(v, VERIFY_OUTDATE);
+	}
 }
 
 void verifier_step(struct verifier *v)
@@ -508,6 +529,9 @@ void verifier_step(struct verifier *v)
 	uint64_t now = sched_now(v->u->env->sched);
 	uint64_t wait_ms = 0;
 
+	if (may_run(v)) {
+		maybe_save_hold(v);
+	}
 	if (scope_job_is_pending(&v->job) || v->ending || !may_run(v)) {
 		return;
 	}
@@ -594,6 +618,14 @@ void verifier_forget(struct verifier *v)
 	}
 }
 
+void verifier_note_hold(struct verifier *v)
+{
+	v->was_held = true;
+	if (!v->u->run->canceled && !v->u->draining) {
+		maybe_save_hold(v);
+	}
+}
+
 void verifier_status(const struct verifier *v, struct verify_status *out)
 {
 	struct merge_progress m = {0};
@@ -608,6 +640,7 @@ void verifier_status(const struct verifier *v, struct verify_status *out)
 	    verify_turn_is_awaited(&v->slot) && may_run(v) && !is_struggling(v);
 	out->ended_ms = v->saved.ended_ms;
 	out->ended_keys = v->saved.ended_keys;
+	out->is_outdated = v->was_held || state_verify_is_outdated(&v->saved);
 	memcpy(out->n, v->saved.n, sizeof out->n);
 	out->first = v->first[v->turn];
 	out->n_first = v->n_first[v->turn];

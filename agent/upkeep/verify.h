@@ -19,9 +19,10 @@
 
 /* What the worker does for a verifier. */
 enum verify_job {
-	VERIFY_PART,   /* saves a part */
-	VERIFY_CANCEL, /* saves that no comparison is under way */
-	VERIFY_FORGET  /* empties the list of differences */
+	VERIFY_PART,	/* saves a part */
+	VERIFY_CANCEL,	/* saves that no comparison is under way */
+	VERIFY_OUTDATE, /* saves that the last result is out of date */
+	VERIFY_FORGET	/* empties the list of differences */
 };
 
 struct verifier {
@@ -35,6 +36,7 @@ struct verifier {
 	struct state_verify saved; /* as it is in the state */
 	bool cancel;		   /* a person has ended the comparison */
 	bool forget;		   /* a reconcile has repaired what is listed */
+	bool was_held;		   /* `saved` has yet to show that */
 
 	/* The comparison under way, or NULL. */
 	struct verify *run;
@@ -90,6 +92,9 @@ void verifier_moved(struct verifier *v);
 void verifier_cancel(struct verifier *v);
 /* A reconcile has ended, so the list of differences is out of date. */
 void verifier_forget(struct verifier *v);
+/* The route is held, so the last result no longer shows that the stores are
+ * equal. Call it only in a stage that ends by being canceled. */
+void verifier_note_hold(struct verifier *v);
 void verifier_status(const struct verifier *v, struct verify_status *out);
 
 #endif /* KV_UPKEEP_VERIFY_H */

@@ -83,7 +83,8 @@ static void print_keys_and_lag(struct out *o, const struct status_brief *b)
 	print_keys(o, number(r, "keys"));
 	out_text(o, ", %s behind",
 		 duration_about(lag, sizeof lag, number(r, "lag_ms")));
-	if (is_verified(r)) {
+	if (is_verified(r) &&
+	    !is_true(json_object_get(r, "verify"), "outdated")) {
 		print_time(o, b, ", verified equal at ",
 			   number(json_object_get(r, "verify"), "ended_ms"));
 	}
@@ -310,8 +311,7 @@ static void print_lists(struct out *o, const struct status_brief *b,
 	if (saved > 0) {
 		out_text(o, "  %s saved",
 			 summary_count(count, sizeof count, saved,
-				       "overwritten value is",
-				       "overwritten values are"));
+				       "old value is", "old values are"));
 		print_list_option(o, b, r, "replaced");
 	}
 	status_print_rollback(o, r);

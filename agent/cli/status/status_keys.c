@@ -15,7 +15,10 @@ void status_print_entry(struct out *o, const char *list, const json_t *entry)
 	    strcmp(list, "replaced") == 0 || strcmp(list, "differences") == 0;
 	char when[TIME_TEXT_MAX];
 
-	if (has_time) {
+	if (o->terminal && strcmp(list, "replaced") == 0) {
+		out_text(o, "%-20s\t",
+			 status_saved_time(number(entry, "time_ms"), when));
+	} else if (has_time) {
 		out_text(o, "%s\t", time_text(number(entry, "time_ms"), when));
 	}
 	print_key_of(o, entry);

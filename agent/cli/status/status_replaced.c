@@ -5,6 +5,7 @@
 #include "agent/report/replaced.h"
 #include "agent/rules/advice/store_label.h"
 #include "conf/suggest.h"
+#include "state/saved_files.h"
 #include "store/base/text/shell_word.h"
 #include "store/base/text/time_text.h"
 
@@ -34,6 +35,15 @@ uint64_t status_saved_values(const json_t *route)
 	return report_count_values(files);
 }
 
+const char *status_saved_time(uint64_t file_ms, char *when)
+{
+	(void)time_text(file_ms, when);
+	if (saved_file_is_routine(file_ms)) {
+		when[strcspn(when, "T")] = '\0';
+	}
+	return when;
+}
+
 static void print_file(struct out *o, const json_t *route, const json_t *file)
 {
 	const char *store =
@@ -45,7 +55,7 @@ static void print_file(struct out *o, const json_t *route, const json_t *file)
 		       summary_count(values, sizeof values,
 				     number(file, "file_values"), "value",
 				     "values"),
-		       time_text(number(file, "file_ms"), when), store);
+		       status_saved_time(number(file, "file_ms"), when), store);
 	print_line(o, "  ", label, file, "command");
 	if (strcmp(store, "source") == 0 && !has_agent(route)) {
 		print_line(o, "  ",

@@ -256,11 +256,13 @@ void status_print_verify(struct out *o, const json_t *r)
 		out_text(o, "; ");
 	}
 	if (number(v, "ended_ms") != 0) {
-		out_text(o, "%s%s compared as of %s, ",
+		out_text(o, "%s%s compared as of %s%s, ",
 			 json_is_object(running) ? "previous run: " : "",
 			 summary_count(keys, sizeof keys, number(v, "keys"),
 				       "key", "keys"),
-			 time_text(number(v, "ended_ms"), when));
+			 time_text(number(v, "ended_ms"), when),
+			 differ == 0 && is_true(v, "outdated") ? " (outdated)"
+							       : "");
 	}
 	if (left_out > 0) {
 		out_text(o, "%" PRIu64 " left out by the source's URI, ",

@@ -62,7 +62,7 @@ kvmirror: sync: Deleted 1 key. To undo (overwrites the target):
   kvmirror sync SAVED sqlite:$T/b.db"
 type_at_terminal 0 status "$A" "sqlite:$T/b.db"
 equal "the status of a sync" "sync: done, 2 keys
-  1 overwritten value is saved (--list replaced)" "$(sed 's/, as of .*//; 2d' "$T/screen")"
+  1 old value is saved (--list replaced)" "$(sed 's/, as of .*//; 2d' "$T/screen")"
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db" --quiet
 screen_is "quiet" ""
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db" --log-level info

@@ -264,6 +264,8 @@ if [ "$first_day" = "$(date -u +%Y%m%d)" ]; then
 	equal "the file" "$STATE-saved-sync-$first_day-replaced.sqlite" "$(saved_paths)"
 fi
 equal "the list" 2 "$(kvmirror status --state "$STATE" --list replaced | grep -c '/k[12]\b')"
+check "status" kvmirror status --state "$STATE"
+said_like " of [0-9-]* back"
 
 note "a repair that saves to two files prints both commands"
 source_del /k5

@@ -169,6 +169,19 @@ equal "saved values" $((saves + 3)) "$(saves_of_late)"
 equal conflicts 0 "$(sum conflicts)"
 stop_current
 
+note "an override of a client's value gets a warning"
+gather_conf one two
+start_six_routes
+put_at_root two/edited 2
+value_stays /edited 2
+warnings() { grep -c "warn.*replaced values are saved.*one-etcd.*restore" "$T/$AGENT.log"; }
+before=$(warnings)
+put_at_root t/edited client
+put_at_root one/edited 1
+value_stays /edited 1
+stop_current
+equal warnings $((before + 1)) "$(warnings)"
+
 note "a failover names the route that keeps writing, and its values stay"
 gather_conf one two
 start_six_routes

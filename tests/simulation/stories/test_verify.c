@@ -115,6 +115,61 @@ static void a_route_in_doubt_is_not_verified(void **state KV_UNUSED)
 	run(host_a, VERIFY, 3, "the route waits for your decision");
 }
 
+#define OUTDATED "Z (outdated), no differences"
+#define CURRENT "Z, no differences"
+
+static void roll_back_verified(const char *conf)
+{
+	uint64_t backup;
+
+	begin_verified(conf);
+	backup = east->index;
+	put(east, "/app/a", "newer");
+	run(host_a, "wait app", 0, "");
+	run(host_a, "status app", 0, CURRENT);
+	fake_restore(east, backup, false);
+	pass_time(30 * SECONDS);
+}
+
+static void a_doubt_outdates_the_result(void **state KV_UNUSED)
+{
+	roll_back_verified(APP_WITH("rollback: hold"));
+	run(host_a, "status app", 0, OUTDATED);
+	kill_agent(host_a);
+	start_agent(host_a);
+	pass_time(10 * SECONDS);
+	run(host_a, "refill app", 0, "");
+	run(host_a, "wait app", 0, "");
+	run(host_a, "status app", 0, OUTDATED);
+	run(host_a, VERIFY, 0, "");
+	run(host_a, "status app", 0, CURRENT);
+}
+
+static void a_result_stays_outdated_after_a_takeover(void **state KV_UNUSED)
+{
+	roll_back_verified(HA APP_WITH("rollback: hold"));
+	run(host_a, "refill app", 0, "");
+	start_agent(host_b);
+	pass_time(30 * SECONDS);
+	kill_agent(host_a);
+	pass_time(60 * SECONDS);
+	run(host_b, "status app", 0, OUTDATED);
+}
+
+static void held_deletes_outdate_the_result(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	begin_verified(APP_WITH("max_delete: 0"));
+	erase(east, "/app/a");
+	pass_time(10 * SECONDS);
+	run(host_a, "status app", 0, OUTDATED);
+	run(host_a, VERIFY, 1, "");
+	run(host_a, "refill app", 0, "");
+	run(host_a, "status app", 0, OUTDATED);
+	run(host_a, VERIFY, 0, "");
+	run(host_a, "status app", 0, CURRENT);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -125,6 +180,9 @@ int main(int argc, char **argv)
 	    STORY(an_unfinished_comparison_fails),
 	    STORY(held_deletes_are_differences),
 	    STORY(a_route_in_doubt_is_not_verified),
+	    STORY(a_doubt_outdates_the_result),
+	    STORY(a_result_stays_outdated_after_a_takeover),
+	    STORY(held_deletes_outdate_the_result),
 	};
 
 	story_take_arguments(argc, argv);
