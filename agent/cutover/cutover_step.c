@@ -7,10 +7,7 @@
 /* How often a stage that POLLS is checked. */
 #define TICK_MS 20
 
-/* ---- turns ----
- *
- * A turn lasts for one stage, which reads a whole tree and waits for no other
- * route of the group. So a group of any size gets through. */
+/* ---- turns ---- */
 
 /* A rejoin may copy for hours, which must not delay a cutover. */
 static struct turns *queue_of(const struct cutover *c)
@@ -39,6 +36,16 @@ static bool take_turn(struct cutover *c)
 	return false;
 }
 
+/* A cutover's turn lasts for one stage, because later ones wait for the other
+ * routes of its group. A rejoin keeps its turn until it has copied, because its
+ * open file of saved keys needs memory too. */
+static bool keeps_turn(const struct cutover *c,
+		       const struct cutover_stage *next)
+{
+	return c->st.order.kind == CUTOVER_REJOIN &&
+	       next->step != CUTOVER_SWITCH;
+}
+
 void cutover_end_turn(struct cutover *c)
 {
 	turns_give_back(queue_of(c), &c->turn);
@@ -61,7 +68,9 @@ static void go_to(struct cutover *c, const struct cutover_stage *stage)
 {
 	/* The last stage of each plan ends the command. */
 	PRE(stage < c->plan->stages + c->plan->n);
-	cutover_end_turn(c);
+	if (!keeps_turn(c, stage)) {
+		cutover_end_turn(c);
+	}
 	c->stage = stage;
 	c->has_begun = false;
 	c->stage_ms = cutover_now(c);

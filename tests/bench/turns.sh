@@ -16,6 +16,20 @@ turns_conf() {
 	done
 } >"$T/turns.yaml"
 
+# turns_fill SIZE: writes all keys of the old store.
+turns_fill() {
+	local name
+
+	for name in "${TURNS_NAMES[@]}"; do
+		check "the keys" "$KVBENCH" fill "$(etcd_uri turns-old "/$name")" --keys 2000 --size "$1" --window 2
+	done
+}
+
+turns_restart() {
+	proc_kill turns
+	agent_start turns run -c "$T/turns.yaml" --log-level info
+}
+
 turns_command() {
 	check "$1" "$KVMIRROR" "$@" -c "$T/turns.yaml"
 }
@@ -42,11 +56,9 @@ part_turns() {
 	local name
 
 	mapfile -t TURNS_NAMES < <(seq -f r%g "$TURNS_ROUTES")
-	etcd_start turns-old
+	etcd_start turns-old --quota-backend-bytes=8000000000
 	etcd_start turns-new
-	for name in "${TURNS_NAMES[@]}"; do
-		check "the keys" "$KVBENCH" fill "$(etcd_uri turns-old "/$name")" --keys 2000 --size 4000 --window 2
-	done
+	turns_fill 4000
 	turns_conf ''
 	agent_start turns run -c "$T/turns.yaml" --log-level info
 	await 600 site_is_copied turns "$TURNS_ROUTES"
@@ -64,12 +76,14 @@ part_turns() {
 
 	turns_command failover "${TURNS_NAMES[@]}" --force
 	turns_row failover
+
+	turns_restart
+	turns_fill 4001 # the rejoin has to save and replace every key
 	turns_command failover "${TURNS_NAMES[@]}" --rejoin
 	await 600 turns_old_stores_are_checked
 	turns_row rejoin "$TURNS_LIMIT"
 
-	proc_kill turns
-	agent_start turns run -c "$T/turns.yaml" --log-level info
+	turns_restart
 	await 600 turns_old_stores_are_checked
 	turns_row "restart after a switch" "$TURNS_LIMIT"
 
