@@ -426,6 +426,7 @@ static int take_option(struct cli_args *a, const struct cli_option *o,
 		*(const char **)at = text;
 		return KV_OK;
 	case KIND_COUNT:
+		a->index_given |= at == &a->index;
 		return parse_count(o->name, text, at, err);
 	case KIND_TIME:
 		return parse_time(o->name, text, at, err);

@@ -86,6 +86,7 @@ struct cli_args {
 	uint64_t timeout_ms;
 	bool timeout_given;
 	uint64_t index;
+	bool index_given;
 	uint64_t count;
 	uint64_t depth; /* 0: not given */
 	const char *log_level;

@@ -10,6 +10,7 @@
 #include "agent/process/ha/fitness.h"
 #include "agent/report/advice.h"
 #include "agent/report/build_info.h"
+#include "agent/report/mass_delete.h"
 #include "agent/report/overview.h"
 #include "agent/report/report_int.h"
 
@@ -189,6 +190,7 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 	add_own_health(route, r);
 	add_differences(route, r);
 	advice_from_agent(route, r);
+	mass_delete_advise(route, r, &s.route);
 	return route;
 }
 

@@ -24,6 +24,11 @@ const char *health_level_name(enum health_level level)
 	return names[level];
 }
 
+bool health_shows_loss(uint64_t lost_ms, uint64_t now_ms)
+{
+	return lost_ms != 0 && now_ms < lost_ms + LOSS_SHOWN_MS;
+}
+
 /* Notes a finding if it applies and is worse than those before it. */
 KV_PRINTF(5, 6)
 static void find(struct route_health *h, bool applies, enum health_level level,
@@ -130,11 +135,11 @@ static void find_gaps(const struct route_status *s, uint64_t now_ms,
 	     "pair waits for your decision");
 	find(h, differ > 0, HEALTH_NEEDS_PERSON, 0,
 	     "verify found differences in %" PRIu64 " key%s", KEYS(differ));
-	find(h, s->lost_ms != 0 && now_ms < s->lost_ms + LOSS_SHOWN_MS,
-	     HEALTH_DEGRADED, s->lost_ms,
+	find(h, health_shows_loss(s->lost_ms, now_ms), HEALTH_DEGRADED,
+	     s->lost_ms,
 	     "more than half of the keys were deleted within ten minutes");
-	find(h, rollback_ms != 0 && now_ms < rollback_ms + LOSS_SHOWN_MS,
-	     HEALTH_DEGRADED, rollback_ms,
+	find(h, health_shows_loss(rollback_ms, now_ms), HEALTH_DEGRADED,
+	     rollback_ms,
 	     "the source went back or was replaced; the target's previous "
 	     "values were saved and replaced");
 	find(h, s->target_may_lack, HEALTH_DEGRADED, 0,

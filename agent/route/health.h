@@ -13,6 +13,9 @@
 enum health_level health_of_trouble(const struct kv_err *err, uint64_t since_ms,
 				    uint64_t now_ms);
 
+/* Is a loss at that time still worth a warning? 0: there was none. */
+bool health_shows_loss(uint64_t lost_ms, uint64_t now_ms);
+
 /* Why a route that is not cut waits. A hold comes before a pause, because one
  * of its ways out begins with a pause. */
 enum wait_reason route_wait_reason(const struct route_status *s);

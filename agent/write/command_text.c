@@ -44,8 +44,29 @@ static char *option_of(const char *name, struct slice value)
 	return option;
 }
 
-/* NULL: the URI does not have the option. */
-static const char *value_of(const struct uri *u, const char *name)
+char *command_without_option(const char *uri, const char *name)
+{
+	char *text = kv_strdup(uri);
+	char *at = strchr(text, '?');
+	size_t n = strlen(name);
+
+	while (at != NULL &&
+	       (strncmp(at + 1, name, n) != 0 || at[n + 1] != '=')) {
+		at = strchr(at + 1, '&');
+	}
+	if (at != NULL) {
+		const char *next = strchr(at + 1, '&');
+
+		if (next == NULL) {
+			*at = '\0';
+		} else {
+			memmove(at + 1, next + 1, strlen(next));
+		}
+	}
+	return text;
+}
+
+const char *command_option_value(const struct uri *u, const char *name)
 {
 	for (size_t i = 0; i < u->n_options; i++) {
 		if (strcmp(u->options[i].name, name) == 0) {
@@ -57,14 +78,14 @@ static const char *value_of(const struct uri *u, const char *name)
 
 bool command_option_is(const struct uri *u, const char *name, const char *value)
 {
-	const char *given = value_of(u, name);
+	const char *given = command_option_value(u, name);
 
 	return given != NULL && strcmp(given, value) == 0;
 }
 
 char *command_prefix_option(const struct uri *u)
 {
-	const char *raw = value_of(u, "raw_prefix");
+	const char *raw = command_option_value(u, "raw_prefix");
 
 	if (raw != NULL) {
 		return option_of("raw_prefix", slice_str(raw));
@@ -76,7 +97,7 @@ char *command_prefix_option(const struct uri *u)
 
 static bool has_option(const struct uri *u, const char *name)
 {
-	return value_of(u, name) != NULL;
+	return command_option_value(u, name) != NULL;
 }
 
 bool command_has_zookeeper_login(const struct uri *u)

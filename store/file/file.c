@@ -473,6 +473,19 @@ static int refuse_at(const struct store *st, struct kv_err *err)
 		       input_name(st->uri->path));
 }
 
+static int refuse_history(struct store *st, struct store_history *req)
+{
+	if (!st->is_stream &&
+	    other_refuse_file(st->uri->path, &req->err) != KV_OK) {
+		req->err.status = KV_CALL_NOT_SUPPORTED;
+		return req->err.status;
+	}
+	return kv_fail(
+	    &req->err, KV_CALL_NOT_SUPPORTED,
+	    "%s keeps no history: it is not a readable etcd snapshot",
+	    input_name(st->uri->path));
+}
+
 /* The identity is the path, so it survives a swapped link. False: memory is
  * out. */
 static bool set_identity(const struct store *st, char *identity)
@@ -575,6 +588,7 @@ const struct store_ops store_file_ops = {
     .check = file_check,
     .scan = file_scan,
     .has_unslashed = true,
+    .history = refuse_history,
     .changes = file_changes,
     .wanted = relist_wanted,
     .confirm = relist_confirm,

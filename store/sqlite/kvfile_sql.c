@@ -76,6 +76,13 @@ int kvfile_fail(struct kvfile *f, int rc, const char *what, struct kv_err *err)
 		    "WAL mode; copy it to a writable directory",
 		    f->path, what);
 	}
+	if (rc == SQLITE_NOTADB) {
+		return kv_fail(
+		    err, status,
+		    "%s: %s: file is not a database; unpack it if it is "
+		    "compressed, or use file: for an etcd snapshot",
+		    f->path, what);
+	}
 	if (rc == SQLITE_READONLY_DIRECTORY) {
 		return kv_fail(err, status,
 			       "%s: %s: its directory is read-only, and SQLite "

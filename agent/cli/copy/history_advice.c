@@ -43,6 +43,14 @@ char *history_pattern(struct slice begin)
 	return pattern;
 }
 
+char *history_key_pattern(struct slice key)
+{
+	char *pattern = history_pattern(key);
+
+	pattern[strlen(pattern) - strlen("**")] = '\0';
+	return pattern;
+}
+
 static void see_gone(void *ctx, struct slice stored, uint64_t time_ms)
 {
 	struct history_advice *a = ctx;
@@ -51,27 +59,6 @@ static void see_gone(void *ctx, struct slice stored, uint64_t time_ms)
 		 sizeof *a->gone);
 	a->gone[a->n_gone++] =
 	    (struct gone_directory){slice_dup(&a->arena, stored), time_ms};
-}
-
-/* A new string. */
-static char *without_at(const char *uri)
-{
-	char *text = kv_strdup(uri);
-	char *at = strchr(text, '?');
-
-	while (at != NULL && strncmp(at + 1, "at=", strlen("at=")) != 0) {
-		at = strchr(at + 1, '&');
-	}
-	if (at != NULL) {
-		const char *next = strchr(at + 1, '&');
-
-		if (next == NULL) {
-			*at = '\0';
-		} else {
-			memmove(at + 1, next + 1, strlen(next));
-		}
-	}
-	return text;
 }
 
 /* A snapshot does not say which server it is from. Returns a new string. */
@@ -93,10 +80,9 @@ void history_advice_init(struct history_advice *a, const struct store *st)
 	struct kv_err ignored = {0};
 
 	if (!store_keeps_backups(st)) {
-		a->uri = without_at(u->text);
+		a->uri = command_without_option(u->text, "at");
 		a->target =
 		    u->path != NULL ? some_server(u) : command_word(a->uri);
-		a->prefix = slice_str("");
 		return;
 	}
 	a->peek = (struct store_peek){.see_gone = see_gone, .ctx = a};
@@ -164,11 +150,9 @@ static char *target_words(const struct store_manifest *manifest)
 /* Appends an --include for exactly this key. */
 static void include_key(char **words, struct slice key)
 {
-	char *pattern = history_pattern(key);
-	char *before = *words, *word;
+	char *pattern = history_key_pattern(key);
+	char *before = *words, *word = command_word(pattern);
 
-	pattern[strlen(pattern) - strlen("**")] = '\0';
-	word = command_word(pattern);
 	*words = kv_asprintf("%s --include %s", before, word);
 	kv_free(before);
 	kv_free(word);
@@ -226,22 +210,20 @@ static char *include_words(const struct history_advice *a,
 
 /* A backup has no leased keys, but etcd's past does. They would come back as
  * locks that never expire. */
-static char *command_for_etcd(const struct history_advice *a,
-			      struct slice stored,
-			      const struct history_delete *d)
+char *history_advice_for_etcd(const struct history_advice *a, uint64_t revision,
+			      const char *filters)
 {
-	char *view =
-	    kv_asprintf("%s%cat=r%" PRIu64, a->uri,
-			strchr(a->uri, '?') == NULL ? '?' : '&', d->before);
+	char joint = strchr(a->uri, '?') == NULL ? '?' : '&';
+	char *view = revision == 0 ? kv_asprintf("%s%cat=rN", a->uri, joint)
+				   : kv_asprintf("%s%cat=r%" PRIu64, a->uri,
+						 joint, revision);
 	char *source = command_word(view);
-	char *includes = include_words(a, d, a->prefix, stored);
-	char *command = kv_asprintf("kvmirror sync %s %s --include %s --leases "
-				    "skip --conflict target-wins",
-				    source, a->target, includes);
+	char *command = kv_asprintf(
+	    "kvmirror sync %s %s %s --leases skip --conflict target-wins",
+	    source, a->target, filters);
 
 	kv_free(view);
 	kv_free(source);
-	kv_free(includes);
 	return command;
 }
 
@@ -276,8 +258,7 @@ char *history_advice_command(const struct history_advice *a,
 	if (d->is_tree) {
 		stored[n++] = '/';
 	}
-	command = a->uri != NULL ? command_for_etcd(a, slice_of(stored, n), d)
-				 : command_for_file(a, slice_of(stored, n), d);
+	command = command_for_file(a, slice_of(stored, n), d);
 	kv_free(stored);
 	return command;
 }

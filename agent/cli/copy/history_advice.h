@@ -7,6 +7,8 @@
 /* A printable pattern for --include that matches all keys that begin with these
  * bytes. Returns a new string. */
 char *history_pattern(struct slice begin) KV_MUSTCHECK;
+/* The same for exactly this key. */
+char *history_key_pattern(struct slice key) KV_MUSTCHECK;
 
 /* What a restore command needs to know of the store. */
 struct history_advice {
@@ -23,7 +25,7 @@ struct history_advice {
 	struct arena arena;
 };
 
-/* A large delete. */
+/* A large delete in an SQLite file. */
 struct history_delete {
 	struct slice begin; /* of all its keys */
 	bool is_tree;	 /* these are only the key `begin` and those below it */
@@ -36,6 +38,10 @@ void history_advice_init(struct history_advice *a, const struct store *st);
  * other keys alone. Returns a new string. */
 char *history_advice_command(const struct history_advice *a,
 			     const struct history_delete *d) KV_MUSTCHECK;
+/* The command that adds the missing keys that the filters select, as of a
+ * revision of etcd. For 0, it has the placeholder N. Returns a new string. */
+char *history_advice_for_etcd(const struct history_advice *a, uint64_t revision,
+			      const char *filters) KV_MUSTCHECK;
 void history_advice_free(struct history_advice *a);
 
 #endif /* KV_HISTORY_ADVICE_H */

@@ -6,10 +6,17 @@
 #include "agent/cli/cli.h"
 #include "agent/cli/progress.h"
 #include "agent/cli/store/history_lines.h"
+#include "agent/cli/store/history_notes.h"
 #include "agent/cli/waiting.h"
 #include "agent/process/loop.h"
 #include "agent/route/login_hint.h"
+#include "agent/upkeep/left_out.h"
 #include "store/base/text/time_text.h"
+
+/* A terminal shows only the end of etcd's history. The limit on revisions
+ * spares a server, which holds its writers back while it replays them. */
+#define END_REVISIONS 10000
+#define END_LINES 1000
 
 struct history {
 	const struct cli_args *args;
@@ -22,6 +29,9 @@ struct history {
 	struct progress progress;
 	struct store_scan head; /* finds `newest` */
 	uint64_t newest;	/* revision; 0: not known */
+	uint64_t skipped; /* the last revision before END_REVISIONS, or 0 */
+	struct left_out left_out;
+	bool is_etcd; /* a server or a snapshot */
 	bool found;
 	struct kv_err err;
 };
@@ -63,30 +73,6 @@ static bool text_cb(void *ctx, char *buf, size_t cap)
 	return true;
 }
 
-static void head_cb(struct store_scan *req)
-{
-	struct history *h = req->data;
-
-	if (req->page != NULL) {
-		h->newest = req->page->origin.index;
-	}
-	store_page_free(req->page);
-}
-
-static void show_progress(struct history *h)
-{
-	if (!progress_has_terminal() || h->args->quiet) {
-		return;
-	}
-	h->head = (struct store_scan){.origin_only = true,
-				      .names_only = true,
-				      .limit = 1,
-				      .cb = head_cb,
-				      .data = h};
-	(void)!store_scan(h->store, &h->head);
-	progress_start(&h->progress, store_sched(h->store), text_cb, h);
-}
-
 /* ---- reading ---- */
 
 /* If KEY has no changes, it may be a name as this command prints it. */
@@ -109,15 +95,17 @@ static void stop(struct history *h)
 	store_close(h->store, NULL, NULL);
 }
 
-/* False: it could not be requested, and the store is closed. */
-static bool read_page(struct history *h)
+static void read_page(struct history *h)
 {
-	if (store_history(h->store, &h->req) == KV_OK) {
-		return true;
+	if (store_history(h->store, &h->req) != KV_OK) {
+		h->err = h->req.err;
+		stop(h);
 	}
-	h->err = h->req.err;
-	stop(h);
-	return false;
+}
+
+static void left_out_cb(struct left_out *b)
+{
+	stop(kv_container_of(b, struct history, left_out));
 }
 
 static void print_page(struct history *h)
@@ -138,18 +126,80 @@ static void page_cb(struct store_history *req)
 {
 	struct history *h = req->data;
 
+	if (req->err.status == KV_HISTORY_LOST && h->skipped != 0 &&
+	    !h->found) {
+		/* Less than END_REVISIONS is left. */
+		h->skipped = req->after = 0;
+		read_page(h);
+		return;
+	}
 	h->err = req->err;
 	if (h->err.status == KV_OK && req->n > 0) {
 		print_page(h);
 		req->after = req->events[req->n - 1].revision;
 		h->found = true;
 	}
-	if (h->err.status == KV_OK && out_ok(&h->out) &&
-	    (req->more || try_decoded(h))) {
-		(void)read_page(h);
-	} else {
+	if (h->err.status != KV_OK || !out_ok(&h->out)) {
 		stop(h);
+	} else if (req->more || try_decoded(h)) {
+		read_page(h);
+	} else if (!h->found) {
+		left_out_find(&h->left_out, h->store, true, left_out_cb);
+	} else {
+		left_out_count(&h->left_out, h->store, false, left_out_cb);
 	}
+}
+
+static bool shows_only_end(const struct history *h)
+{
+	return h->is_etcd && h->out.terminal && !h->args->index_given;
+}
+
+static void head_cb(struct store_scan *req)
+{
+	struct history *h = req->data;
+	bool is_server = store_uri(h->store)->path == NULL;
+
+	if (req->page != NULL) {
+		h->newest = req->page->origin.index;
+	}
+	store_page_free(req->page);
+	if (req->err.status == KV_NOT_REACHABLE ||
+	    req->err.status == KV_TIMED_OUT) {
+		h->err = req->err;
+		stop(h);
+		return;
+	}
+	if (shows_only_end(h) && is_server && h->newest > END_REVISIONS) {
+		h->skipped = h->req.after = h->newest - END_REVISIONS;
+	}
+	read_page(h);
+}
+
+static void start(struct history *h)
+{
+	bool has_progress = progress_has_terminal();
+	bool is_server = store_uri(h->store)->path == NULL;
+	bool is_backup = store_keeps_backups(h->store);
+
+	h->is_etcd = is_server ? store_takes_option(h->store, "at")
+			       : !is_backup && store_is_past(h->store);
+	history_advice_init(&h->advice, h->store);
+	h->lines.undo.max_lines = shows_only_end(h) ? END_LINES : 0;
+	if (has_progress) {
+		progress_start(&h->progress, store_sched(h->store), text_cb, h);
+	}
+	h->head = (struct store_scan){.origin_only = true,
+				      .names_only = true,
+				      .limit = 1,
+				      .cb = head_cb,
+				      .data = h};
+	if (shows_only_end(h) || (has_progress && (h->is_etcd || is_backup))) {
+		if (store_scan(h->store, &h->head) == KV_OK) {
+			return;
+		}
+	}
+	read_page(h);
 }
 
 static int run(struct history *h, const struct cli *cli)
@@ -177,36 +227,89 @@ static int run(struct history *h, const struct cli *cli)
 	}
 	if (store_open(cli->registry, loop.sched, a->args[1], 0, &h->store,
 		       &h->err) == KV_OK) {
-		history_advice_init(&h->advice, h->store);
-		if (read_page(h)) {
-			show_progress(h);
-		}
+		start(h);
 	} else if (h->err.status == KV_KEY_NOT_FOUND) {
 		h->err.status = KV_BAD_ARGUMENT; /* the file does not exist */
 	}
 	loop_close(&loop);
-	history_lines_end(&h->lines);
+	history_lines_end(&h->lines, h->err.status == KV_OK);
 	out_flush(&h->out);
 	return h->err.status;
 }
 
-/* Returns the exit code. */
-static int report_no_changes(const struct history *h)
+/* ---- after the list ---- */
+
+static bool has_skipped(const struct history *h)
+{
+	return h->skipped > h->req.oldest.revision;
+}
+
+static void note_no_changes(const struct history *h)
 {
 	const struct store_moment *oldest = &h->req.oldest;
-	bool has_key = h->args->n_args > 2;
-	const char *which = has_key ? " of this key" : "";
-	int code = has_key ? CLI_DIFFERENT : CLI_OK;
+	const char *which = h->args->n_args > 2 ? " of this key" : "";
 	char when[TIME_TEXT_MAX];
 
 	if (oldest->time_ms != 0 && h->args->index == 0) {
-		return cli_complain(code,
-				    "store history: no changes%s since the "
-				    "history begins, at %s",
-				    which, time_text_ms(oldest->time_ms, when));
+		(void)cli_complain(CLI_OK,
+				   "store history: no changes%s since the "
+				   "history begins, at %s",
+				   which, time_text_ms(oldest->time_ms, when));
+	} else if (!has_skipped(h)) {
+		(void)cli_complain(
+		    CLI_OK, "store history: no changes%s after r%" PRIu64,
+		    which, KV_MAX(oldest->revision, h->args->index));
 	}
-	return cli_complain(code, "store history: no changes%s after r%" PRIu64,
-			    which, KV_MAX(oldest->revision, h->args->index));
+}
+
+/* The URI may miss the keys that the user means. If all of those were deleted,
+ * the store shows no sign of that, so both remedies are offered. */
+static void explain_empty_list(const struct history *h, const struct uri *u)
+{
+	const char *key = h->args->n_args > 2 ? h->args->args[2] : NULL;
+	bool has_unslashed = h->is_etcd && h->left_out.names > 0;
+	bool is_key = key == NULL && h->left_out.value > 0;
+	bool offers_both = !has_unslashed && !is_key;
+
+	if (offers_both) {
+		note_no_changes(h);
+	}
+	if (has_unslashed || (offers_both && h->is_etcd)) {
+		history_note_unslashed(u, key, has_unslashed);
+	}
+	if (is_key || (offers_both && key == NULL)) {
+		history_note_prefix_key(u, is_key);
+	}
+}
+
+static void note_earlier_changes(const struct history *h)
+{
+	const struct history_undo *undo = &h->lines.undo;
+
+	if (undo->is_shortened) {
+		(void)cli_complain(
+		    CLI_OK,
+		    "store history: these are only the last %d lines, and the "
+		    "change that you want may be earlier; to see more, add "
+		    "--index %" PRIu64 ", or a later revision",
+		    END_LINES, KV_MAX(h->skipped, h->req.oldest.revision));
+	}
+	if (undo->hidden_delete != 0) {
+		(void)cli_complain(
+		    CLI_OK,
+		    "store history: a large delete is not shown; to begin with "
+		    "it, add --index %" PRIu64,
+		    undo->hidden_delete - 1);
+	}
+	if (has_skipped(h)) {
+		(void)cli_complain(
+		    CLI_OK,
+		    "store history: only the revisions after r%" PRIu64
+		    " were read, and the change that you want may be earlier; "
+		    "to see more, list a snapshot, or add --index %" PRIu64
+		    " or a later revision, which slows the server's writers",
+		    h->skipped, h->req.oldest.revision);
+	}
 }
 
 /* The change that the user is looking for may be older than the list. */
@@ -215,7 +318,7 @@ static void note_compaction(const struct history *h)
 	const struct store_moment *oldest = &h->req.oldest;
 	bool is_compacted = oldest->time_ms == 0 && oldest->revision > 1;
 
-	if (is_compacted && h->args->index == 0 && !h->args->quiet) {
+	if (is_compacted && h->args->index == 0) {
 		(void)cli_complain(
 		    CLI_OK,
 		    "store history: etcd has compacted the "
@@ -223,6 +326,26 @@ static void note_compaction(const struct history *h)
 		    "; only an older snapshot or backup has them",
 		    oldest->revision);
 	}
+}
+
+static void print_notes(const struct history *h)
+{
+	struct uri *u = NULL;
+
+	if (h->lines.undo.lacks_command) {
+		history_note_restore(&h->advice);
+	}
+	note_compaction(h);
+	if (uri_parse(h->args->args[1], &u, NULL) == KV_OK) {
+		if (!h->found) {
+			explain_empty_list(h, u);
+		} else if (h->is_etcd && h->left_out.names > 0 &&
+			   h->req.key.n == 0) {
+			history_note_unslashed(u, NULL, true);
+		}
+	}
+	note_earlier_changes(h);
+	uri_free(u);
 }
 
 int cmd_history(const struct cli *cli, struct cli_args *args)
@@ -237,8 +360,8 @@ int cmd_history(const struct cli *cli, struct cli_args *args)
 		(void)kv_wrap(&h.err, "store history");
 		code = cli_error(&h.err);
 	} else if (out_ok(&h.out)) {
-		note_compaction(&h);
-		code = h.found ? CLI_OK : report_no_changes(&h);
+		print_notes(&h);
+		code = !h.found && args->n_args > 2 ? CLI_DIFFERENT : CLI_OK;
 	}
 	history_advice_free(&h.advice);
 	curl_free(h.decoded);

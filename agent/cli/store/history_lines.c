@@ -18,7 +18,9 @@
 #define STEADY_MS 10000
 /* Without times: so many revisions between two changes end a run. */
 #define PAUSE_REVISIONS 100
-#define PUT_KEYS_MAX 4096
+/* Without times: so many deletes are shown before the rest is joined, because
+ * the user has to find the first wrong one. */
+#define WRITES_APART 3
 #define QUEUE_MAX 16384
 
 /* One change, or a large run that began with it. */
@@ -42,6 +44,11 @@ const char *history_action(const struct store_event *e)
 static bool has_time(const struct store_event *e)
 {
 	return e->time_ms != 0;
+}
+
+static bool is_timeless_delete(const struct store_event *e)
+{
+	return e->deleted && !has_time(e);
 }
 
 static bool is_in_tree(const struct history_line *l, struct slice key)
@@ -69,35 +76,45 @@ static bool is_within(const struct history_line *l, struct slice key)
 static void print_run(struct history_lines *h, const struct history_line *l)
 {
 	const struct store_event *e = &l->first;
+	struct out *out = history_undo_out(&h->undo);
 	char *pattern = history_pattern(slice_of(l->key, l->common));
 
 	if (l->last != e->revision) {
-		out_text(h->out, "-r%" PRIu64, l->last);
+		out_text(out, "-r%" PRIu64, l->last);
 	}
-	out_text(h->out, "\t%s\t", history_action(e));
-	out_bytes(h->out, slice_str(pattern));
-	out_text(h->out, "\t%" PRIu64 " keys; before: at=r%" PRIu64 "\n", l->n,
+	out_text(out, "\t%s\t", history_action(e));
+	out_bytes(out, slice_str(pattern));
+	kv_free(pattern);
+	if (is_timeless_delete(e) && l->last != e->revision) {
+		out_text(out, "\t%" PRIu64 " keys, in separate deletes\n",
+			 l->n);
+		h->undo.lacks_command = true;
+		return;
+	}
+	out_text(out, "\t%" PRIu64 " keys; before: at=r%" PRIu64 "\n", l->n,
 		 e->write - 1);
-	if (e->deleted) {
+	if (is_timeless_delete(e)) {
+		history_undo_add(&h->undo, e->revision,
+				 slice_of(l->key, l->common));
+	} else if (e->deleted) {
 		struct history_delete run = {.begin =
 						 slice_of(l->key, l->common),
 					     .is_tree = is_whole_tree(l),
 					     .before = e->write - 1,
 					     .first_ms = e->time_ms,
 					     .last_ms = l->last_ms};
-		char *command = history_advice_command(h->advice, &run);
+		char *command = history_advice_command(h->undo.advice, &run);
 
-		out_text(h->out, "  ");
-		out_value(h->out, slice_str(command));
-		out_text(h->out, "\n");
+		out_text(out, "  ");
+		out_value(out, slice_str(command));
+		out_text(out, "\n");
 		kv_free(command);
 	}
-	kv_free(pattern);
 }
 
 static void print_line(struct history_lines *h, const struct history_line *l)
 {
-	struct out *out = h->out;
+	struct out *out = history_undo_out(&h->undo);
 	const struct store_event *e = &l->first;
 	char when[TIME_TEXT_MAX];
 
@@ -108,6 +125,7 @@ static void print_line(struct history_lines *h, const struct history_line *l)
 		out_text(out, "\t%s\t", history_action(e));
 		out_key(out, e->key);
 		out_text(out, "\n");
+		h->undo.lacks_command |= is_timeless_delete(e);
 		return;
 	}
 	print_run(h, l);
@@ -135,7 +153,7 @@ static bool has_same_top(const struct history_run *r,
 
 /* etcd keeps no times, but it deletes a whole prefix in one revision. Such a
  * delete is a run by itself, so the revision before it is exact. Single deletes
- * are joined as long as the revision before the first has all their keys. */
+ * are joined until a key with the same top segment is put. */
 static bool ends_by_revisions(const struct history_run *r,
 			      const struct store_event *e)
 {
@@ -151,10 +169,7 @@ static bool ends_by_revisions(const struct history_run *r,
 		/* While keys ascend, none is overwritten within the run. */
 		return slice_cmp(e->key, slice_of(r->key, r->key_n)) <= 0;
 	}
-	if (r->has_large_write || r->put_keys.n == PUT_KEYS_MAX) {
-		return true;
-	}
-	return e->deleted && slice_map_get(&r->put_keys, e->key) != NULL;
+	return r->has_large_write || (!e->deleted && has_same_top(r, e));
 }
 
 /* Does the change end the run, whatever its own kind is? A long pause does, and
@@ -179,8 +194,8 @@ static bool ends(const struct history_run *r, const struct store_event *e,
 	return within && large_write && e->deleted != l->first.deleted;
 }
 
-/* Does the change continue the run? The file does not know which command of a
- * client caused a change. In doubt, deletes are joined: the moment before the
+/* Does another write continue the run? The file does not know which command of
+ * a client caused a change. In doubt, deletes are joined: the moment before the
  * run is then too early rather than too late. */
 static bool continues(const struct history_run *r, const struct store_event *e,
 		      bool large_write)
@@ -188,9 +203,6 @@ static bool continues(const struct history_run *r, const struct store_event *e,
 	const struct history_line *l = r->lines[0];
 	uint64_t age = e->time_ms - l->first.time_ms;
 
-	if (e->write == r->write) {
-		return true;
-	}
 	if (!e->deleted) {
 		return large_write && r->has_large_write;
 	}
@@ -208,7 +220,6 @@ static bool continues(const struct history_run *r, const struct store_event *e,
 
 static void end_run(struct history_run *r)
 {
-	slice_map_clear(&r->put_keys);
 	kv_free(r->key);
 	*r = (struct history_run){0};
 }
@@ -245,24 +256,31 @@ static struct history_run *run_for(struct history_lines *h,
 	return oldest;
 }
 
-static bool is_put_among_deletes(const struct history_run *r,
-				 const struct store_event *e)
+/* Ends the runs that the change interrupts, and returns the one that it joins.
+ */
+static struct history_run *prepare_run(struct history_lines *h,
+				       const struct store_event *e,
+				       bool large_write)
 {
-	return !has_time(e) && !e->deleted && r->lines[0]->first.deleted &&
-	       has_same_top(r, e);
-}
+	struct history_run *r;
 
-static void show_to_run(struct history_run *r, const struct store_event *e,
-			bool large_write)
-{
-	if (r->lines[0] == NULL) {
-		return;
+	for (size_t i = 0; i < HISTORY_RUNS; i++) {
+		r = &h->runs[i];
+		if (r->lines[0] != NULL && ends(r, e, large_write)) {
+			end_run(r);
+		}
 	}
-	if (ends(r, e, large_write)) {
+	r = run_for(h, e);
+	if (r->lines[0] == NULL || e->write == r->write) {
+		return r;
+	}
+	if (!continues(r, e, large_write)) {
 		end_run(r);
-	} else if (is_put_among_deletes(r, e)) {
-		(void)!slice_map_put(&r->put_keys, e->key, 0);
+	} else if (is_timeless_delete(e) && r->n_apart < WRITES_APART) {
+		r->n_apart++;
+		r->lines[0] = NULL;
 	}
+	return r;
 }
 
 static void drop_line(struct history_lines *h, struct history_line *l)
@@ -310,18 +328,10 @@ static struct history_line *queue_line(struct history_lines *h,
 static void add_event(struct history_lines *h, const struct store_event *e,
 		      bool large_write)
 {
-	struct history_run *r;
+	struct history_run *r = prepare_run(h, e, large_write);
+	size_t n = r->lines[0] == NULL ? 0 : (size_t)r->lines[0]->n;
 	struct history_line *l;
-	size_t n;
 
-	for (size_t i = 0; i < HISTORY_RUNS; i++) {
-		show_to_run(&h->runs[i], e, large_write);
-	}
-	r = run_for(h, e);
-	if (r->lines[0] != NULL && !continues(r, e, large_write)) {
-		end_run(r);
-	}
-	n = r->lines[0] == NULL ? 0 : (size_t)r->lines[0]->n;
 	if (n < HISTORY_LARGE) {
 		r->lines[n] = queue_line(h, e);
 		r->lines[n]->run = r;
@@ -350,6 +360,20 @@ static void add_event(struct history_lines *h, const struct store_event *e,
 	r->has_large_write = r->has_large_write || large_write;
 }
 
+/* A transaction may have puts between its deletes. */
+static bool begins_large_delete(const struct store_history *page, size_t i)
+{
+	uint64_t write = page->events[i].write;
+	size_t n = 0;
+
+	for (; i < page->n && page->events[i].write == write; i++) {
+		if (page->events[i].deleted && ++n == HISTORY_LARGE) {
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Does a large write begin with this event? One that the end of the page may
  * cut short is judged by the write before it. */
 static bool is_large_write(struct history_lines *h,
@@ -357,6 +381,9 @@ static bool is_large_write(struct history_lines *h,
 {
 	const struct store_event *e = page->events;
 
+	if (is_timeless_delete(&e[i])) {
+		return begins_large_delete(page, i);
+	}
 	if (i + HISTORY_LARGE > page->n) {
 		return page->more && e[i].write == e[page->n - 1].write &&
 		       run_for(h, &e[i])->has_large_write;
@@ -368,7 +395,7 @@ static bool is_large_write(struct history_lines *h,
 void history_lines_init(struct history_lines *h, struct out *out,
 			const struct history_advice *advice)
 {
-	*h = (struct history_lines){.out = out, .advice = advice};
+	*h = (struct history_lines){.undo = {.out = out, .advice = advice}};
 	list_init(&h->queue);
 }
 
@@ -376,13 +403,17 @@ void history_lines_add(struct history_lines *h,
 		       const struct store_history *page)
 {
 	for (size_t i = 0; i < page->n; i++) {
+		if (!has_time(&page->events[i])) {
+			history_names_add(&h->undo.names, &page->events[i]);
+		}
 		add_event(h, &page->events[i], is_large_write(h, page, i));
 		/* With KEY, each change is printed at once. */
 		print_ended(h, page->key.n > 0 ? 0 : QUEUE_MAX);
 	}
 }
 
-void history_lines_end(struct history_lines *h)
+void history_lines_end(struct history_lines *h, bool is_complete)
 {
 	print_ended(h, 0);
+	history_undo_end(&h->undo, is_complete);
 }

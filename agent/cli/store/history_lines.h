@@ -5,14 +5,16 @@
  * them have ended:
  *
  *   page --> history_lines_add --> queue of lines --> output
+ *
+ * Without times, nothing shows which deletes belong together. A run of them
+ * over several revisions then only shortens the list, and has no restore
+ * command.
  */
 #ifndef KV_HISTORY_LINES_H
 #define KV_HISTORY_LINES_H
 
-#include "agent/cli/copy/history_advice.h"
-#include "agent/cli/out.h"
+#include "agent/cli/store/history_undo.h"
 #include "store/base/hash.h"
-#include "store/base/slice_map.h"
 #include "store/history.h"
 
 /* So many changes make a run, or a write, large. */
@@ -27,15 +29,14 @@ struct history_run {
 	uint64_t time_ms;
 	struct kv_hash top;
 	bool has_large_write;
-	/* Of deletes without times: the keys that were put meanwhile. */
-	struct slice_map put_keys;
+	/* Of deletes without times: its first writes, which are not joined. */
+	size_t n_apart;
 	uint8_t *key; /* of its last change */
 	size_t key_n, key_cap;
 };
 
 struct history_lines {
-	struct out *out;
-	const struct history_advice *advice;
+	struct history_undo undo; /* has the output */
 	struct list queue;
 	size_t queued;
 	/* The first is for puts. With times, the second is for deletes.
@@ -48,7 +49,7 @@ void history_lines_init(struct history_lines *h, struct out *out,
 void history_lines_add(struct history_lines *h,
 		       const struct store_history *page);
 /* Prints the lines that still wait. */
-void history_lines_end(struct history_lines *h);
+void history_lines_end(struct history_lines *h, bool is_complete);
 
 /* "put" or "delete" */
 const char *history_action(const struct store_event *e);

@@ -88,18 +88,17 @@ keys_that_came_and_went_are_listed() {
 
 	put_many e /gone/a 1200 8000 # more than one response may hold
 	check "delete" ectl e del --prefix /gone/a/
-	for i in {10..21}; do
+	for i in {10..24}; do
 		check "put" ectl e put "/gone/b/$i" 1
 	done
-	for i in {10..21}; do
+	for i in {10..24}; do
 		check "delete" ectl e del "/gone/b/$i"
 	done
 	check "another tree" ectl e put /other 1
 	run_expecting "history" 0 store history "$(etcd_uri e /gone)"
 	equal "the large deletes" $'/a/k0**\t1200\n/b/**\t12' \
-		"$(grep '	delete	' out | cut -f 4,5 | cut -d ' ' -f 1)"
-	paste_restore 2
-	equal "keys" 12 "$(count_at_etcd e /gone/)"
+		"$(grep '	delete	.* keys' out | cut -f 4,5 | cut -d ' ' -f 1)"
+	out_has "the first single deletes are shown" "delete	/b/12"
 	run_expecting "a tree without changes" 0 store history "$(etcd_uri e /none)"
 	err_has "it says so" "no changes after r1"
 }
@@ -123,19 +122,23 @@ an_overwrite_is_a_line_of_its_own() {
 	equal "the last line" "150 keys; before: at=r$good" "$(tail -n 1 out | cut -f 5)"
 }
 
-single_deletes_are_joined_on_a_busy_store() {
-	local i
+single_deletes_have_one_note() {
+	local i first
 
-	put_many e /busy 15
+	put_many e /busy/item 15
 	for i in {00..14}; do
-		printf '\ndel /busy/k000%s\n\n\n' "$i" | ectl e txn >/dev/null
+		printf '\ndel /busy/item/k000%s\n\n\n' "$i" | ectl e txn >/dev/null
 		printf '\nput /busy/heartbeat 1\nput /busy/queue/job 1\n\n\n' | ectl e txn >/dev/null
 		check "the job is done" ectl e del /busy/queue/job
 	done
 	run_expecting "history" 0 store history "$(etcd_uri e /busy)"
-	equal "restore commands" 1 "$(grep -c '^  kvmirror' out)"
+	refuse "no command" 1 grep kvmirror out
+	out_has "the run" "/item/k000**	12 keys, in separate deletes"
+	equal "notes" 1 "$(grep -c 'kvmirror sync' err)"
+	first=$(sed -n 's#^-\tr\(.*\)\tdelete\t/item/k00000$#\1#p' out)
+	sed "s/.*run: /  /; s/at=rN/at=r$((first - 1))/; s#PATTERN#/item/**#" err >out
 	paste_restore 1
-	equal "keys" 15 "$(count_at_etcd e /busy/k)"
+	equal "keys" 15 "$(count_at_etcd e /busy/item/)"
 }
 
 # etcd would need minutes to cut this replay into fragments.
@@ -217,7 +220,7 @@ test_past() {
 	keys_that_came_and_went_are_listed
 	two_deletes_are_two_lines
 	an_overwrite_is_a_line_of_its_own
-	single_deletes_are_joined_on_a_busy_store
+	single_deletes_have_one_note
 	many_small_changes_are_listed
 	a_view_works_after_a_cutover
 	a_compaction_ends_a_restore

@@ -1,0 +1,98 @@
+/* history_notes.c: suggests commands after a list; see history_notes.h. */
+#include "agent/cli/store/history_notes.h"
+
+#include "agent/cli/out.h"
+#include "agent/write/command_text.h"
+#include "agent/write/marks/mark_format.h"
+
+/* Frees the command. cli_complain() would shorten a long one. */
+static void suggest(const char *text, char *command)
+{
+	out_blank_controls(command);
+	(void)fprintf(stderr, "kvmirror: store history: %s: %s\n", text,
+		      command);
+	kv_free(command);
+}
+
+void history_note_restore(const struct history_advice *advice)
+{
+	suggest("to undo deletes that have no command, find the first wrong "
+		"one (--json lists each). With N as its revision minus one, "
+		"and a PATTERN for the keys, run",
+		history_advice_for_etcd(advice, 0, "--include 'PATTERN'"));
+}
+
+/* The URI with all its other options, but for another tree. A new string. */
+static char *with_tree(const struct uri *u, const char *option,
+		       struct slice tree)
+{
+	char *half = command_without_option(u->text, "prefix");
+	char *text = command_without_option(half, "raw_prefix");
+	const char *options = strchr(text, '?');
+	size_t start = u->path != NULL ? 0 : strlen(u->scheme) + strlen("://");
+	size_t n = start + strcspn(text + start, u->path != NULL ? "?" : "/?");
+	char *value = mark_escape(tree);
+	char *uri = kv_asprintf("%.*s%s%c%s=%s", (int)n, text,
+				options == NULL ? "" : options,
+				options == NULL ? '?' : '&', option, value);
+
+	kv_free(half);
+	kv_free(text);
+	kv_free(value);
+	return uri;
+}
+
+/* Frees the URI. */
+static void suggest_list(const char *text, char *uri, const char *key)
+{
+	char *uri_word = command_word(uri);
+	char *key_word = key == NULL ? kv_strdup("") : command_word(key);
+
+	suggest(text, kv_asprintf("kvmirror store history %s%s%s", uri_word,
+				  key == NULL ? "" : " ", key_word));
+	kv_free(uri);
+	kv_free(uri_word);
+	kv_free(key_word);
+}
+
+void history_note_unslashed(const struct uri *u, const char *key, bool exist)
+{
+	char *tree;
+
+	if (command_option_value(u, "raw_prefix") != NULL) {
+		return;
+	}
+	tree = kv_asprintf("%s/", u->prefix);
+	suggest_list(exist ? "names that do not begin with '/' are left out; "
+			     "to list them, run"
+			   : "if the names do not begin with '/', run",
+		     with_tree(u, "raw_prefix", slice_str(tree + 1)), key);
+	kv_free(tree);
+}
+
+void history_note_prefix_key(const struct uri *u, bool exists)
+{
+	const char *raw = command_option_value(u, "raw_prefix");
+	struct slice name = slice_str(raw != NULL ? raw : u->prefix);
+	size_t parent;
+	char *key;
+
+	if (name.n > 0 && name.p[name.n - 1] == '/') {
+		name.n--;
+	}
+	parent = name.n;
+	while (parent > 0 && name.p[parent - 1] != '/') {
+		parent--;
+	}
+	if (parent == name.n) {
+		return;
+	}
+	key = kv_asprintf("/%.*s", (int)(name.n - parent), name.p + parent);
+	suggest_list(exists ? "the URI names a key, but only keys below it are "
+			      "listed; for the key itself, run"
+			    : "if the URI names the key itself, run",
+		     with_tree(u, raw != NULL ? "raw_prefix" : "prefix",
+			       slice_of(name.p, parent)),
+		     key);
+	kv_free(key);
+}

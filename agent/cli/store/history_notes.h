@@ -1,0 +1,16 @@
+/* history_notes.h: the commands that `store history` suggests on standard
+ * error, after its list. */
+#ifndef KV_HISTORY_NOTES_H
+#define KV_HISTORY_NOTES_H
+
+#include "agent/cli/copy/history_advice.h"
+
+/* How to undo deletes in etcd that have no command of their own. */
+void history_note_restore(const struct history_advice *advice);
+/* How to list names without a leading slash. `key` may be NULL. `exist`: the
+ * store is known to have some. Prints nothing if the URI has a raw_prefix. */
+void history_note_unslashed(const struct uri *u, const char *key, bool exist);
+/* How to list the key at the URI's prefix. Prints nothing without a prefix. */
+void history_note_prefix_key(const struct uri *u, bool exists);
+
+#endif /* KV_HISTORY_NOTES_H */

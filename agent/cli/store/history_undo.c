@@ -1,0 +1,113 @@
+/* history_undo.c: puts restore commands into a list; see history_undo.h. */
+#include "agent/cli/store/history_undo.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+/* Where a command belongs in the held text. */
+struct undo_place {
+	size_t offset;
+	uint64_t revision;
+	struct slice begin;
+};
+
+struct out *history_undo_out(struct history_undo *u)
+{
+	if (u->n_places == 0 && u->max_lines == 0) {
+		return u->out;
+	}
+	if (u->held.f == NULL) {
+		u->held = (struct out){.f = open_memstream(&u->text, &u->size),
+				       .terminal = u->out->terminal};
+	}
+	if (u->held.f == NULL) {
+		u->out->error = ENOMEM;
+		return u->out;
+	}
+	return &u->held;
+}
+
+void history_undo_add(struct history_undo *u, uint64_t revision,
+		      struct slice begin)
+{
+	if (u->held.f != NULL) {
+		out_flush(&u->held); /* updates u->size */
+	}
+	mem_grow((void **)&u->places, &u->cap_places, u->n_places + 1,
+		 sizeof *u->places);
+	u->places[u->n_places++] =
+	    (struct undo_place){u->size, revision, slice_dup(&u->arena, begin)};
+}
+
+static void print_command(struct history_undo *u, const struct undo_place *p)
+{
+	const char *why_not = NULL;
+	char *filters =
+	    history_names_select(&u->names, p->revision, p->begin, &why_not);
+	char *command;
+
+	if (filters == NULL) {
+		out_text(u->out, "  # no command: %s\n", why_not);
+		u->lacks_command = true;
+		return;
+	}
+	command = history_advice_for_etcd(u->advice, p->revision - 1, filters);
+	out_text(u->out, "  ");
+	out_value(u->out, slice_str(command));
+	out_text(u->out, "\n");
+	kv_free(command);
+	kv_free(filters);
+}
+
+static size_t first_shown_offset(const struct history_undo *u)
+{
+	size_t lines = 0;
+
+	for (size_t at = u->size; u->max_lines > 0 && at > 0; at--) {
+		if (u->text[at - 1] == '\n' && lines++ == u->max_lines) {
+			return at;
+		}
+	}
+	return 0;
+}
+
+static void print_text(struct history_undo *u, size_t from, size_t to)
+{
+	if (from < to) {
+		out_bytes(u->out, slice_of(u->text + from, to - from));
+	}
+}
+
+static void print_held(struct history_undo *u, bool is_complete)
+{
+	size_t at = first_shown_offset(u);
+
+	u->is_shortened = at > 0;
+	for (size_t i = 0; is_complete && i < u->n_places; i++) {
+		const struct undo_place *p = &u->places[i];
+
+		if (u->is_shortened && p->offset <= at) {
+			u->hidden_delete = p->revision;
+			continue;
+		}
+		print_text(u, at, p->offset);
+		print_command(u, p);
+		at = p->offset;
+	}
+	print_text(u, at, u->size);
+}
+
+void history_undo_end(struct history_undo *u, bool is_complete)
+{
+	if (u->held.f != NULL &&
+	    (fclose(u->held.f) != 0 || !out_ok(&u->held))) {
+		u->out->error = ENOMEM;
+	}
+	if (out_ok(u->out)) {
+		print_held(u, is_complete);
+	}
+	free(u->text);
+	kv_free(u->places);
+	arena_free(&u->arena);
+	history_names_free(&u->names);
+}

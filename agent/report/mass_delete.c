@@ -1,0 +1,129 @@
+/* mass_delete.c: the advice after a mass delete; see mass_delete.h. */
+#include "agent/report/mass_delete.h"
+
+#include "agent/process/agent_int.h"
+#include "agent/report/copy_back.h"
+#include "agent/route/health.h"
+#include "agent/write/command_text.h"
+
+/* Does the tree of `outer` contain that of `inner`? */
+static bool contains(const struct store *outer, const struct store *inner)
+{
+	size_t outer_n = 0, inner_n = 0;
+
+	kv_free(store_tree_prefix(outer, &outer_n));
+	kv_free(store_tree_prefix(inner, &inner_n));
+	return store_overlap(outer, inner) && outer_n <= inner_n;
+}
+
+static bool backs_up(const struct agent_route *r, const struct store *tree)
+{
+	struct store *source = NULL;
+	bool does = copy_back_is_from_backup(&r->conf) &&
+		    store_name(r->agent->p.registry, r->conf.source, &source,
+			       NULL) == KV_OK &&
+		    contains(source, tree);
+
+	store_forget(source);
+	return does;
+}
+
+/* Prefers the route itself, and then a backup without filters. May be NULL. */
+static const struct agent_route *find_backup(const struct agent_route *r)
+{
+	const struct agent_route *found = NULL;
+	struct agent_route *other = NULL;
+	struct store *tree = NULL;
+
+	if (copy_back_is_from_backup(&r->conf)) {
+		return r;
+	}
+	if (store_name(r->agent->p.registry, r->conf.source, &tree, NULL) !=
+	    KV_OK) {
+		return NULL;
+	}
+	while ((other = agent_next(r->agent, other)) != NULL) {
+		bool is_whole =
+		    other->conf.n_include + other->conf.n_exclude == 0;
+
+		if ((found == NULL || is_whole) && backs_up(other, tree)) {
+			found = other;
+		}
+	}
+	store_forget(tree);
+	return found;
+}
+
+static bool is_etcd(const char *uri)
+{
+	return slice_starts(slice_str(uri), slice_str("etcd:")) ||
+	       slice_starts(slice_str(uri), slice_str("etcds:"));
+}
+
+static void add_step(json_t *steps, const char *kind, const char *text)
+{
+	json_t *step = json_pack("{sn, sn}", "command", "text");
+
+	json_add_text(step, kind, text);
+	json_array_append_new(steps, step);
+}
+
+static json_t *way_json(const char *uri)
+{
+	char *plain = command_without_option(uri, "history");
+	char *absolute = command_uri(plain);
+	char *word = command_word(absolute);
+	char *command = kv_asprintf("kvmirror store history %s", word);
+	json_t *way =
+	    json_pack("{ss, sn, ss}", "name", "history", "overwrites", "text",
+		      "If the deletes were a mistake, see how to "
+		      "undo them (overwrites nothing)");
+	json_t *steps = json_add_array(way, "steps");
+
+	if (is_etcd(uri)) {
+		add_step(steps, "text",
+			 "First save a snapshot: etcd drops the old values at "
+			 "its next compaction.");
+	}
+	add_step(steps, "command", command);
+	kv_free(plain);
+	kv_free(absolute);
+	kv_free(word);
+	kv_free(command);
+	return way;
+}
+
+static bool is_warned_of(const struct agent_route *r,
+			 const struct route_status *st)
+{
+	bool is_standby =
+	    agent_role(r) == AGENT_STANDBY && agent_lead(r) != NULL;
+	uint64_t lost_ms =
+	    is_standby ? lead_bulletin(agent_lead(r))->lost_ms : st->lost_ms;
+
+	return st->phase != ROUTE_CUT &&
+	       health_shows_loss(lost_ms, sched_wall(agent_sched(r->agent)));
+}
+
+void mass_delete_advise(json_t *route, const struct agent_route *r,
+			const struct route_status *st)
+{
+	json_t *advice = json_object_get(route, "advice");
+	const struct agent_route *backup;
+
+	if (!is_warned_of(r, st)) {
+		return;
+	}
+	backup = find_backup(r);
+	if (backup == NULL && !is_etcd(r->conf.source)) {
+		return;
+	}
+	if (!json_is_object(advice)) {
+		advice = json_pack("{ss, ss, s[]}", "reason", "mass_delete",
+				   "summary", "most keys were deleted", "ways");
+		(void)json_object_set_new(route, "advice", advice);
+	}
+	json_array_append_new(
+	    json_object_get(advice, "ways"),
+	    way_json(backup != NULL ? backup->conf.target : r->conf.source));
+}

@@ -1,0 +1,14 @@
+/* mass_delete.h: after most keys of a route were deleted, says where their
+ * values can be found. The route does not wait, so ways_out.c has no row for
+ * this. */
+#ifndef KV_REPORT_MASS_DELETE_H
+#define KV_REPORT_MASS_DELETE_H
+
+#include "agent/report/report.h"
+
+/* Adds the `store history` command to the `advice` of the route's status, if
+ * some store has that history. `st` is the route's status at this agent. */
+void mass_delete_advise(json_t *route, const struct agent_route *r,
+			const struct route_status *st);
+
+#endif /* KV_REPORT_MASS_DELETE_H */

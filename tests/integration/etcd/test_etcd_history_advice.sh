@@ -1,0 +1,137 @@
+#!/usr/bin/env bash
+# test_etcd_history_advice.sh: pastes what `store history` advises for etcd, and what
+# `status` advises after a mass delete. SEED and SEEDS choose the random histories.
+HERE=$(realpath "$(dirname "$0")")
+. "$(dirname "$0")/../../fixtures/lib.sh"
+. "$(dirname "$0")/../../lib/shell/past.bash"
+need_etcd
+need jq script curl python3
+cd "$T" || exit 1
+export XDG_STATE_HOME=$T/state
+
+# paste_listing FILE TEXT: runs the `store history` at the end of the line with TEXT.
+paste_listing() {
+	local words
+
+	words=$(grep -F -- "$2" "$1" | sed -n 's/.* kvmirror store history //p')
+	[ -n "$words" ] || fail "no command after '$2' in: $(cat "$1")"
+	eval "run_expecting 'the advised list' 0 store history $words"
+}
+
+list_on_terminal() {
+	script -qec "$(printf '%q ' "$KVMIRROR" store history "$@")" /dev/null </dev/null |
+		tr -d '\r' >out || fail "store history $*: $(cat out)"
+}
+
+# put_often KEY N: makes N revisions.
+put_often() {
+	check "fill" curl -sf --parallel -d "{\"key\": \"$(printf %s "$1" | base64)\"}" \
+		"http://$(etcd_endpoints e)/v3/kv/put?[1-$2]"
+}
+
+a_wrong_uri_gets_the_right_one() {
+	local uri
+
+	check "put" ectl e put bare/db 1
+	check "put" ectl e put "/conf/it's me" 1
+	check "save" ectl e snapshot save names.db
+	for uri in "$(etcd_uri e /bare)" "$(etcd_uri e)" 'file:names.db?prefix=/bare'; do
+		run_expecting "no slash" 0 store history "$uri"
+		refuse "there are changes" 1 grep "no changes" err
+		paste_listing err "are left out"
+		out_has "the key" "/db"
+	done
+	for uri in "$(etcd_uri e "/conf/it's%20me")" "file:names.db?prefix=/conf/it's%20me"; do
+		run_expecting "the key itself" 0 store history "$uri"
+		refuse "there are changes" 1 grep "no changes" err
+		paste_listing err "key itself"
+		out_has "the key" "put	/it's"
+	done
+	check "delete" ectl e del bare/db
+	run_expecting "both mistakes, and the key is gone" 0 store history "$(etcd_uri e /bare/db)"
+	paste_listing err "do not begin"
+	paste_listing err "key itself"
+	out_has "the delete" "delete	/db"
+}
+
+a_wrong_file_gets_advice() {
+	expect_error "no scheme" 2 "write file:names.db" inspect names.db
+	check "put" "$KVMIRROR" store put sqlite:plain.db /a 1
+	expect_error "an SQLite file" 2 "write sqlite:plain.db" inspect plain.db
+	gzip names.db
+	expect_error "gzip" 2 "unpack it" store history file:names.db.gz
+	expect_error "gzip as SQLite" 3 "unpack it" store history sqlite:names.db.gz
+}
+
+status_names_the_history() {
+	local route
+
+	put_many e /saved/app 20
+	put_many e /unsaved/app 20
+	cat >run.yaml <<-YAML
+		state: run.db
+		routes:
+		  - {name: saved, source: "$(etcd_uri e /saved/app)", target: "sqlite:1.db"}
+		  - {name: unsaved, source: "$(etcd_uri e /unsaved/app)", target: "sqlite:2.db"}
+		  - {name: backup, source: "$(etcd_uri e /saved)", target: "sqlite:it's.db?history=1d"}
+	YAML
+	start_here
+	for route in backup saved unsaved; do
+		check "the first copy" kv_here wait $route
+	done
+	check "no advice yet" conf_shows run '.advice == null'
+	for route in saved unsaved; do
+		check "the mistake" ectl e del --prefix /$route/
+		check "it is copied" kv_here wait $route
+		check "also to the backup" kv_here wait backup
+		await 30 eval "kv_here status $route >$route.txt; grep 'store history' $route.txt"
+		paste_listing $route.txt "store history"
+		paste_restore 1
+		equal "keys" 20 "$(count_at_etcd e /$route/app/)"
+	done
+	check "the backup is preferred" grep "store history 'sqlite:/" saved.txt
+	stop_agent
+}
+
+events_sent() {
+	curl -s "http://$(etcd_endpoints e)/metrics" | sed -n 's/^etcd_debugging_mvcc_events_total //p'
+}
+
+a_terminal_shows_the_end() {
+	local uri before sent
+
+	uri=$(etcd_uri e /long/app)
+	put_many e /long/app 20
+	before=$(server_revision e)
+	check "the mistake" ectl e del --prefix /long/app/
+	put_often /long/noise 10010
+	sent=$(events_sent)
+	list_on_terminal "$uri"
+	equal "the server has sent no older event" "$sent" "$(events_sent)"
+	out_has "the limit" "may be earlier"
+	refuse "there are changes" 1 grep "no changes" out
+	list_on_terminal "$uri" --index "$(sed -n 's/.*--index \([0-9]*\).*/\1/p' out)"
+	out_has "with --index" "before: at=r$before"
+	run_expecting "a script" 0 store history "$uri"
+	out_has "it gets everything" "before: at=r$before"
+
+	check "save" ectl e snapshot save long.db
+	list_on_terminal 'file:long.db?prefix=/long/app'
+	out_has "a snapshot is read whole" "before: at=r$before"
+	list_on_terminal 'file:long.db?prefix=/long'
+	equal "lines" 1000 "$(grep -c '	put	' out)"
+	out_has "the hidden delete" "to begin with it, add --index $before"
+
+	check "compact" ectl e compact "$(server_revision e)"
+	check "put" ectl e put /long/app/late 1
+	list_on_terminal "$uri"
+	out_has "a short history" "put	/late"
+	refuse "it is complete" 1 grep "may be earlier" out
+}
+
+etcd_start e
+a_wrong_uri_gets_the_right_one
+a_wrong_file_gets_advice
+status_names_the_history
+check "random histories" python3 "$HERE/random_history.py" "$(etcd_endpoints e)" "${SEED:-1}" "${SEEDS:-5}"
+a_terminal_shows_the_end
