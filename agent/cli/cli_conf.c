@@ -9,7 +9,7 @@
 #include "agent/cli/state_path.h"
 #include "agent/process/agent.h"
 #include "agent/process/check.h"
-#include "agent/read/slashes.h"
+#include "agent/read/prefix/slashes.h"
 #include "agent/route/login_hint.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/pattern_use.h"

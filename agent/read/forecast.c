@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "agent/read/slashes.h"
+#include "agent/read/prefix/slashes.h"
 #include "agent/rules/content.h"
 #include "agent/rules/filter.h"
 #include "store/internal/backup.h"

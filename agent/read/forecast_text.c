@@ -6,7 +6,7 @@
 
 #include "agent/read/excluded_files.h"
 #include "agent/read/forecast.h"
-#include "agent/read/slashes.h"
+#include "agent/read/prefix/slashes.h"
 #include "agent/write/dropped.h"
 #include "store/base/text/shown.h"
 #include "store/history.h"

@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-#include "agent/read/slashes.h"
+#include "agent/read/prefix/slashes.h"
 #include "agent/report/no_route.h"
 #include "agent/route/login_hint.h"
 #include "store/consul/consul.h"

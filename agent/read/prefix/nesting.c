@@ -1,7 +1,7 @@
 /* nesting.c: warns of a dump or a view that lands below its own prefix. */
-#include "agent/read/nesting.h"
+#include "agent/read/prefix/nesting.h"
 
-#include "agent/read/slashes.h"
+#include "agent/read/prefix/slashes.h"
 #include "agent/rules/coverage.h"
 #include "agent/rules/filter.h"
 #include "store/base/log.h"

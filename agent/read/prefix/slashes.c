@@ -1,5 +1,5 @@
 /* slashes.c: compares the stored prefixes of a route; see slashes.h. */
-#include "agent/read/slashes.h"
+#include "agent/read/prefix/slashes.h"
 
 #include <stdio.h>
 
