@@ -27,21 +27,21 @@ write_conf() {
 		  - {name: app, source: "$SOURCE", target: "$TARGET", rollback: hold}
 	END
 }
-at() { "$KVMIRROR_RELEASE" "${@:2}" -c "$1.yaml"; }
+ask_agent() { "$KVMIRROR_RELEASE" "${@:2}" -c "$1.yaml"; }
 start_at() {
 	agent_start "$1" run -c "$1.yaml"
-	await 30 at "$1" health --ready
+	await 30 ask_agent "$1" health --ready
 }
 # expect_no_comparison NAME: no route has compared since its first copy.
 expect_no_comparison() {
-	check "wait" at "$1" wait app --timeout 20
+	check "wait" ask_agent "$1" wait app --timeout 20
 	equal "comparisons" "[1]" \
-		"$(at "$1" status --json | jq -c '[.routes[].counters.reconciles] | unique')"
+		"$(ask_agent "$1" status --json | jq -c '[.routes[].counters.reconciles] | unique')"
 }
 import_and_restart() {
 	source_put /a first
 	start_at a
-	check "wait" at a wait app
+	check "wait" ask_agent a wait app
 	import_again watched
 	await 30 has_imported watched
 	proc_stop a || fail "exit code $?"
@@ -64,9 +64,9 @@ for reader in fast general; do
 		import_again unseen
 		agent_start a run -c a.yaml
 	else
-		check "pause" at a ctl pause app
+		check "pause" ask_agent a ctl pause app
 		import_again unseen
-		check "resume" at a ctl resume app
+		check "resume" ask_agent a ctl resume app
 	fi
 	await 20 conf_shows a '.doubt.cause == "rollback"'
 	equal "the copy" later "$(target_get /a)"
@@ -86,12 +86,12 @@ write_conf a "ha: {ttl: 5s}"
 write_conf b "ha: {ttl: 5s}"
 source_put /a first
 start_at a
-check "wait" at a wait app
+check "wait" ask_agent a wait app
 start_at b
-check "wait at the standby" at b wait app
+check "wait at the standby" ask_agent b wait app
 import_again watched
 await 30 has_imported watched
-check "wait at the standby" at b wait app --timeout 20
+check "wait at the standby" ask_agent b wait app --timeout 20
 proc_stop a
 source_put /a later
 await 20 target_is /a later
