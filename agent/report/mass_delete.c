@@ -4,6 +4,7 @@
 #include "agent/process/agent_int.h"
 #include "agent/report/copy_back.h"
 #include "agent/route/health.h"
+#include "agent/rules/filter.h"
 #include "agent/write/command_text.h"
 
 /* Does the tree of `outer` contain that of `inner`? */
@@ -16,19 +17,54 @@ static bool contains(const struct store *outer, const struct store *inner)
 	return store_overlap(outer, inner) && outer_n <= inner_n;
 }
 
+static bool filters_out(const struct conf_route *conf,
+			const struct store *source, const struct store *tree)
+{
+	size_t n = 0;
+	char *begin = store_inner_tree(source, tree, &n);
+	bool does =
+	    begin != NULL && filter_leaves_out_below(conf, slice_of(begin, n));
+
+	kv_free(begin);
+	return does;
+}
+
 static bool backs_up(const struct agent_route *r, const struct store *tree)
 {
 	struct store *source = NULL;
 	bool does = copy_back_is_from_backup(&r->conf) &&
 		    store_name(r->agent->p.registry, r->conf.source, &source,
 			       NULL) == KV_OK &&
-		    contains(source, tree);
+		    contains(source, tree) &&
+		    !filters_out(&r->conf, source, tree);
 
 	store_forget(source);
 	return does;
 }
 
-/* Prefers the route itself, and then a backup without filters. May be NULL. */
+/* Why the backup's history may lack the deletes that `r` has copied, or NULL.
+ */
+static const char *doubt_about(const struct agent_route *backup,
+			       const struct agent_route *r)
+{
+	struct route_status st;
+
+	if (backup == r) {
+		return NULL;
+	}
+	if (backup->conf.n_include + backup->conf.n_exclude > 0) {
+		return "This backup has filters, so it may lack the keys:";
+	}
+	agent_status(backup, &st);
+	if (st.phase != ROUTE_FOLLOWING) {
+		return "This backup is not following here, so it may not list "
+		       "the deletes yet:";
+	}
+	return NULL;
+}
+
+/* Prefers the route itself, then a backup that is not in doubt, and then one
+ * without filters. May be NULL. */
 static const struct agent_route *find_backup(const struct agent_route *r)
 {
 	const struct agent_route *found = NULL;
@@ -48,6 +84,9 @@ static const struct agent_route *find_backup(const struct agent_route *r)
 
 		if ((found == NULL || is_whole) && backs_up(other, tree)) {
 			found = other;
+			if (doubt_about(found, r) == NULL) {
+				break;
+			}
 		}
 	}
 	store_forget(tree);
@@ -68,28 +107,43 @@ static void add_step(json_t *steps, const char *kind, const char *text)
 	json_array_append_new(steps, step);
 }
 
-static json_t *way_json(const char *uri)
+static void add_listing(json_t *steps, const char *uri)
 {
 	char *plain = command_without_option(uri, "history");
 	char *absolute = command_uri(plain);
 	char *word = command_word(absolute);
 	char *command = kv_asprintf("kvmirror store history %s", word);
+
+	add_step(steps, "command", command);
+	kv_free(plain);
+	kv_free(absolute);
+	kv_free(word);
+	kv_free(command);
+}
+
+/* `backup` may be NULL. */
+static json_t *way_json(const struct agent_route *r,
+			const struct agent_route *backup)
+{
+	const char *doubt = backup == NULL ? NULL : doubt_about(backup, r);
 	json_t *way =
 	    json_pack("{ss, sn, ss}", "name", "history", "overwrites", "text",
 		      "If the deletes were a mistake, see how to "
 		      "undo them (overwrites nothing)");
 	json_t *steps = json_add_array(way, "steps");
 
-	if (is_etcd(uri)) {
+	if (is_etcd(r->conf.source) && (backup == NULL || doubt != NULL)) {
 		add_step(steps, "text",
 			 "First save a snapshot: etcd drops the old values at "
 			 "its next compaction.");
+		add_listing(steps, r->conf.source);
 	}
-	add_step(steps, "command", command);
-	kv_free(plain);
-	kv_free(absolute);
-	kv_free(word);
-	kv_free(command);
+	if (doubt != NULL) {
+		add_step(steps, "text", doubt);
+	}
+	if (backup != NULL) {
+		add_listing(steps, backup->conf.target);
+	}
 	return way;
 }
 
@@ -123,7 +177,6 @@ void mass_delete_advise(json_t *route, const struct agent_route *r,
 				   "summary", "most keys were deleted", "ways");
 		(void)json_object_set_new(route, "advice", advice);
 	}
-	json_array_append_new(
-	    json_object_get(advice, "ways"),
-	    way_json(backup != NULL ? backup->conf.target : r->conf.source));
+	json_array_append_new(json_object_get(advice, "ways"),
+			      way_json(r, backup));
 }

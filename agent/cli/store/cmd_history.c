@@ -146,7 +146,7 @@ static void page_cb(struct store_history *req)
 	} else if (!h->found) {
 		left_out_find(&h->left_out, h->store, true, left_out_cb);
 	} else {
-		left_out_count(&h->left_out, h->store, false, left_out_cb);
+		stop(h);
 	}
 }
 
@@ -266,7 +266,7 @@ static void note_no_changes(const struct history *h)
  * the store shows no sign of that, so both remedies are offered. */
 static void explain_empty_list(const struct history *h, const struct uri *u)
 {
-	const char *key = h->args->n_args > 2 ? h->args->args[2] : NULL;
+	const char *key = h->req.key.n > 0 ? h->args->args[2] : NULL;
 	bool has_unslashed = h->is_etcd && h->left_out.names > 0;
 	bool is_key = key == NULL && h->left_out.value > 0;
 	bool offers_both = !has_unslashed && !is_key;
@@ -274,10 +274,12 @@ static void explain_empty_list(const struct history *h, const struct uri *u)
 	if (offers_both) {
 		note_no_changes(h);
 	}
-	if (has_unslashed || (offers_both && h->is_etcd)) {
+	if (has_unslashed || (offers_both && h->is_etcd && key == NULL)) {
 		history_note_unslashed(u, key, has_unslashed);
 	}
-	if (is_key || (offers_both && key == NULL)) {
+	if (key != NULL) {
+		history_note_folder(u, key);
+	} else if (is_key || offers_both) {
 		history_note_prefix_key(u, is_key);
 	}
 }
@@ -339,8 +341,9 @@ static void print_notes(const struct history *h)
 	if (uri_parse(h->args->args[1], &u, NULL) == KV_OK) {
 		if (!h->found) {
 			explain_empty_list(h, u);
-		} else if (h->is_etcd && h->left_out.names > 0 &&
-			   h->req.key.n == 0) {
+		} else if (h->is_etcd && h->req.key.n == 0 &&
+			   u->prefix_n == 0 && !u->prefix_given) {
+			/* Even if none is left: all may have been deleted. */
 			history_note_unslashed(u, NULL, true);
 		}
 	}

@@ -29,7 +29,8 @@ struct history_line {
 	struct history_run *run;
 	struct store_event first; /* its key is in `key` */
 	uint64_t n;
-	uint64_t last; /* revision */
+	uint64_t began; /* see history_run */
+	uint64_t last;	/* revision */
 	uint64_t last_ms;
 	size_t common; /* so many bytes begin all keys of the run */
 	size_t tree;   /* of those, the key that each one is, or is below */
@@ -88,7 +89,7 @@ static void print_run(struct history_lines *h, const struct history_line *l)
 	if (is_timeless_delete(e) && l->last != e->revision) {
 		out_text(out, "\t%" PRIu64 " keys, in separate deletes\n",
 			 l->n);
-		h->undo.lacks_command = true;
+		history_undo_add_run(&h->undo, l->began);
 		return;
 	}
 	out_text(out, "\t%" PRIu64 " keys; before: at=r%" PRIu64 "\n", l->n,
@@ -152,8 +153,7 @@ static bool has_same_top(const struct history_run *r,
 }
 
 /* etcd keeps no times, but it deletes a whole prefix in one revision. Such a
- * delete is a run by itself, so the revision before it is exact. Single deletes
- * are joined until a key with the same top segment is put. */
+ * delete is a run by itself, so the revision before it is exact. */
 static bool ends_by_revisions(const struct history_run *r,
 			      const struct store_event *e)
 {
@@ -169,7 +169,17 @@ static bool ends_by_revisions(const struct history_run *r,
 		/* While keys ascend, none is overwritten within the run. */
 		return slice_cmp(e->key, slice_of(r->key, r->key_n)) <= 0;
 	}
-	return r->has_large_write || (!e->deleted && has_same_top(r, e));
+	return r->has_large_write;
+}
+
+/* Without times, a run only takes deletes of keys that were not put since it
+ * began. So locks and jobs that come and go neither join it nor end it. */
+static bool takes_delete(const struct history_lines *h,
+			 const struct history_run *r,
+			 const struct store_event *e)
+{
+	return r->lines[0] != NULL && has_same_top(r, e) &&
+	       history_names_last_put(&h->undo.names, e->key) < r->began;
 }
 
 /* Does the change end the run, whatever its own kind is? A long pause does, and
@@ -197,7 +207,8 @@ static bool ends(const struct history_run *r, const struct store_event *e,
 /* Does another write continue the run? The file does not know which command of
  * a client caused a change. In doubt, deletes are joined: the moment before the
  * run is then too early rather than too late. */
-static bool continues(const struct history_run *r, const struct store_event *e,
+static bool continues(const struct history_lines *h,
+		      const struct history_run *r, const struct store_event *e,
 		      bool large_write)
 {
 	const struct history_line *l = r->lines[0];
@@ -207,7 +218,7 @@ static bool continues(const struct history_run *r, const struct store_event *e,
 		return large_write && r->has_large_write;
 	}
 	if (!has_time(e)) {
-		return !large_write && has_same_top(r, e);
+		return !large_write && takes_delete(h, r, e);
 	}
 	if (age > PAUSE_MS + l->n * KEY_MS ||
 	    (large_write && !r->has_large_write && age > STEADY_MS)) {
@@ -234,6 +245,7 @@ static struct history_run *run_for(struct history_lines *h,
 				   const struct store_event *e)
 {
 	struct history_run *oldest = &h->runs[e->deleted];
+	struct history_run *found = NULL;
 
 	if (!e->deleted || has_time(e)) {
 		return oldest;
@@ -246,14 +258,15 @@ static struct history_run *run_for(struct history_lines *h,
 	for (size_t i = 1; i < HISTORY_RUNS; i++) {
 		struct history_run *r = &h->runs[i];
 
-		if (r->lines[0] != NULL && has_same_top(r, e)) {
-			return r;
+		if (takes_delete(h, r, e) &&
+		    (found == NULL || r->began < found->began)) {
+			found = r;
 		}
 		if (last_revision(r) < last_revision(oldest)) {
 			oldest = r;
 		}
 	}
-	return oldest;
+	return found != NULL ? found : oldest;
 }
 
 /* Ends the runs that the change interrupts, and returns the one that it joins.
@@ -274,7 +287,7 @@ static struct history_run *prepare_run(struct history_lines *h,
 	if (r->lines[0] == NULL || e->write == r->write) {
 		return r;
 	}
-	if (!continues(r, e, large_write)) {
+	if (!continues(h, r, e, large_write)) {
 		end_run(r);
 	} else if (is_timeless_delete(e) && r->n_apart < WRITES_APART) {
 		r->n_apart++;
@@ -332,9 +345,13 @@ static void add_event(struct history_lines *h, const struct store_event *e,
 	size_t n = r->lines[0] == NULL ? 0 : (size_t)r->lines[0]->n;
 	struct history_line *l;
 
+	if (r->began == 0) {
+		r->began = e->revision;
+	}
 	if (n < HISTORY_LARGE) {
 		r->lines[n] = queue_line(h, e);
 		r->lines[n]->run = r;
+		r->lines[n]->began = r->began;
 	}
 	for (size_t i = 1; n == HISTORY_LARGE - 1 && i < HISTORY_LARGE; i++) {
 		drop_line(h, r->lines[i]);

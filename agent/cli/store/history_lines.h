@@ -28,6 +28,7 @@ struct history_run {
 	uint64_t write;		   /* these three: of its last change */
 	uint64_t time_ms;
 	struct kv_hash top;
+	uint64_t began; /* the revision of its first change */
 	bool has_large_write;
 	/* Of deletes without times: its first writes, which are not joined. */
 	size_t n_apart;
@@ -40,7 +41,7 @@ struct history_lines {
 	struct list queue;
 	size_t queued;
 	/* The first is for puts. With times, the second is for deletes.
-	 * Without, each top segment has its own run of deletes. */
+	 * Without, each top segment has its own runs of deletes. */
 	struct history_run runs[HISTORY_RUNS];
 };
 

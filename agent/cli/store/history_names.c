@@ -15,6 +15,7 @@ struct history_name {
 	struct slice key;
 	uint64_t deleted; /* the revision of its last delete, or 0 */
 	uint64_t put;	  /* of the first put after that, or 0 */
+	uint64_t last_put;
 };
 
 enum role { WANTED, UNWANTED, HARMLESS };
@@ -49,9 +50,21 @@ void history_names_add(struct history_names *names, const struct store_event *e)
 	if (e->deleted) {
 		name->deleted = e->revision;
 		name->put = 0;
-	} else if (name->put == 0) {
+		return;
+	}
+	if (name->put == 0) {
 		name->put = e->revision;
 	}
+	name->last_put = e->revision;
+}
+
+uint64_t history_names_last_put(const struct history_names *names,
+				struct slice key)
+{
+	const size_t *position = slice_map_get(&names->positions, key);
+
+	PRE(!names->is_sorted);
+	return position == NULL ? 0 : names->all[*position].last_put;
 }
 
 static int by_key(const void *a, const void *b)

@@ -19,6 +19,9 @@ struct history_names {
 
 void history_names_add(struct history_names *names,
 		       const struct store_event *e);
+/* The revision of the key's last put so far, or 0. */
+uint64_t history_names_last_put(const struct history_names *names,
+				struct slice key);
 /* The --include and --exclude options for the keys whose last delete is in this
  * revision. All of them start with `begin`. No change may be added afterwards.
  * Returns a new string, or NULL with a reason in *why_not. */

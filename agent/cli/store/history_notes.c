@@ -70,6 +70,20 @@ void history_note_unslashed(const struct uri *u, const char *key, bool exist)
 	kv_free(tree);
 }
 
+void history_note_folder(const struct uri *u, const char *key)
+{
+	const char *raw = command_option_value(u, "raw_prefix");
+	const char *slash = key[strlen(key) - 1] == '/' ? "" : "/";
+	char *tree = raw != NULL ? kv_asprintf("%s%s%s", raw, key + 1, slash)
+				 : kv_asprintf("%s%s%s", u->prefix, key, slash);
+
+	suggest_list("KEY names a single key; for the keys below it, run",
+		     with_tree(u, raw != NULL ? "raw_prefix" : "prefix",
+			       slice_str(tree)),
+		     NULL);
+	kv_free(tree);
+}
+
 void history_note_prefix_key(const struct uri *u, bool exists)
 {
 	const char *raw = command_option_value(u, "raw_prefix");

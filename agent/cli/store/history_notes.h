@@ -8,9 +8,12 @@
 /* How to undo deletes in etcd that have no command of their own. */
 void history_note_restore(const struct history_advice *advice);
 /* How to list names without a leading slash. `key` may be NULL. `exist`: the
- * store is known to have some. Prints nothing if the URI has a raw_prefix. */
+ * store has some, or all its keys were meant. Prints nothing if the URI has a
+ * raw_prefix. */
 void history_note_unslashed(const struct uri *u, const char *key, bool exist);
 /* How to list the key at the URI's prefix. Prints nothing without a prefix. */
 void history_note_prefix_key(const struct uri *u, bool exists);
+/* How to list the keys below `key`. */
+void history_note_folder(const struct uri *u, const char *key);
 
 #endif /* KV_HISTORY_NOTES_H */

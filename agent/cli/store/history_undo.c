@@ -4,11 +4,12 @@
 #include <errno.h>
 #include <stdlib.h>
 
-/* Where a command belongs in the held text. */
+/* Where the line of a large delete ends in the held text. */
 struct undo_place {
 	size_t offset;
 	uint64_t revision;
 	struct slice begin;
+	bool is_run; /* of separate deletes, which gets no command */
 };
 
 struct out *history_undo_out(struct history_undo *u)
@@ -36,7 +37,18 @@ void history_undo_add(struct history_undo *u, uint64_t revision,
 	mem_grow((void **)&u->places, &u->cap_places, u->n_places + 1,
 		 sizeof *u->places);
 	u->places[u->n_places++] =
-	    (struct undo_place){u->size, revision, slice_dup(&u->arena, begin)};
+	    (struct undo_place){.offset = u->size,
+				.revision = revision,
+				.begin = slice_dup(&u->arena, begin)};
+}
+
+void history_undo_add_run(struct history_undo *u, uint64_t revision)
+{
+	u->lacks_command = true;
+	if (u->max_lines > 0) {
+		history_undo_add(u, revision, slice_str("/"));
+		u->places[u->n_places - 1].is_run = true;
+	}
 }
 
 static void print_command(struct history_undo *u, const struct undo_place *p)
@@ -87,12 +99,15 @@ static void print_held(struct history_undo *u, bool is_complete)
 		const struct undo_place *p = &u->places[i];
 
 		if (u->is_shortened && p->offset <= at) {
-			u->hidden_delete = p->revision;
-			continue;
+			/* A run may be routine, so it displaces no other. */
+			if (!p->is_run || u->hidden_delete == 0) {
+				u->hidden_delete = p->revision;
+			}
+		} else if (!p->is_run) {
+			print_text(u, at, p->offset);
+			print_command(u, p);
+			at = p->offset;
 		}
-		print_text(u, at, p->offset);
-		print_command(u, p);
-		at = p->offset;
 	}
 	print_text(u, at, u->size);
 }

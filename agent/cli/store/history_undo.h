@@ -17,7 +17,7 @@ struct history_undo {
 	/* Results */
 	bool lacks_command; /* for some delete */
 	bool is_shortened;
-	uint64_t hidden_delete; /* the last large one that was cut off, or 0 */
+	uint64_t hidden_delete; /* a large one that was cut off, or 0 */
 	/* Private */
 	struct out held;
 	char *text;
@@ -32,6 +32,8 @@ struct out *history_undo_out(struct history_undo *u);
 /* The last line was a large delete within this revision. */
 void history_undo_add(struct history_undo *u, uint64_t revision,
 		      struct slice begin);
+/* The last line was a run of separate deletes that began in this revision. */
+void history_undo_add_run(struct history_undo *u, uint64_t revision);
 /* Prints what was held back, and frees it. An incomplete list gets no commands.
  */
 void history_undo_end(struct history_undo *u, bool is_complete);

@@ -52,6 +52,23 @@ a_wrong_uri_gets_the_right_one() {
 	paste_listing err "do not begin"
 	paste_listing err "key itself"
 	out_has "the delete" "delete	/db"
+	run_expecting "only deleted names lack the slash" 0 store history "$(etcd_uri e)"
+	paste_listing err "are left out"
+	out_has "the delete" "delete	/bare/db"
+}
+
+a_folder_as_key_gets_its_uri() {
+	local key
+
+	for key in /conf /conf/; do
+		run_expecting "a folder" 1 store history "$(etcd_uri e)" $key
+		refuse "the names have a slash" 1 grep raw_prefix err
+		paste_listing err "keys below it"
+		out_has "the key" "put	/it's"
+	done
+	run_expecting "a raw folder" 1 store history "$(etcd_uri e)?raw_prefix=" /bare
+	paste_listing err "keys below it"
+	out_has "the delete" "delete	/db"
 }
 
 a_wrong_file_gets_advice() {
@@ -68,15 +85,19 @@ status_names_the_history() {
 
 	put_many e /saved/app 20
 	put_many e /unsaved/app 20
+	put_many e /part 20
 	cat >run.yaml <<-YAML
 		state: run.db
 		routes:
 		  - {name: saved, source: "$(etcd_uri e /saved/app)", target: "sqlite:1.db"}
 		  - {name: unsaved, source: "$(etcd_uri e /unsaved/app)", target: "sqlite:2.db"}
 		  - {name: backup, source: "$(etcd_uri e /saved)", target: "sqlite:it's.db?history=1d"}
+		  - {name: other, source: "$(etcd_uri e /unsaved)", target: "sqlite:3.db?history=1d", include: ["/b/**"]}
+		  - {name: part, source: "$(etcd_uri e /part)", target: "sqlite:4.db"}
+		  - {name: db, source: "$(etcd_uri e /part)", target: "sqlite:5.db?history=1d", include: [/db]}
 	YAML
 	start_here
-	for route in backup saved unsaved; do
+	for route in backup saved unsaved part; do
 		check "the first copy" kv_here wait $route
 	done
 	check "no advice yet" conf_shows run '.advice == null'
@@ -90,7 +111,35 @@ status_names_the_history() {
 		equal "keys" 20 "$(count_at_etcd e /$route/app/)"
 	done
 	check "the backup is preferred" grep "store history 'sqlite:/" saved.txt
+	refuse "a backup of other keys" 1 grep -F 3.db unsaved.txt
+
+	check "pause" kv_here ctl pause backup
+	await 30 eval "kv_here status saved >out; grep 'not following' out"
+	out_has "etcd is offered too" "store history etcd:"
+	check "the mistake" ectl e del --prefix /part/
+	await 30 eval "kv_here status part >out; grep 'has filters' out"
+	out_has "the snapshot" "First save a snapshot"
+	paste_listing out "store history etcd:"
+	out_has "the delete" "delete	/k000**"
 	stop_agent
+}
+
+a_run_is_found_in_a_busy_folder() {
+	local before i
+
+	put_many e /busy/app 15
+	before=$(server_revision e)
+	for i in {00..14}; do
+		check "the mistake" ectl e del "/busy/app/k000$i"
+		printf '\nput /busy/app/count 1\nput /busy/app/job%s 1\n\n\n' "$i" | ectl e txn >/dev/null
+		check "the job is done" ectl e del "/busy/app/job$i"
+	done
+	list_on_terminal "$(etcd_uri e /busy)"
+	out_has "the run" "/app/k000**	12 keys, in separate deletes"
+	refuse "no command" 1 grep '^  [k#]' out
+	put_often /busy/app/count 1000
+	list_on_terminal "$(etcd_uri e /busy)"
+	out_has "the hidden run" "to begin with it, add --index $before"
 }
 
 events_sent() {
@@ -131,7 +180,9 @@ a_terminal_shows_the_end() {
 
 etcd_start e
 a_wrong_uri_gets_the_right_one
+a_folder_as_key_gets_its_uri
 a_wrong_file_gets_advice
+a_run_is_found_in_a_busy_folder
 status_names_the_history
 check "random histories" python3 "$HERE/random_history.py" "$(etcd_endpoints e)" "${SEED:-1}" "${SEEDS:-5}"
 a_terminal_shows_the_end

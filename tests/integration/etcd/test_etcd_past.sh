@@ -122,23 +122,23 @@ an_overwrite_is_a_line_of_its_own() {
 	equal "the last line" "150 keys; before: at=r$good" "$(tail -n 1 out | cut -f 5)"
 }
 
-single_deletes_have_one_note() {
+single_deletes_are_joined_on_a_busy_store() {
 	local i first
 
-	put_many e /busy/item 15
+	put_many e /busy 15
 	for i in {00..14}; do
-		printf '\ndel /busy/item/k000%s\n\n\n' "$i" | ectl e txn >/dev/null
+		printf '\ndel /busy/k000%s\n\n\n' "$i" | ectl e txn >/dev/null
 		printf '\nput /busy/heartbeat 1\nput /busy/queue/job 1\n\n\n' | ectl e txn >/dev/null
 		check "the job is done" ectl e del /busy/queue/job
 	done
 	run_expecting "history" 0 store history "$(etcd_uri e /busy)"
 	refuse "no command" 1 grep kvmirror out
-	out_has "the run" "/item/k000**	12 keys, in separate deletes"
+	out_has "the run" "delete	/k000**	12 keys, in separate deletes"
 	equal "notes" 1 "$(grep -c 'kvmirror sync' err)"
-	first=$(sed -n 's#^-\tr\(.*\)\tdelete\t/item/k00000$#\1#p' out)
-	sed "s/.*run: /  /; s/at=rN/at=r$((first - 1))/; s#PATTERN#/item/**#" err >out
+	first=$(sed -n 's#^-\tr\(.*\)\tdelete\t/k00000$#\1#p' out)
+	sed "s/.*run: /  /; s/at=rN/at=r$((first - 1))/; s#PATTERN#/k*#" err >out
 	paste_restore 1
-	equal "keys" 15 "$(count_at_etcd e /busy/item/)"
+	equal "keys" 15 "$(count_at_etcd e /busy/k)"
 }
 
 # etcd would need minutes to cut this replay into fragments.
@@ -220,7 +220,7 @@ test_past() {
 	keys_that_came_and_went_are_listed
 	two_deletes_are_two_lines
 	an_overwrite_is_a_line_of_its_own
-	single_deletes_have_one_note
+	single_deletes_are_joined_on_a_busy_store
 	many_small_changes_are_listed
 	a_view_works_after_a_cutover
 	a_compaction_ends_a_restore
