@@ -264,6 +264,21 @@ static void join_knowledge(struct state_checkpoint *cp,
 	}
 }
 
+/* The reverse route's watch may have seen the prefix being recreated since this
+ * route's last checkpoint; see history_watched(). */
+static void join_target_identity(const struct store *target,
+				 struct state_checkpoint *cp,
+				 const struct state_checkpoint *reverse)
+{
+	const char *watched = reverse->source_identity;
+
+	if (store_capabilities(target)->hierarchical && watched[0] != '\0' &&
+	    identity_history(watched) == HISTORY_SAME &&
+	    reverse->source_index >= cp->target_index) {
+		identity_update(cp->target_identity, watched);
+	}
+}
+
 /* Reads the writes of the reverse route that were left open. They go to the
  * source of this one. */
 static int load_theirs(struct route *r, struct route_load *l, int64_t reverse)
@@ -308,6 +323,8 @@ static void load_work(void *ctx)
 	follow_folders(r, l);
 	if (reverse != NULL &&
 	    (l->match == STATE_ROUTE_SAME || l->match == STATE_ROUTE_FILTERS)) {
+		join_target_identity(r->env.target, &l->cp,
+				     &reverse->checkpoint);
 		join_knowledge(&l->cp, &reverse->checkpoint);
 	}
 	if (r->p.dry_run || save_replaced(st, l, reverse) == KV_OK) {

@@ -38,17 +38,20 @@ expect_no_comparison() {
 	equal "comparisons" "[1]" \
 		"$(ask_agent "$1" status --json | jq -c '[.routes[].counters.reconciles] | unique')"
 }
+restart_and_follow() {
+	proc_stop a || fail "exit code $?"
+	source_put /a later
+	start_at a
+	await 20 target_is /a later
+	expect_no_comparison a
+}
 import_and_restart() {
 	source_put /a first
 	start_at a
 	check "wait" ask_agent a wait app
 	import_again watched
 	await 30 has_imported watched
-	proc_stop a || fail "exit code $?"
-	source_put /a later
-	start_at a
-	await 20 target_is /a later
-	expect_no_comparison a
+	restart_and_follow
 }
 
 for reader in fast general; do
@@ -78,6 +81,15 @@ route z /pair e /pair
 write_conf a
 echo "  - {name: back, source: \"$TARGET\", target: \"$SOURCE\", rollback: hold}" >>a.yaml
 import_and_restart
+
+note "... also if it has recreated the prefix itself"
+zk_do z <<<"delall /pair"
+await 30 has_imported ""
+check "wait" ask_agent a wait back
+store_put e /pair/a restored
+await 30 store_has z /pair/a restored
+check "wait" ask_agent a wait app
+restart_and_follow
 proc_stop a
 
 note "a standby that was connected all the time takes over"
