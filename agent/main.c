@@ -10,6 +10,7 @@
 #include "agent/cli/out.h"
 #include "agent/report/build_info.h"
 #include "store/backends.h"
+#include "store/internal/incomplete.h"
 
 /* Each route needs files and connections: allows as many as the system does. */
 static void raise_file_limit(void)
@@ -71,5 +72,5 @@ int main(int argc, char **argv)
 		code = cli_main(&registry, argc, argv);
 	}
 	store_registry_free(&registry);
-	return code;
+	return store_has_left_incomplete_file() ? CLI_FAILED : code;
 }

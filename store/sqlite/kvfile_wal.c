@@ -55,8 +55,12 @@ int kvfile_checkpoint(struct kvfile *f, bool stops_writers)
 		    f->h, NULL, SQLITE_CHECKPOINT_PASSIVE, &frames, &copied);
 	}
 	(void)sqlite3_close(guard);
+	rc &= 0xff;
+	if (rc == SQLITE_FULL || rc == SQLITE_IOERR) {
+		f->needs_wal = true; /* it may be half copied */
+	}
 	if (rc != SQLITE_OK) {
-		return rc & 0xff;
+		return rc;
 	}
 	f->needs_wal = copied < frames;
 	return f->needs_wal ? SQLITE_BUSY : SQLITE_OK;

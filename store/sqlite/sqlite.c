@@ -21,6 +21,7 @@
 
 #include "store/base/log.h"
 #include "store/internal/allowance.h"
+#include "store/internal/incomplete.h"
 #include "store/sqlite/place.h"
 #include "store/sqlite/schema.h"
 #include "store/sqlite/sqlite_impl.h"
@@ -636,15 +637,19 @@ static void work_shut(struct worker_job *job)
 static void done_shut(struct worker_job *job)
 {
 	const struct backend *b = kv_container_of(job, struct backend, shut);
-	const char *reason = b->shut_rc == SQLITE_BUSY
-				 ? "another program has a transaction open"
-				 : sqlite3_errstr(b->shut_rc);
 
-	if (b->shut_rc != SQLITE_OK) {
+	if (b->shut_rc == SQLITE_BUSY) {
 		LOG_WARN_ONCE(
 		    "sqlite: the file is incomplete without its -wal file; do "
 		    "not copy it alone, but use sqlite3 FILE '.backup COPY'",
-		    LOG_S("file", b->path), LOG_S("reason", reason));
+		    LOG_S("file", b->path),
+		    LOG_S("reason", "another program has a transaction open"));
+	} else if (b->shut_rc != SQLITE_OK) {
+		store_note_incomplete_file();
+		LOG_ERROR("sqlite: the file is unusable without its -wal file; "
+			  "keep both, check the disk, and repeat the command",
+			  LOG_S("file", b->path),
+			  LOG_S("reason", sqlite3_errstr(b->shut_rc)));
 	}
 }
 

@@ -80,4 +80,22 @@ proc_thaw late
 proc_wait late || fail "the put's exit code"
 wal_warnings 0 late.log
 alone_has t.db "1 2 3 4 1 2 1 2"
+
+note "the changes fit into the -wal file, but not into the file"
+head -c 500000 /dev/urandom >large
+for key in /1 /2 /3; do
+	warns_times 0 store put sqlite:full.db $key - <large
+done
+warns_times 0 store put sqlite:large.db /4 - <large
+for run in first repeated; do
+	(
+		trap '' XFSZ
+		ulimit -f $(($(stat -c %s full.db) / 1024))
+		"$KVMIRROR" sync sqlite:large.db sqlite:full.db --state large.state >said 2>&1
+	)
+	equal "exit code of the $run run" 3 $?
+	equal "errors in: $(cat said)" 1 "$(grep -c 'unusable without its -wal' said)"
+done
+warns_times 0 sync sqlite:large.db sqlite:full.db --state large.state
+equal "keys in the file alone" 4 "$(query_alone full.db 'SELECT count(*) FROM kv')"
 echo PASS
