@@ -232,10 +232,12 @@ static void retry_fire(struct sched_timer *timer)
 }
 
 /* The index that a route must pass to have copied what was read of a key. The
- * index of the page is only a lower bound: Consul reads it before the keys. */
+ * page's index will not do for a key that has its own. It may be too low, since
+ * Consul reads it first. And to wait for a higher one would hide a difference
+ * at a busy key, which would be read just after the route's next write. */
 static uint64_t index_to_pass(const struct diff_side *side, uint64_t page_at)
 {
-	return KV_MAX(side->index, page_at);
+	return side->present ? side->index : page_at;
 }
 
 static void take_target(struct verify *v)

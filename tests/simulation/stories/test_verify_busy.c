@@ -99,6 +99,21 @@ static void a_busy_key_that_differs_is_found(void **state KV_UNUSED)
 	verify_during(update_and_tamper, east, 1, "changed /status0\n");
 }
 
+static void beat_after_a_second(struct fake_world *w)
+{
+	pass_time(1 * SECONDS);
+	put(w, "/app/a", "next");
+}
+
+static void verify_does_not_wait_for_the_next_heartbeat(void **state KV_UNUSED)
+{
+	east->kind.confirm_ms = 5 * SECONDS;
+	begin_busy(ONE_WAY, east);
+	put(west, "/app/a", "theirs");
+	put(east, "/elsewhere", "1");
+	verify_during(beat_after_a_second, east, 1, "changed /a\n");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -106,6 +121,7 @@ int main(int argc, char **argv)
 	    STORY(locks_at_the_source),
 	    STORY(locks_at_the_target_of_a_pair),
 	    STORY(a_busy_key_that_differs_is_found),
+	    STORY(verify_does_not_wait_for_the_next_heartbeat),
 	};
 
 	story_take_arguments(argc, argv);
