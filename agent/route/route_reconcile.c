@@ -397,6 +397,10 @@ static void end_reconcile(struct route *r)
 	bool watched = r->follow.mode != FOLLOW_OFF;
 
 	r->scan.follows_forget = cp->doubt.released == STATE_RELEASED_FORGET;
+	if (r->env.history.source == HISTORY_REPLACED ||
+	    r->env.history.target != HISTORY_SAME) {
+		verifier_outdate(&r->verify);
+	}
 	/* The run is known only if the source has not restarted during the
 	 * scan. */
 	env_reconciled(

@@ -335,7 +335,7 @@ static bool is_due(const struct verifier *v, uint64_t *wait_ms)
 	if (every == 0) {
 		return false;
 	}
-	/* A last time in the future: the clock was set back. A hold may have
+	/* A last time in the future: the clock was set back. Outdating may have
 	 * added 1. */
 	if (now >= due || now + 1 < v->saved.tried_ms) {
 		return true;
@@ -510,13 +510,14 @@ static void save_forget(struct verifier *v)
 }
 
 /* A comparison that is under way ends first, and is out of date too. */
-static void maybe_save_hold(struct verifier *v)
+static void maybe_save_outdated(struct verifier *v)
 {
-	if (!v->was_held || v->run != NULL || scope_job_is_pending(&v->job)) {
+	if (!v->is_outdated || v->run != NULL ||
+	    scope_job_is_pending(&v->job)) {
 		return;
 	}
 	if (v->saved.ended_ms == 0 || state_verify_is_outdated(&v->saved)) {
-		v->was_held = false;
+		v->is_outdated = false;
 	} else if (sched_now(v->u->env->sched) >= v->next_ms) {
 		copy_saved(v);
 		v->next.tried_ms++;
@@ -530,7 +531,7 @@ void verifier_step(struct verifier *v)
 	uint64_t wait_ms = 0;
 
 	if (may_run(v)) {
-		maybe_save_hold(v);
+		maybe_save_outdated(v);
 	}
 	if (scope_job_is_pending(&v->job) || v->ending || !may_run(v)) {
 		return;
@@ -618,11 +619,16 @@ void verifier_forget(struct verifier *v)
 	}
 }
 
+void verifier_outdate(struct verifier *v)
+{
+	v->is_outdated = true;
+}
+
 void verifier_note_hold(struct verifier *v)
 {
-	v->was_held = true;
+	verifier_outdate(v);
 	if (!v->u->run->canceled && !v->u->draining) {
-		maybe_save_hold(v);
+		maybe_save_outdated(v);
 	}
 }
 
@@ -640,7 +646,8 @@ void verifier_status(const struct verifier *v, struct verify_status *out)
 	    verify_turn_is_awaited(&v->slot) && may_run(v) && !is_struggling(v);
 	out->ended_ms = v->saved.ended_ms;
 	out->ended_keys = v->saved.ended_keys;
-	out->is_outdated = v->was_held || state_verify_is_outdated(&v->saved);
+	out->is_outdated =
+	    v->is_outdated || state_verify_is_outdated(&v->saved);
 	memcpy(out->n, v->saved.n, sizeof out->n);
 	out->first = v->first[v->turn];
 	out->n_first = v->n_first[v->turn];

@@ -36,7 +36,7 @@ struct verifier {
 	struct state_verify saved; /* as it is in the state */
 	bool cancel;		   /* a person has ended the comparison */
 	bool forget;		   /* a reconcile has repaired what is listed */
-	bool was_held;		   /* `saved` has yet to show that */
+	bool is_outdated;	   /* `saved` has yet to show that */
 
 	/* The comparison under way, or NULL. */
 	struct verify *run;
@@ -92,8 +92,10 @@ void verifier_moved(struct verifier *v);
 void verifier_cancel(struct verifier *v);
 /* A reconcile has ended, so the list of differences is out of date. */
 void verifier_forget(struct verifier *v);
-/* The route is held, so the last result no longer shows that the stores are
- * equal. Call it only in a stage that ends by being canceled. */
+/* The last result no longer shows that the stores are equal. */
+void verifier_outdate(struct verifier *v);
+/* The same for a route that is held, and so may not follow again for a long
+ * time. Call it only in a stage that ends by being canceled. */
 void verifier_note_hold(struct verifier *v);
 void verifier_status(const struct verifier *v, struct verify_status *out);
 

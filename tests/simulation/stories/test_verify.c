@@ -170,6 +170,17 @@ static void held_deletes_outdate_the_result(void **state KV_UNUSED)
 	run(host_a, "status app", 0, CURRENT);
 }
 
+static void a_wiped_target_outdates_the_result(void **state KV_UNUSED)
+{
+	begin_verified(APP);
+	fake_restore(west, 0, false);
+	run(host_a, "wait app", 0, "");
+	assert_true(has(west, "/app/a", "1"));
+	run(host_a, "status app", 0, OUTDATED);
+	run(host_a, VERIFY, 0, "");
+	run(host_a, "status app", 0, CURRENT);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -183,6 +194,7 @@ int main(int argc, char **argv)
 	    STORY(a_doubt_outdates_the_result),
 	    STORY(a_result_stays_outdated_after_a_takeover),
 	    STORY(held_deletes_outdate_the_result),
+	    STORY(a_wiped_target_outdates_the_result),
 	};
 
 	story_take_arguments(argc, argv);
