@@ -27,12 +27,13 @@ struct history {
 	struct history_lines lines;
 	struct history_advice advice;
 	struct progress progress;
-	struct store_scan head; /* finds `newest` */
+	struct store_scan head; /* finds `newest`, and later `has_keys` */
 	uint64_t newest;	/* revision; 0: not known */
 	uint64_t skipped; /* the last revision before END_REVISIONS, or 0 */
 	struct left_out left_out;
 	bool is_etcd; /* a server or a snapshot */
 	bool found;
+	bool has_keys; /* the tree; only known if no change was found */
 	struct kv_err err;
 };
 
@@ -108,6 +109,24 @@ static void left_out_cb(struct left_out *b)
 	stop(kv_container_of(b, struct history, left_out));
 }
 
+static void keys_cb(struct store_scan *req)
+{
+	struct history *h = req->data;
+
+	h->has_keys = req->page != NULL && req->page->n > 0;
+	store_page_free(req->page);
+	left_out_find(&h->left_out, h->store, true, left_out_cb);
+}
+
+static void look_for_keys(struct history *h)
+{
+	h->head = (struct store_scan){
+	    .names_only = true, .limit = 1, .cb = keys_cb, .data = h};
+	if (store_scan(h->store, &h->head) != KV_OK) {
+		keys_cb(&h->head);
+	}
+}
+
 static void print_page(struct history *h)
 {
 	const struct store_history *page = &h->req;
@@ -144,7 +163,7 @@ static void page_cb(struct store_history *req)
 	} else if (req->more || try_decoded(h)) {
 		read_page(h);
 	} else if (!h->found) {
-		left_out_find(&h->left_out, h->store, true, left_out_cb);
+		look_for_keys(h);
 	} else {
 		stop(h);
 	}
@@ -263,18 +282,19 @@ static void note_no_changes(const struct history *h)
 }
 
 /* The URI may miss the keys that the user means. If all of those were deleted,
- * the store shows no sign of that, so both remedies are offered. */
+ * the store shows no sign of that, so an empty tree gets both remedies. */
 static void explain_empty_list(const struct history *h, const struct uri *u)
 {
 	const char *key = h->req.key.n > 0 ? h->args->args[2] : NULL;
 	bool has_unslashed = h->is_etcd && h->left_out.names > 0;
 	bool is_key = key == NULL && h->left_out.value > 0;
-	bool offers_both = !has_unslashed && !is_key;
+	bool seems_right = !has_unslashed && !is_key;
+	bool offers_both = seems_right && !h->has_keys && key == NULL;
 
-	if (offers_both) {
+	if (seems_right) {
 		note_no_changes(h);
 	}
-	if (has_unslashed || (offers_both && h->is_etcd && key == NULL)) {
+	if (has_unslashed || (offers_both && h->is_etcd)) {
 		history_note_unslashed(u, key, has_unslashed);
 	}
 	if (key != NULL) {
@@ -302,6 +322,13 @@ static void note_earlier_changes(const struct history *h)
 		    "store history: a large delete is not shown; to begin with "
 		    "it, add --index %" PRIu64,
 		    undo->hidden_delete - 1);
+	}
+	if (undo->hidden_run != 0) {
+		(void)cli_complain(
+		    CLI_OK,
+		    "store history: a run of separate deletes is not shown; to "
+		    "begin with it, add --index %" PRIu64,
+		    undo->hidden_run - 1);
 	}
 	if (has_skipped(h)) {
 		(void)cli_complain(
@@ -338,6 +365,7 @@ static void print_notes(const struct history *h)
 		history_note_restore(&h->advice);
 	}
 	note_compaction(h);
+	note_earlier_changes(h);
 	if (uri_parse(h->args->args[1], &u, NULL) == KV_OK) {
 		if (!h->found) {
 			explain_empty_list(h, u);
@@ -347,7 +375,6 @@ static void print_notes(const struct history *h)
 			history_note_unslashed(u, NULL, true);
 		}
 	}
-	note_earlier_changes(h);
 	uri_free(u);
 }
 

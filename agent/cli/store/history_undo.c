@@ -99,8 +99,9 @@ static void print_held(struct history_undo *u, bool is_complete)
 		const struct undo_place *p = &u->places[i];
 
 		if (u->is_shortened && p->offset <= at) {
-			/* A run may be routine, so it displaces no other. */
-			if (!p->is_run || u->hidden_delete == 0) {
+			if (p->is_run) {
+				u->hidden_run = p->revision;
+			} else {
 				u->hidden_delete = p->revision;
 			}
 		} else if (!p->is_run) {

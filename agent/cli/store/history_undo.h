@@ -17,7 +17,8 @@ struct history_undo {
 	/* Results */
 	bool lacks_command; /* for some delete */
 	bool is_shortened;
-	uint64_t hidden_delete; /* a large one that was cut off, or 0 */
+	uint64_t hidden_delete; /* the last large one that was cut off, or 0 */
+	uint64_t hidden_run;	/* likewise, of separate deletes */
 	/* Private */
 	struct out held;
 	char *text;

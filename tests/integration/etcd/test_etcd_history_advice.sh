@@ -127,6 +127,8 @@ status_names_the_history() {
 a_run_is_found_in_a_busy_folder() {
 	local before i
 
+	put_many e /busy/old 10
+	check "an earlier delete" ectl e del --prefix /busy/old/
 	put_many e /busy/app 15
 	before=$(server_revision e)
 	for i in {00..14}; do
@@ -136,7 +138,7 @@ a_run_is_found_in_a_busy_folder() {
 	done
 	list_on_terminal "$(etcd_uri e /busy)"
 	out_has "the run" "/app/k000**	12 keys, in separate deletes"
-	refuse "no command" 1 grep '^  [k#]' out
+	equal "only the earlier delete has a command" 1 "$(grep -c '^  [k#]' out)"
 	put_often /busy/app/count 1000
 	list_on_terminal "$(etcd_uri e /busy)"
 	out_has "the hidden run" "to begin with it, add --index $before"
@@ -151,13 +153,15 @@ a_terminal_shows_the_end() {
 
 	uri=$(etcd_uri e /long/app)
 	put_many e /long/app 20
+	check "a key that stays" ectl e put /long/app/db 1
 	before=$(server_revision e)
-	check "the mistake" ectl e del --prefix /long/app/
+	check "the mistake" ectl e del --prefix /long/app/k
 	put_often /long/noise 10010
 	sent=$(events_sent)
 	list_on_terminal "$uri"
 	equal "the server has sent no older event" "$sent" "$(events_sent)"
 	out_has "the limit" "may be earlier"
+	refuse "the URI is right" 1 grep "prefix=" out
 	refuse "there are changes" 1 grep "no changes" out
 	list_on_terminal "$uri" --index "$(sed -n 's/.*--index \([0-9]*\).*/\1/p' out)"
 	out_has "with --index" "before: at=r$before"
