@@ -444,7 +444,14 @@ static void judge_answers(struct history_check *c)
 
 	judge_target(c);
 	judge_source_origin(c);
-	if (c->read[SOURCE].n == 0 || !env_has_witnesses(env)) {
+	if (!env_has_witnesses(env)) {
+		finish(c);
+		return;
+	}
+	if (c->read[SOURCE].n == 0) {
+		/* All keys may have been deleted, and restored from a backup
+		 * with indexes that no watch reports any more. */
+		c->is_unproven = needs_proof && c->saved_to != 0;
 		finish(c);
 		return;
 	}

@@ -25,9 +25,11 @@ static bool watch_audits(const struct route *r)
 
 bool route_needs_audit(const struct route *r, bool reconciles)
 {
-	if (!env_has_witnesses(&r->env) || r->check.n == 0 ||
-	    r->p.adopt != NULL) {
+	if (!env_has_witnesses(&r->env) || r->p.adopt != NULL) {
 		return false;
+	}
+	if (r->check.n == 0 && reconciles) {
+		return false; /* no key can have gone back */
 	}
 	/* It cannot start over once it has printed a part of its plan. */
 	if (r->p.dry_run) {

@@ -7,6 +7,14 @@
 #include "agent/write/topic.h"
 #include "store/base/log.h"
 
+/* Does a source that reports deletes lack the past in which the check would
+ * have found the ledger's keys? */
+static bool lacks_past(const struct route *r)
+{
+	return r->check.is_unproven && r->check.n > 0 &&
+	       route_reports_deletes(r);
+}
+
 /* Says why the checkpoint's index may mean another change at the source; NULL:
  * it does not. */
 static const char *source_reason(const struct route *r)
@@ -25,7 +33,7 @@ static const char *source_reason(const struct route *r)
 		       "unchanged";
 	}
 	/* Such a watch would replay another history, and never notice. */
-	if (r->check.is_unproven && route_reports_deletes(r)) {
+	if (lacks_past(r)) {
 		return "the source no longer has the history needed to resume";
 	}
 	return NULL;
@@ -99,8 +107,7 @@ static enum count_why why_class_of(const struct route *r)
 	const struct route_env *env = &r->env;
 	bool doubts_source = env_doubts_source(env) && !r->check.source_forgot;
 	bool doubts_target = env->history.target != HISTORY_SAME;
-	bool is_compacted =
-	    r->p.follow && r->check.is_unproven && route_reports_deletes(r);
+	bool is_compacted = r->p.follow && lacks_past(r);
 
 	if (env->pos.cp.counters.reconciles == 0) {
 		return COUNT_WHY_FIRST_COPY;

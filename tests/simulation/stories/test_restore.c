@@ -345,6 +345,37 @@ static void a_routine_save_stops_nothing(void **state KV_UNUSED)
 	run(host_a, "status --json", 0, "\"fine\"");
 }
 
+static void delete_all_and_restore(void)
+{
+	uint64_t backup;
+
+	begin_mirror(HOLDS);
+	backup = east->index;
+	erase(east, "/app/a");
+	erase(east, "/app/b");
+	erase(east, "/app/c");
+	settle();
+	assert_true(has(west, "/app/a", NULL));
+	fake_restore(east, backup, false);
+	for (unsigned i = 0; i < 10; i++) {
+		put(east, "/other", "1");
+	}
+	settle();
+	assert_int_equal(count_keys(west, "/app/", "1"), 3);
+}
+
+static void an_emptied_etcd_is_restored(void **state KV_UNUSED)
+{
+	delete_all_and_restore();
+}
+
+static void an_emptied_zookeeper_is_restored(void **state KV_UNUSED)
+{
+	like_zookeeper();
+	east->kind.only_newer = true;
+	delete_all_and_restore();
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -368,6 +399,8 @@ int main(int argc, char **argv)
 	    STORY(only_a_delete_in_a_gap_is_saved),
 	    STORY(a_gap_may_end_at_the_checkpoint),
 	    STORY(a_routine_save_stops_nothing),
+	    STORY(an_emptied_etcd_is_restored),
+	    STORY(an_emptied_zookeeper_is_restored),
 	};
 
 	story_take_arguments(argc, argv);
