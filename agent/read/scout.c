@@ -4,12 +4,16 @@
 #include "agent/read/scout.h"
 
 #include "agent/rules/identity/identity.h"
+#include "agent/write/history.h"
 
 static void pull(struct scout *s);
 
 /* Is this the store, and the connection, whose history was checked? */
 static bool is_checked(const struct scout *s, const struct store_origin *o)
 {
+	if (history_outlasts_identity(s->env, MARK_SOURCE, o)) {
+		return true;
+	}
 	return o->epoch == s->env->history.source_epoch &&
 	       identity_judge(s->env->history.source_identity, o->identity) ==
 		   HISTORY_SAME;
@@ -18,6 +22,7 @@ static bool is_checked(const struct scout *s, const struct store_origin *o)
 /* False: the scout cannot go on. */
 static bool take_batch(struct scout *s, const struct store_batch *b)
 {
+	history_watched(s->env, &b->origin);
 	if (!is_checked(s, &b->origin)) {
 		return false;
 	}

@@ -137,6 +137,10 @@ static bool is_same_source(struct route *r, const struct store_origin *origin)
 	enum history v =
 	    identity_judge(r->env.history.source_identity, origin->identity);
 
+	/* The prefix may have been deleted during the scan. */
+	if (history_outlasts_identity(&r->env, MARK_SOURCE, origin)) {
+		return true;
+	}
 	if (v == HISTORY_REPLACED) {
 		history_note(&r->env, HISTORY_REPLACED, HISTORY_SAME);
 	}

@@ -51,8 +51,8 @@ void env_saw_target(struct route_env *env, const struct store_origin *o);
  * the identity changes when the prefix is deleted and imported again. */
 bool history_outlasts_identity(const struct route_env *env, enum mark_side side,
 			       const struct store_origin *o);
-/* Call this with each batch of the source's watch but the first. It takes over
- * such a new identity, also for the reverse route of a pair. */
+/* Call this with each batch of a watch of the source. It takes over such a new
+ * identity, also for the reverse route of a pair. */
 void history_watched(struct route_env *env, const struct store_origin *o);
 
 /* Notes a sign that the target was set back. */

@@ -378,11 +378,11 @@ static void on_next(struct store_next *req)
 		return;
 	}
 	env_saw_source(f->env, &req->batch->origin);
+	history_watched(f->env, &req->batch->origin);
 	f->pulled_ms = sched_now(f->env->sched);
 	if (req->batch->init) {
 		on_watch_ready(f, req->batch);
 	} else {
-		history_watched(f->env, &req->batch->origin);
 		judge_missing_keys(f, req->batch);
 		dropped_note_batch(f->dropped, req->batch);
 		lease_warning_note_batch(&f->env->lease_warning, req->batch);

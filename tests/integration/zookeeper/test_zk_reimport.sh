@@ -76,6 +76,23 @@ for reader in fast general; do
 	proc_stop a
 done
 
+note "an import during the first copy"
+route z /copying e /copying
+write_conf a
+sed -i 's/rollback: hold/&, max_writes: 2, limit: all/' a.yaml
+store_fill z /copying 1 40 old
+source_put /a first
+agent_start a run -c a.yaml
+await 30 target_is /a first
+import_again watched
+check "it still copies" conf_shows a '.counters.reconciles == 0'
+write_conf a
+check "reload" ask_agent a ctl reload
+await 20 same
+check "wait" ask_agent a wait app
+restart_and_follow
+proc_stop a
+
 note "the other route of a pair keeps its target"
 route z /pair e /pair
 write_conf a
