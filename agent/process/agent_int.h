@@ -230,6 +230,9 @@ const char *agent_base_name(struct agent *a, const char *name);
  * does not. The route must not run. */
 int agent_check_cut(struct agent *a, const struct conf_route *conf,
 		    struct kv_err *err) KV_MUSTCHECK;
+/* Does `other` write to the source of `r`, without being its pair? The stores
+ * of `r` must be open. */
+bool agent_feeds(const struct agent_route *other, const struct agent_route *r);
 /* Is the route half of a pair? `source` and `target` are its stores. */
 bool agent_has_reverse(const struct agent_route *r, const struct store *source,
 		       const struct store *target);

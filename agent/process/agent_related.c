@@ -320,3 +320,25 @@ void agent_find_shared(struct agent *a)
 	kv_free(all);
 	sched_timer_stop(&a->share_timer);
 }
+
+static bool is_pair(const struct agent_route *r,
+		    const struct agent_route *other)
+{
+	return store_is_named(r->source, other->conf.target) &&
+	       store_is_named(r->target, other->conf.source);
+}
+
+bool agent_feeds(const struct agent_route *other, const struct agent_route *r)
+{
+	struct store *target = NULL;
+	bool does;
+
+	if (other == r || other->cut || is_pair(r, other) ||
+	    store_name(r->agent->p.registry, other->conf.target, &target,
+		       NULL) != KV_OK) {
+		return false;
+	}
+	does = route_leads_to(&other->conf, target, &r->conf, r->source);
+	store_forget(target);
+	return does;
+}

@@ -159,13 +159,33 @@ static bool is_warned_of(const struct agent_route *r,
 	       health_shows_loss(lost_ms, sched_wall(agent_sched(r->agent)));
 }
 
+/* Did another route bring the deletes, as the reverse route does to the old
+ * store after a cutover? The keys then belong into that route's source. */
+static bool is_downstream(const struct agent_route *r)
+{
+	struct agent_route *other = NULL;
+
+	if (r->source == NULL || r->target == NULL) {
+		return false;
+	}
+	while ((other = agent_next(r->agent, other)) != NULL) {
+		struct route_status st;
+
+		agent_status(other, &st);
+		if (is_warned_of(other, &st) && agent_feeds(other, r)) {
+			return true;
+		}
+	}
+	return false;
+}
+
 void mass_delete_advise(json_t *route, const struct agent_route *r,
 			const struct route_status *st)
 {
 	json_t *advice = json_object_get(route, "advice");
 	const struct agent_route *backup;
 
-	if (!is_warned_of(r, st)) {
+	if (!is_warned_of(r, st) || is_downstream(r)) {
 		return;
 	}
 	backup = find_backup(r);

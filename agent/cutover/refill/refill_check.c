@@ -5,29 +5,6 @@
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
 
-static bool is_pair(const struct agent_route *r,
-		    const struct agent_route *other)
-{
-	return store_is_named(r->source, other->conf.target) &&
-	       store_is_named(r->target, other->conf.source);
-}
-
-/* The stores of `other` need not be open. */
-static bool feeds(const struct agent_route *other, const struct agent_route *r)
-{
-	struct store *target = NULL;
-	bool does;
-
-	if (other == r || other->cut || is_pair(r, other) ||
-	    store_name(r->agent->p.registry, other->conf.target, &target,
-		       NULL) != KV_OK) {
-		return false;
-	}
-	does = route_leads_to(&other->conf, target, &r->conf, r->source);
-	store_forget(target);
-	return does;
-}
-
 int refill_check_route(const struct agent_route *r, struct kv_err *err)
 {
 	const struct agent_route *back = agent_way_back(r);
@@ -56,7 +33,7 @@ int refill_check_route(const struct agent_route *r, struct kv_err *err)
 			       name);
 	}
 	while ((other = agent_next(r->agent, other)) != NULL) {
-		if (feeds(other, r)) {
+		if (agent_feeds(other, r)) {
 			return kv_fail(
 			    err, KV_REFUSED,
 			    "route %s writes to the source of route %s, and "

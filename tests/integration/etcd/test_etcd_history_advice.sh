@@ -124,6 +124,30 @@ status_names_the_history() {
 	stop_agent
 }
 
+after_a_cutover_keys_return_to_the_primary() {
+	put_many e /former 20
+	cat >run.yaml <<-YAML
+		state: switched.db
+		routes:
+		  - {name: app, source: "$(etcd_uri e /former)", target: "$(etcd_uri e /primary)"}
+		  - {name: backup, source: "$(etcd_uri e /former)", target: "sqlite:6.db?history=1d"}
+	YAML
+	start_here
+	check "the first copy" kv_here wait backup
+	check "the first copy" kv_here wait app
+	check "cutover" kv_here cutover app --quiet 1s
+	check "the reverse route" kv_here wait app-back
+	check "the mistake" ectl e del --prefix /primary/
+	check "it is copied" kv_here wait app-back
+	check "also to the backup" kv_here wait backup
+	await 30 eval "kv_here status >switched.txt; grep 'store history' switched.txt"
+	refuse "the old store's backup" 1 grep 'store history.*6.db' switched.txt
+	paste_listing switched.txt "store history"
+	paste_restore 1
+	equal "keys" 20 "$(count_at_etcd e /primary/)"
+	stop_agent
+}
+
 a_run_is_found_in_a_busy_folder() {
 	local before i
 
@@ -188,5 +212,6 @@ a_folder_as_key_gets_its_uri
 a_wrong_file_gets_advice
 a_run_is_found_in_a_busy_folder
 status_names_the_history
+after_a_cutover_keys_return_to_the_primary
 check "random histories" python3 "$HERE/random_history.py" "$(etcd_endpoints e)" "${SEED:-1}" "${SEEDS:-5}"
 a_terminal_shows_the_end
