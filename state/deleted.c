@@ -103,3 +103,34 @@ int state_deleted_all(struct state *st, int64_t route, struct arena *arena,
 	return sql_rows(&q, arena, sizeof **rows, read_deleted, (void **)rows,
 			n, err);
 }
+
+int state_deleted_ages(struct state *st, int64_t route, struct arena *arena,
+		       struct state_row rows[STATE_DELETED_AGES], size_t *n,
+		       struct kv_err *err)
+{
+	struct arena scratch = {0};
+	struct state_deleted *all = NULL;
+	size_t n_all = 0;
+	int rv = state_deleted_all(st, route, &scratch, &all, &n_all, err);
+
+	*n = 0;
+	for (size_t age = 1;
+	     rv == KV_OK && age <= n_all && *n < STATE_DELETED_AGES; age *= 2) {
+		const struct state_deleted *d = &all[n_all - age];
+		struct state_row now;
+
+		if (strcmp(d->why, STATE_DELETE_REPORTED) != 0) {
+			continue;
+		}
+		rv = state_ledger_get(st, route, &d->key, 1, &now, err);
+		if (rv == KV_OK && (now.kind == STATE_ROW_NONE ||
+				    now.kind == STATE_ROW_GONE)) {
+			rows[(*n)++] =
+			    (struct state_row){.key = slice_dup(arena, d->key),
+					       .kind = STATE_ROW_GONE,
+					       .source_index = d->source_index};
+		}
+	}
+	arena_free(&scratch);
+	return rv;
+}

@@ -3,6 +3,7 @@
 #ifndef KV_STATE_LISTS_H
 #define KV_STATE_LISTS_H
 
+#include "state/ledger/ledger.h"
 #include "state/orders.h"
 
 /* ---- entries; state_commit() adds and removes them */
@@ -150,6 +151,13 @@ int state_deleted_get(struct state *st, int64_t route, struct slice key,
 int state_deleted_all(struct state *st, int64_t route, struct arena *arena,
 		      struct state_deleted **rows, size_t *n,
 		      struct kv_err *err) KV_MUSTCHECK;
+/* A sample of the deletes that the source has reported, as GONE rows: the
+ * newest, the second, the fourth and so on, without keys that have come back
+ * since. */
+#define STATE_DELETED_AGES 14
+int state_deleted_ages(struct state *st, int64_t route, struct arena *arena,
+		       struct state_row rows[STATE_DELETED_AGES], size_t *n,
+		       struct kv_err *err) KV_MUSTCHECK;
 /* The keys in the list of deletes, except those that are listed as foreign. */
 int state_deleted_keys(struct state *st, int64_t route, struct arena *arena,
 		       struct slice **keys, size_t *n,

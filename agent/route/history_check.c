@@ -232,6 +232,19 @@ static bool has_unreported_change(const struct sample_key *k)
 	return k->finding == ROW_NEWER && change_is_covered(k->pair, k->at);
 }
 
+/* Does the source have a deleted key as it was before the delete? With `leases:
+ * skip`, a key that gets a lease counts as deleted although it stays. */
+static bool is_undeleted(const struct sample_key *k)
+{
+	if (k->row.kind != STATE_ROW_GONE || k->pair == NULL) {
+		return false;
+	}
+	if (k->pair->gone || k->pair->unreadable || k->pair->leased) {
+		return false;
+	}
+	return k->pair->index < k->row.source_index;
+}
+
 static void judge_at_checkpoint(struct history_check *c,
 				const struct sample_key *k)
 {
@@ -243,7 +256,7 @@ static void judge_at_checkpoint(struct history_check *c,
 		}
 	} else if (k->finding == ROW_MISSING || k->view == SAMPLE_COMPACTED) {
 		c->is_unproven = true;
-	} else if (has_reused_version(k)) {
+	} else if (has_reused_version(k) || is_undeleted(k)) {
 		doubt_source(c);
 	}
 }
@@ -333,8 +346,10 @@ static void older_work(struct worker_job *job)
 	int64_t *ids = NULL;
 	size_t n = 0;
 
-	c->n_older = 0;
+	c->n_older = c->n_deleted = 0;
 	if (c->saved_to == 0 ||
+	    state_deleted_ages(env->state, env->route, &c->arena, c->deleted,
+			       &c->n_deleted, &c->err) != KV_OK ||
 	    state_ledger_ages(env->state, env->route, c->rows[0].source_index,
 			      &c->arena, &c->older, &c->n_older,
 			      &c->err) != KV_OK ||
@@ -355,6 +370,12 @@ static void older_done(struct worker_job *job)
 		return;
 	}
 	sample_add(s, c->older, c->n_older);
+	for (size_t i = 0; i < c->n_deleted; i++) {
+		/* A later index may be one of an earlier history. */
+		if (c->deleted[i].source_index <= c->saved_to) {
+			sample_add(s, &c->deleted[i], 1);
+		}
+	}
 	/* After a restore, a heartbeat may get the same indexes again, but
 	 * seldom the same value. */
 	s->keys[0].with_value = version_implies_hash(c->env, c->env->source);

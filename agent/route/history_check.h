@@ -18,7 +18,7 @@
  *
  *   ZooKeeper      a server has run without a break since before the gap
  *   etcd, SQLite   keys of all ages were, at the checkpoint, as the ledger has
- *                  them
+ *                  them, and deleted keys were gone
  *
  * Otherwise it `is_unproven`, and the route lists all keys (route_audit.c).
  *
@@ -47,6 +47,8 @@ struct history_check {
 	size_t n, n_written;
 	struct state_row *older; /* see state_ledger_ages() */
 	size_t n_older;
+	struct state_row deleted[STATE_DELETED_AGES];
+	size_t n_deleted;
 	struct sample read[2]; /* source, target */
 	unsigned pending;      /* outstanding ones of `read` */
 	struct marks_check marks;

@@ -345,7 +345,7 @@ static void a_routine_save_stops_nothing(void **state KV_UNUSED)
 	run(host_a, "status --json", 0, "\"fine\"");
 }
 
-static void delete_all_and_restore(void)
+static void delete_and_restore(bool deletes_all)
 {
 	uint64_t backup;
 
@@ -353,7 +353,9 @@ static void delete_all_and_restore(void)
 	backup = east->index;
 	erase(east, "/app/a");
 	erase(east, "/app/b");
-	erase(east, "/app/c");
+	if (deletes_all) {
+		erase(east, "/app/c");
+	}
 	settle();
 	assert_true(has(west, "/app/a", NULL));
 	fake_restore(east, backup, false);
@@ -364,16 +366,21 @@ static void delete_all_and_restore(void)
 	assert_int_equal(count_keys(west, "/app/", "1"), 3);
 }
 
+static void a_restore_of_etcd_has_lost_only_deletes(void **state KV_UNUSED)
+{
+	delete_and_restore(false);
+}
+
 static void an_emptied_etcd_is_restored(void **state KV_UNUSED)
 {
-	delete_all_and_restore();
+	delete_and_restore(true);
 }
 
 static void an_emptied_zookeeper_is_restored(void **state KV_UNUSED)
 {
 	like_zookeeper();
 	east->kind.only_newer = true;
-	delete_all_and_restore();
+	delete_and_restore(true);
 }
 
 int main(int argc, char **argv)
@@ -399,6 +406,7 @@ int main(int argc, char **argv)
 	    STORY(only_a_delete_in_a_gap_is_saved),
 	    STORY(a_gap_may_end_at_the_checkpoint),
 	    STORY(a_routine_save_stops_nothing),
+	    STORY(a_restore_of_etcd_has_lost_only_deletes),
 	    STORY(an_emptied_etcd_is_restored),
 	    STORY(an_emptied_zookeeper_is_restored),
 	};
