@@ -15,6 +15,7 @@
 #include "agent/read/bare.h"
 #include "agent/read/seed_int.h"
 #include "agent/write/apply/decide.h"
+#include "agent/write/apply/open_writes.h"
 #include "agent/write/shared.h"
 
 /* Rows that are saved together, without writes. */

@@ -1,9 +1,11 @@
 /* route.c: opens and closes a route. */
 #include "agent/route/route.h"
 
+#include "agent/route/env_life.h"
 #include "agent/route/fingerprint.h"
 #include "agent/route/route_int.h"
 #include "agent/route/route_lease.h"
+#include "agent/write/apply/open_writes.h"
 #include "agent/write/replaced/bring_back.h"
 #include "agent/write/reread.h"
 #include "agent/write/reverse.h"

@@ -13,6 +13,7 @@
 
 #include "agent/route/route_int.h"
 #include "agent/rules/advice/ways_out.h"
+#include "agent/write/new_mark.h"
 #include "agent/write/reverse.h"
 #include "conf/suggest.h"
 #include "state/commit.h"

@@ -2,6 +2,7 @@
  * job of the worker: its checkpoint, counts, lease, and the writes that an
  * earlier run left open. Of a pair it also reads those of the reverse route.
  */
+#include "agent/route/env_life.h"
 #include "agent/route/fingerprint.h"
 #include "agent/route/route_int.h"
 #include "agent/rules/identity/identity.h"

@@ -12,6 +12,7 @@
  * seem to threaten no key, and the route would not wait. */
 #include "agent/route/fingerprint.h"
 #include "agent/route/route_int.h"
+#include "agent/write/new_mark.h"
 #include "store/base/log.h"
 
 static const char *const side_names[] = {

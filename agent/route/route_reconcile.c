@@ -16,6 +16,7 @@
  * that only makes the ledger (adopt.h) has no watch and no CATCHUP: whoever
  * follows later begins at the index of the scan.
  */
+#include "agent/route/env_life.h"
 #include "agent/route/route_int.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/write/history.h"

@@ -9,6 +9,7 @@
 #include "agent/route/login_hint.h"
 #include "agent/route/route_int.h"
 #include "agent/write/history.h"
+#include "agent/write/new_mark.h"
 #include "agent/write/shared.h"
 #include "agent/write/topic.h"
 #include "store/base/log.h"

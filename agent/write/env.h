@@ -81,7 +81,7 @@ struct coverage;
 struct replaced;
 struct route_env;
 
-/* How large batches are, and how fast they may go. Owner: env.c. */
+/* How large batches are, and how fast they may go. Owner: env_pace.c. */
 struct env_pace {
 	uint32_t batch_ops; /* limits of one batch */
 	size_t batch_bytes;
@@ -293,7 +293,7 @@ struct env_disk {
 	const struct coverage *covered;
 };
 
-/* What was logged, so that it is not repeated too often. Owner: env.c. */
+/* What was logged, so that it is not repeated too often. Owner: env_log.c. */
 struct env_log {
 	struct env_logged conflicts; /* those that stopped the route */
 	struct env_logged quarantines;
@@ -339,7 +339,7 @@ struct route_env {
 	struct env_admission admission;
 	struct env_way_back way_back;
 	struct env_log logged;
-	/* How many entries the lists of the state have. Owner: env.c. */
+	/* How many entries the lists of the state have. Owner: env_lists.c. */
 	struct state_list_counts lists;
 	struct revived revived; /* owner: revived.c */
 	/* Keys whose delete the watch may never report. Owner:
@@ -358,23 +358,10 @@ struct route_env {
 #define ENV_COUNT(env, name) \
 	((void)((env)->pos.cp.counters.name++, (env)->counts.done.name++))
 
-/* Sets up the parts of a zeroed env whose first members are filled in.
- * `most_ops`: no batch may have more keys; 0: the target's limits decide. */
-void env_init(struct route_env *env, uint32_t most_ops);
-/* Takes over the target's limits again: a fence has lowered them. */
-void env_take_limits(struct route_env *env, uint32_t most_ops);
-/* Frees what the env holds. Nobody may wait for one of its budgets. */
-void env_clear(struct route_env *env);
+/* ---- the lists (env_lists.c) -------------------------------------------- */
 
-/* The route has loaded this checkpoint and these counts from the state. */
-void env_loaded(struct route_env *env, const struct state_checkpoint *cp,
-		const struct state_list_counts *counts);
 /* A reconcile has emptied the lists of quarantined, foreign and held keys. */
 void env_lists_emptied(struct route_env *env);
-/* A reconcile has ended; see position_reconciled() for the arguments. */
-void env_reconciled(struct route_env *env, uint64_t index, bool exact,
-		    uint64_t run);
-
 /* Take over counts that were read from the state: all of them, those of the
  * held deletes, or the keys of the ledger. */
 void env_take_counts(struct route_env *env,
@@ -386,6 +373,22 @@ void env_take_keys(struct route_env *env, uint64_t keys);
  * may be an entry to drop. */
 void env_count_held(struct route_env *env);
 
+/* Counts a put that the target has refused for lack of room or rights, and logs
+ * `what` and `why` at times. */
+void env_count_no_room(struct route_env *env, int status, const char *what,
+		       const char *why);
+
+/* The same for a write that is not sent, because the value that it would
+ * replace cannot be saved. Sets *reason to the text for the quarantine. */
+void env_count_unsaved(struct route_env *env, const char *why,
+		       struct kv_err *reason);
+/* Sets *err to that text, with what to do about it. */
+void env_explain_unsaved(const char *why, struct kv_err *err);
+
+/* ---- the pace (env_pace.c) ---------------------------------------------- */
+
+/* Takes over the target's limits again: a fence has lowered them. */
+void env_take_limits(struct route_env *env, uint32_t most_ops);
 /* How many keys may a batch of the stream have at most? Such a batch may need a
  * loose write, see store_write. */
 uint32_t env_most_ops(const struct route_env *env);
@@ -413,6 +416,8 @@ uint32_t env_delete_page(const struct route_env *env);
  * or the stream: with `limit: reconcile` the writes of the stream are not
  * bounded, as changes that wait are lag. */
 void env_limit(struct route_env *env, bool reconciles);
+
+/* ---- the history (env.c) ------------------------------------------------ */
 
 /* May the source have another history than the ledger? Then keys are compared
  * by their hashes, and not by their indexes. */
@@ -452,14 +457,9 @@ static inline bool env_has_current_indexes(const struct route_env *env)
 /* Is it certain that the source went back or was replaced, and has no reconcile
  * ended since? */
 bool env_source_went_back(const struct route_env *env);
-/* See `stranger` in struct marks; never NULL. */
-const struct mark *env_stranger(const struct route_env *env);
-/* Has the route yet to accept that mark, or to take note of a --forget? Then it
- * must not write. */
-bool env_meets_new_mark(const struct route_env *env);
 struct superseded_route env_superseded(const struct route_env *env);
 
-/* ---- mapped keys ------------------------------------------------------- */
+/* ---- mapped keys (env_keys.c) ------------------------------------------- */
 
 /* What a source key becomes at the target. */
 struct env_key {
@@ -505,7 +505,7 @@ const char *env_why_hidden(const struct store *source, struct slice key,
 /* May such a key become writable without a change at the source? */
 bool env_is_no_room(enum state_cause cause);
 
-/* ---- log --------------------------------------------------------------- */
+/* ---- log (env_log.c) ---------------------------------------------------- */
 
 /* Has the route not yet been stopped by this conflict (`conflict: stop`)? Notes
  * it. A conflict that is found again after a restart of the route is not
@@ -524,74 +524,8 @@ bool env_quarantine_is_new(struct route_env *env, struct slice key,
 uint64_t env_log_due(struct route_env *env, struct env_log_limit *limit,
 		     uint64_t n);
 
-/* Counts a put that the target has refused for lack of room or rights, and logs
- * `what` and `why` at times. */
-void env_count_no_room(struct route_env *env, int status, const char *what,
-		       const char *why);
-
-/* The same for a write that is not sent, because the value that it would
- * replace cannot be saved. Sets *reason to the text for the quarantine. */
-void env_count_unsaved(struct route_env *env, const char *why,
-		       struct kv_err *reason);
-/* Sets *err to that text, with what to do about it. */
-void env_explain_unsaved(const char *why, struct kv_err *err);
-
 /* Counts a batch that did not go to the target in one write, and logs it at
  * times. */
 void env_count_split(struct route_env *env, const char *why);
-
-/* ---- writes whose answer was lost (open_writes.c) ----------------------- */
-
-/* An open put is a put of ours whose answer was lost. It may still reach the
- * target until the target's write_timeout_ms have passed. What it does then
- * depends on its guard:
- *
- *   guard of the put      the key meanwhile          the put, when it lands
- *   the key's version     changed or deleted         fails
- *   the key's version     untouched                  is done; READ waits for it
- *   the key's absence     there                      fails
- *   the key's absence     deleted                    brings the key back
- *
- * The last case would undo a delete. That is why a delete waits until every
- * open put of its key that was guarded by absence has expired; and a key that
- * is found deleted is read again at that time.
- *
- * After a crash the open intents tell which puts may be open. A `versioned`
- * intent is harmless. So is one that is the only one of its key if the target
- * shows its value: each try saves an intent of its own, so there was no second
- * put. Intents of an older kvmirror do not name their guard and count as
- * guarded by absence. */
-
-/* Call this when the answer to a write is lost: sets env->open.lands_until_ms.
- */
-void env_note_write_may_land(struct route_env *env);
-
-/* Notes that an open put, guarded by the key's absence, may land until
- * env->open.lands_until_ms. */
-void env_open_put_add(struct route_env *env, struct slice key);
-/* Until when such a put of the key may land; 0: there is none. */
-uint64_t env_open_put_until(struct route_env *env, struct slice key);
-
-/* Keeps a batch of intents open until that time. */
-void env_open_intent_add(struct route_env *env, int64_t id, uint64_t until_ms);
-/* Fills in at most `most` intents whose time has come, and returns how many.
- * They stay noted until env_open_intents_drop, which the caller calls when the
- * state has closed them. */
-size_t env_open_intents_due(const struct route_env *env, int64_t *ids,
-			    size_t most);
-void env_open_intents_drop(struct route_env *env, const int64_t *ids, size_t n);
-
-/* For a pair. The reverse route writes this route's source. When the answer to
- * such a write is lost, the reverse route reads the key, and calls this with
- * what it found: at `index` the key was there, or `absent`. Older changes of
- * the key must then be ignored: one of them may be that very write, and not
- * somebody's change. */
-void env_overtaken_add(struct route_env *env, struct slice source_key,
-		       uint64_t index, bool absent);
-/* The source has another history: forgets all of them. */
-void env_overtaken_clear(struct route_env *env);
-/* Is a change of the source key at `index` one of these older changes? */
-bool env_is_overtaken(const struct route_env *env, struct slice source_key,
-		      uint64_t index, bool is_delete);
 
 #endif /* KV_ENV_H */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "agent/rules/identity/identity.h"
+#include "agent/write/apply/open_writes.h"
 #include "agent/write/position.h"
 
 static void set_identity(char *to, const char *identity)

@@ -9,6 +9,7 @@
 #include "agent/rules/ownership.h"
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/decide.h"
+#include "agent/write/apply/open_writes.h"
 #include "agent/write/history.h"
 #include "agent/write/shared.h"
 #include "store/internal/refused.h"

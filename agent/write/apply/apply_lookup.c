@@ -10,6 +10,7 @@
  *      `--> DONE     nothing to do at the target
  */
 #include "agent/write/apply/apply_int.h"
+#include "agent/write/apply/open_writes.h"
 #include "agent/write/shared.h"
 #include "store/base/point.h"
 #include "store/internal/backup.h"

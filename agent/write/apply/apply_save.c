@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "agent/write/apply/apply_gather.h"
+#include "agent/write/apply/open_writes.h"
 #include "agent/write/position.h"
 #include "agent/write/reread.h"
 #include "agent/write/reverse.h"

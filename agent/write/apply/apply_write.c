@@ -8,6 +8,7 @@
  *      `--> refused for good: quarantine
  */
 #include "agent/write/apply/apply_int.h"
+#include "agent/write/apply/open_writes.h"
 #include "agent/write/history.h"
 #include "agent/write/note.h"
 #include "store/base/log.h"

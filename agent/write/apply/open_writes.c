@@ -1,6 +1,6 @@
 /* open_writes.c: keeps what the route must remember of writes without an
  * answer, see env.h. */
-#include "agent/write/env.h"
+#include "agent/write/apply/open_writes.h"
 
 /* ---- puts that may still land ------------------------------------------- */
 

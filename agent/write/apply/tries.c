@@ -3,6 +3,7 @@
 #include "agent/write/apply/tries.h"
 
 #include "agent/write/apply/batch.h"
+#include "agent/write/apply/open_writes.h"
 #include "store/base/log.h"
 
 /* Is the item a put that is guarded by the key's absence? */

@@ -1,5 +1,6 @@
 /* test_route_steer.c: commands to a route, where the test needs its internals.
  * The other cases are in stories/pause.story and release.story. */
+#include "agent/write/apply/open_writes.h"
 #include "tests/unit/route/test_route_world.h"
 
 struct order {

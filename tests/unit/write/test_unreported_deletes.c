@@ -8,6 +8,8 @@
 
 #include <cmocka.h>
 
+#include "agent/route/env_life.h"
+#include "agent/write/apply/open_writes.h"
 #include "agent/write/shared.h"
 #include "tests/lib/sweep.h"
 

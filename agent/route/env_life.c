@@ -1,0 +1,66 @@
+/* env_life.c: takes all parts of a route's env through the events of its life.
+ */
+#include "agent/route/env_life.h"
+
+#include "agent/write/deletes.h"
+#include "agent/write/history.h"
+#include "agent/write/position.h"
+#include "agent/write/replaced/replaced.h"
+
+void env_init(struct route_env *env, uint32_t most_ops)
+{
+	struct env_pace *pace = &env->pace;
+
+	env_take_limits(env, most_ops);
+	budget_init(&pace->keys_out, env->sched, &pace->throttled, 0);
+	budget_init(&pace->bytes_out, env->sched, &pace->throttled, 0);
+	budget_init(&pace->bytes_in, env->sched, &pace->throttled, 0);
+	env_limit(env, !env->follows);
+	list_init(&env->admission.applies);
+	list_init(&env->pair.blocked);
+	list_init(&env->rereads);
+	unreported_init(&env->unreported);
+}
+
+void env_loaded(struct route_env *env, const struct state_checkpoint *cp,
+		const struct state_list_counts *counts)
+{
+	env->lists = *counts;
+	position_load(env, cp);
+	history_loaded(env);
+	delete_loaded(env);
+}
+
+void env_reconciled(struct route_env *env, uint64_t index, bool exact,
+		    uint64_t run)
+{
+	if (env->follows) {
+		replaced_end(env->disk.replaced, REPLACED_PASS);
+	}
+	revived_end(env);
+	delete_reconcile_ends(env);
+	history_reconciled(env);
+	doubt_reconciled(&env->pos.cp.doubt);
+	position_reconciled(env, index, exact, run);
+	env->logged.conflicts.n = 0;
+	ENV_COUNT(env, reconciles);
+}
+
+void env_clear(struct route_env *env)
+{
+	replaced_close(env->disk.replaced);
+	budget_clear(&env->pace.keys_out);
+	budget_clear(&env->pace.bytes_out);
+	budget_clear(&env->pace.bytes_in);
+	kv_free(env->logged.conflicts.what);
+	kv_free(env->logged.quarantines.what);
+	key_table_clear(&env->open.puts);
+	kv_free(env->open.intents);
+	key_table_clear(&env->pair.open_keys);
+	key_table_clear(&env->pair.reverse_open_keys);
+	unreported_free(&env->unreported);
+	key_table_clear(&env->watch.numbers);
+	key_table_clear(&env->open.overtaken);
+	key_table_clear(&env->revived.deleted.keys);
+	recent_writes_reset(&env->history.recent);
+}

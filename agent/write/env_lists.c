@@ -1,0 +1,86 @@
+/* env_lists.c: counts the entries of a route's lists, and the keys that wait
+ * for room. */
+#include "agent/write/env.h"
+#include "store/base/log.h"
+
+void env_take_counts(struct route_env *env,
+		     const struct state_list_counts *counts)
+{
+	env->lists = *counts;
+	env->fuse.unsaved = 0;
+}
+
+void env_take_held(struct route_env *env,
+		   const struct state_list_counts *counts)
+{
+	env->lists.held = counts->held;
+	env->lists.hold = counts->hold;
+}
+
+void env_take_keys(struct route_env *env, uint64_t keys)
+{
+	env->lists.keys = keys;
+}
+
+void env_count_held(struct route_env *env)
+{
+	env->lists.held++;
+}
+
+void env_lists_emptied(struct route_env *env)
+{
+	struct state_list_counts *lists = &env->lists;
+
+	revived_note_foreign(env);
+	lists->quarantine = 0;
+	memset(lists->classes, 0, sizeof lists->classes);
+	lists->foreign = 0;
+	lists->held = 0;
+}
+
+/* While the target has no room, often every put is refused: only some are
+ * logged. */
+void env_count_no_room(struct route_env *env, int status, const char *what,
+		       const char *why)
+{
+	uint64_t n = env_log_due(env, &env->logged.no_room, 1);
+	uint64_t *waiting = &env->lists.classes[STATE_CLASS_OTHER];
+	struct kv_err err = {.status = status};
+
+	env->counts.no_room++;
+	count_blame(&err, COUNT_TARGET);
+	count_error(&env->counts, &err, sched_wall(env->sched));
+	/* It counts as lag at once, not only when the batch is saved. */
+	*waiting = KV_MAX(*waiting, status == KV_NO_SPACE ? 1U : 0U);
+	if (n > 0) {
+		LOG_WARN(what, LOG_S("route", env->conf->name),
+			 LOG_S("side", "target"), LOG_U("puts", n),
+			 LOG_S("reason", why));
+	}
+}
+
+void env_explain_unsaved(const char *why, struct kv_err *err)
+{
+	(void)kv_fail(err, KV_NO_SPACE,
+		      ENV_UNSAVED ": %.330s; free some space, shorten "
+				  "keep_replaced, or set it to off to replace "
+				  "values without saving them",
+		      why);
+}
+
+void env_count_unsaved(struct route_env *env, const char *why,
+		       struct kv_err *reason)
+{
+	uint64_t n = env_log_due(env, &env->logged.no_room, 1);
+	uint64_t *waiting = &env->lists.classes[STATE_CLASS_OTHER];
+
+	env_explain_unsaved(why, reason);
+	env->counts.no_room++;
+	count_error(&env->counts, reason, sched_wall(env->sched));
+	*waiting = KV_MAX(*waiting, 1U);
+	if (n > 0) {
+		LOG_WARN("keys are not written",
+			 LOG_S("route", env->conf->name), LOG_U("keys", n),
+			 LOG_S("reason", reason->text));
+	}
+}
