@@ -13,8 +13,8 @@
 
 #include "agent/cli/summary.h"
 #include "agent/cli/waiting.h"
+#include "agent/context/topic.h"
 #include "agent/cutover/keeper/keeper.h"
-#include "agent/write/topic.h"
 #include "conf/suggest.h"
 #include "store/base/log.h"
 #include "store/base/text/shell_word.h"

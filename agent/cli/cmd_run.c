@@ -17,11 +17,11 @@
 #include "agent/cli/copy/earlier_sync.h"
 #include "agent/cli/out.h"
 #include "agent/cli/service.h"
+#include "agent/context/topic.h"
 #include "agent/cutover/cutover.h"
 #include "agent/process/check.h"
 #include "agent/process/host.h"
 #include "agent/report/build_info.h"
-#include "agent/write/topic.h"
 #include "state/summary.h"
 #include "store/base/hash.h"
 

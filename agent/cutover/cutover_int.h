@@ -7,6 +7,8 @@
 #ifndef KV_CUTOVER_INT_H
 #define KV_CUTOVER_INT_H
 
+#include "agent/context/env.h"
+#include "agent/context/key_table.h"
 #include "agent/cutover/cutover.h"
 #include "agent/cutover/cutover_keys.h"
 #include "agent/cutover/prefix_acl.h"
@@ -15,8 +17,6 @@
 #include "agent/read/adopt.h"
 #include "agent/read/forecast.h"
 #include "agent/upkeep/left_out.h"
-#include "agent/write/env.h"
-#include "agent/write/key_table.h"
 #include "store/base/scope.h"
 
 struct cutover;

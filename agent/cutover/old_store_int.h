@@ -2,11 +2,11 @@
 #ifndef KV_OLD_STORE_INT_H
 #define KV_OLD_STORE_INT_H
 
+#include "agent/context/named.h"
 #include "agent/cutover/cutover_keys.h"
 #include "agent/cutover/old_store.h"
 #include "agent/process/agent_int.h"
 #include "agent/read/merge/merge.h"
-#include "agent/write/named.h"
 #include "store/base/scope.h"
 
 #define CHUNK 64	/* keys that are read together */

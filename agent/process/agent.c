@@ -11,7 +11,7 @@
 
 #include <signal.h>
 
-#include "agent/write/topic.h"
+#include "agent/context/topic.h"
 #include "store/base/job.h"
 
 /* So many routes reconcile at once. With values of 1 MB each needs about 50

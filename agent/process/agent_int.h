@@ -5,6 +5,7 @@
 #ifndef KV_AGENT_INT_H
 #define KV_AGENT_INT_H
 
+#include "agent/context/key_table.h"
 #include "agent/process/agent.h"
 #include "agent/process/prune.h"
 #include "agent/process/recent.h"
@@ -14,7 +15,6 @@
 #include "agent/process/usage.h"
 #include "agent/rules/backoff.h"
 #include "agent/survey/survey.h"
-#include "agent/write/key_table.h"
 
 /* The primary marks of a route's two stores, and the best cut row of them. */
 struct agent_marks {

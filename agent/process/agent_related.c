@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/context/key_table.h"
 #include "agent/process/agent_int.h"
 #include "agent/process/find_pairs.h"
-#include "agent/write/key_table.h"
 #include "agent/write/shared.h"
 
 static struct agent_route *route_of(const struct pair_end *end)

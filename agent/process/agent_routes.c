@@ -9,6 +9,7 @@
  */
 #include "agent/process/agent_int.h"
 
+#include "agent/context/env.h"
 #include "agent/process/check.h"
 #include "agent/process/empty_store.h"
 #include "agent/process/ha/catch_up.h"
@@ -16,7 +17,6 @@
 #include "agent/read/adopt.h"
 #include "agent/route/fingerprint.h"
 #include "agent/route/route_lease.h"
-#include "agent/write/env.h"
 #include "store/internal/backup.h"
 #include "store/internal/limits.h"
 

@@ -3,8 +3,8 @@
 
 #include "agent/process/agent_int.h"
 
+#include "agent/context/env.h"
 #include "agent/process/ha/fitness.h"
-#include "agent/write/env.h"
 
 struct agent_route *agent_next(struct agent *a, struct agent_route *r)
 {

@@ -4,7 +4,7 @@
 #ifndef KV_PRUNE_H
 #define KV_PRUNE_H
 
-#include "agent/write/key_table.h"
+#include "agent/context/key_table.h"
 #include "store/base/worker.h"
 
 struct agent;

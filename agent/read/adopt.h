@@ -25,11 +25,11 @@
 #ifndef KV_ADOPT_H
 #define KV_ADOPT_H
 
+#include "agent/context/key_table.h"
 #include "agent/read/merge/merge.h"
 #include "agent/read/rescue.h"
 #include "agent/read/unfit.h"
 #include "agent/rules/reconcile.h"
-#include "agent/write/key_table.h"
 
 /* The most keys of one kind that are listed. */
 #define ADOPT_LISTED 20

@@ -11,8 +11,8 @@
 #ifndef KV_DIFF_H
 #define KV_DIFF_H
 
+#include "agent/context/named.h"
 #include "agent/read/merge/merge.h"
-#include "agent/write/named.h"
 
 enum diff_kind {
 	DIFF_MISSING, /* the target lacks it */

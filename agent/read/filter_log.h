@@ -4,8 +4,8 @@
 #ifndef KV_FILTER_LOG_H
 #define KV_FILTER_LOG_H
 
+#include "agent/context/env.h"
 #include "agent/rules/pattern_use.h"
-#include "agent/write/env.h"
 
 /* A zero-filled one logs nothing. */
 struct filter_log {

@@ -4,10 +4,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "agent/context/dropped.h"
 #include "agent/read/excluded_files.h"
 #include "agent/read/forecast.h"
 #include "agent/read/prefix/slashes.h"
-#include "agent/write/dropped.h"
 #include "store/base/text/shown.h"
 #include "store/history.h"
 #include "store/internal/backup.h"

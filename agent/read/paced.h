@@ -1,5 +1,5 @@
 /* paced.h: a scan that keeps to a budget of bytes per second
- * (agent/write/budget.h).
+ * (agent/context/budget.h).
  *
  *   paced_scan --> take a page's worth of the budget, wait if there is none
  *              --> store_scan --> correct the budget by the page's real size
@@ -7,7 +7,7 @@
 #ifndef KV_PACED_H
 #define KV_PACED_H
 
-#include "agent/write/budget.h"
+#include "agent/context/budget.h"
 #include "store/store.h"
 
 /* Fill it with zeros, then fill `req` as for store_scan. */

@@ -2,7 +2,7 @@
  * with its row. */
 #include "agent/read/sample.h"
 
-#include "agent/write/counts.h"
+#include "agent/context/counts.h"
 
 static bool has_key(const struct sample *s, struct slice key)
 {

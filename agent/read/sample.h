@@ -8,8 +8,8 @@
 #ifndef KV_SAMPLE_H
 #define KV_SAMPLE_H
 
+#include "agent/context/named.h"
 #include "agent/rules/mapping.h"
-#include "agent/write/named.h"
 
 /* Which state of the store an answer shows. */
 enum sample_view {

@@ -8,8 +8,8 @@
 #ifndef KV_UNFIT_H
 #define KV_UNFIT_H
 
+#include "agent/context/key_table.h"
 #include "agent/read/merge/merge.h"
-#include "agent/write/key_table.h"
 
 /* If it is all zero, it is empty. */
 struct unfit {

@@ -22,8 +22,8 @@
 #ifndef KV_VERIFY_H
 #define KV_VERIFY_H
 
+#include "agent/context/env.h"
 #include "agent/read/diff.h"
-#include "agent/write/env.h"
 
 struct verify;
 

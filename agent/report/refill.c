@@ -6,10 +6,10 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "agent/context/dropped.h"
 #include "agent/cutover/cutover_keys.h"
 #include "agent/report/report_int.h"
 #include "agent/rules/advice/ways_out.h"
-#include "agent/write/dropped.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
 #include "store/base/text/shown.h"

@@ -1,11 +1,11 @@
 /* status.c: the members of a route's status. */
 #include <inttypes.h>
 
+#include "agent/context/dropped.h"
 #include "agent/report/report_int.h"
 #include "agent/route/health.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/survey/survey.h"
-#include "agent/write/dropped.h"
 
 static uint64_t known(uint64_t n)
 {

@@ -2,9 +2,9 @@
  */
 #include "agent/route/env_life.h"
 
-#include "agent/write/deletes.h"
+#include "agent/context/deletes.h"
+#include "agent/context/position.h"
 #include "agent/write/history.h"
-#include "agent/write/position.h"
 #include "agent/write/replaced/replaced.h"
 
 void env_init(struct route_env *env, uint32_t most_ops)

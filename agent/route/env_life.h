@@ -2,7 +2,7 @@
 #ifndef KV_ENV_LIFE_H
 #define KV_ENV_LIFE_H
 
-#include "agent/write/env.h"
+#include "agent/context/env.h"
 
 /* Sets up the parts of a zeroed env whose first members are filled in.
  * `most_ops`: no batch may have more keys; 0: the target's limits decide. */

@@ -29,9 +29,9 @@
 #ifndef KV_HISTORY_CHECK_H
 #define KV_HISTORY_CHECK_H
 
+#include "agent/context/env.h"
 #include "agent/read/sample.h"
 #include "agent/route/server_check.h"
-#include "agent/write/env.h"
 
 /* So many of the newest keys are read. */
 #define HISTORY_CHECK_KEYS 8

@@ -31,6 +31,7 @@
 #ifndef KV_ROUTE_H
 #define KV_ROUTE_H
 
+#include "agent/context/counts.h"
 #include "agent/journal/journal.h"
 #include "agent/read/follow/permits.h"
 #include "agent/rules/advice/wait_reason.h"
@@ -38,7 +39,6 @@
 #include "agent/rules/reconcile.h"
 #include "agent/upkeep/results.h"
 #include "agent/upkeep/turns/verify_turn.h"
-#include "agent/write/counts.h"
 #include "agent/write/marks/marks.h"
 #include "agent/write/replaced/replaced.h"
 #include "conf/conf.h"

@@ -10,9 +10,9 @@
  *   an old key that the ledger lacks   likewise: a restore may have revived it
  *   none of these                      the route continues
  */
+#include "agent/context/topic.h"
 #include "agent/route/route_int.h"
 #include "agent/write/history.h"
-#include "agent/write/topic.h"
 #include "store/base/log.h"
 
 /* A watch that cannot resume (Consul's) does all this when it is opened, if

@@ -16,12 +16,12 @@
  * that only makes the ledger (adopt.h) has no watch and no CATCHUP: whoever
  * follows later begins at the index of the scan.
  */
+#include "agent/context/position.h"
+#include "agent/context/topic.h"
 #include "agent/route/env_life.h"
 #include "agent/route/route_int.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/write/history.h"
-#include "agent/write/position.h"
-#include "agent/write/topic.h"
 #include "state/commit.h"
 #include "store/base/log.h"
 

@@ -1,10 +1,10 @@
 /* route_start.c: what follows from a check of the history. After LOAD: does the
  * route resume at its checkpoint, or does it have to reconcile? After an error:
  * can it continue, or does it have to start over? */
+#include "agent/context/topic.h"
 #include "agent/route/route_int.h"
 #include "agent/rules/filter.h"
 #include "agent/write/history.h"
-#include "agent/write/topic.h"
 #include "store/base/log.h"
 
 /* Does a source that reports deletes lack the past in which the check would

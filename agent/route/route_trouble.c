@@ -6,12 +6,12 @@
  *
  * A restart cancels the scope `run` at once, so that nothing more is written.
  * The step function continues when that scope is empty. */
+#include "agent/context/topic.h"
 #include "agent/route/login_hint.h"
 #include "agent/route/route_int.h"
 #include "agent/write/history.h"
 #include "agent/write/new_mark.h"
 #include "agent/write/shared.h"
-#include "agent/write/topic.h"
 #include "store/base/log.h"
 
 /* The shortest wait after an error that a person has to fix, such as refused

@@ -12,9 +12,9 @@
 #ifndef KV_SERVER_CHECK_H
 #define KV_SERVER_CHECK_H
 
+#include "agent/context/env.h"
 #include "agent/rules/identity/flapping.h"
 #include "agent/write/ends/ends_look.h"
-#include "agent/write/env.h"
 #include "store/base/roster.h"
 
 /* What the check of the history has found at one end. */

@@ -1,9 +1,9 @@
 /* step.c: the step function of a route. A callback records what has happened,
  * and wakes it. It does what the upkeep wants, and then begins stages for as
  * long as next_stage() names one. */
+#include "agent/context/topic.h"
 #include "agent/route/route_int.h"
 #include "agent/write/reverse.h"
-#include "agent/write/topic.h"
 #include "store/base/log.h"
 
 /* ---- stages that only wait ---- */

@@ -206,7 +206,7 @@ struct reconcile_out {
 	 * again by the time it reads them. */
 	bool hand_over;
 	/* Pair, with NOTHING: only a restored store has the key, which waits
-	 * for a person (agent/write/revived.h). */
+	 * for a person (agent/context/revived.h). */
 	bool waits;
 	bool spared; /* with FOREIGN: it differs, see spares_clients */
 	/* PUT and DELETE: the condition of the write. */

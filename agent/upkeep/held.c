@@ -3,10 +3,10 @@
 
 #include <stdio.h>
 
+#include "agent/context/topic.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/write/reread.h"
 #include "agent/write/shared.h"
-#include "agent/write/topic.h"
 #include "state/commit.h"
 #include "state/ledger/yielded.h"
 #include "store/base/log.h"

@@ -1,4 +1,4 @@
-/* held.h: deletes that wait for a person (agent/write/deletes.h).
+/* held.h: deletes that wait for a person (agent/context/deletes.h).
  *
  * They are judged together: after a reconcile, when their number changes, and
  * from time to time, because the fuse also counts what was deleted within the
@@ -10,11 +10,11 @@
 #ifndef KV_UPKEEP_HELD_H
 #define KV_UPKEEP_HELD_H
 
+#include "agent/context/deletes.h"
+#include "agent/context/named.h"
 #include "agent/rules/advice/wait_reason.h"
 #include "agent/rules/backoff.h"
 #include "agent/upkeep/upkeep.h"
-#include "agent/write/deletes.h"
-#include "agent/write/named.h"
 
 struct held {
 	struct upkeep *u;

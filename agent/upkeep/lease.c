@@ -2,7 +2,7 @@
  * copies of leased keys are attached. */
 #include "agent/upkeep/lease.h"
 
-#include "agent/write/position.h"
+#include "agent/context/position.h"
 #include "store/base/log.h"
 
 uint32_t leases_ttl_ms(const struct conf_route *conf)

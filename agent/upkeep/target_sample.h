@@ -2,7 +2,7 @@
  * ledger. rules/damage.h says what follows from that.
  *
  * The sample has the ledger's newest keys, its first and last ones by name, and
- * the recent writes (write/recent_writes.h).
+ * the recent writes (context/recent_writes.h).
  *
  *   read the rows --> read the versions --> all is well
  *                            |
@@ -16,9 +16,9 @@
 #ifndef KV_UPKEEP_TARGET_SAMPLE_H
 #define KV_UPKEEP_TARGET_SAMPLE_H
 
+#include "agent/context/env.h"
 #include "agent/read/sample.h"
 #include "agent/rules/damage.h"
-#include "agent/write/env.h"
 #include "store/base/scope.h"
 
 /* Fill it with zeros before its first use. */

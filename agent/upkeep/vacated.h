@@ -11,8 +11,8 @@
 #ifndef KV_UPKEEP_VACATED_H
 #define KV_UPKEEP_VACATED_H
 
+#include "agent/context/named.h"
 #include "agent/upkeep/upkeep.h"
-#include "agent/write/named.h"
 
 struct vacated {
 	struct upkeep *u;

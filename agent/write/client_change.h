@@ -4,8 +4,8 @@
 #ifndef KV_CLIENT_CHANGE_H
 #define KV_CLIENT_CHANGE_H
 
+#include "agent/context/env.h"
 #include "agent/rules/reconcile.h"
-#include "agent/write/env.h"
 
 /* The decision in the conflict list of a conflict that replaces no client
  * change. */

@@ -4,9 +4,10 @@
 
 #include <stdio.h>
 
+#include "agent/context/position.h"
 #include "agent/rules/identity/identity.h"
 #include "agent/write/apply/open_writes.h"
-#include "agent/write/position.h"
+#include "agent/write/marks/marks.h"
 
 static void set_identity(char *to, const char *identity)
 {

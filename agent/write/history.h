@@ -9,7 +9,7 @@
 #ifndef KV_WRITE_HISTORY_H
 #define KV_WRITE_HISTORY_H
 
-#include "agent/write/env.h"
+#include "agent/context/env.h"
 
 /* The checkpoint was loaded. Another process may have saved it. */
 void history_loaded(struct route_env *env);

@@ -2,7 +2,7 @@
 #ifndef KV_NEW_MARK_H
 #define KV_NEW_MARK_H
 
-#include "agent/write/env.h"
+#include "agent/context/env.h"
 
 /* See `stranger` in struct marks; never NULL. */
 const struct mark *env_stranger(const struct route_env *env);

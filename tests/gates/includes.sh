@@ -6,7 +6,7 @@
 #
 # Within agent, and in the backends of servers, each folder sees only itself and
 # those before it.
-ORDER_agent='rules journal write read upkeep route survey team process cutover report admin cli'
+ORDER_agent='rules journal context write read upkeep route survey team process cutover report admin cli'
 ORDER_zookeeper='client tree watch write lock'
 ORDER_etcd='client read watch write lock'
 ORDER_consul='client read watch write lock'

@@ -10,12 +10,12 @@
 #include "agent/cli/out.h"
 #include "agent/cli/progress.h"
 #include "agent/cli/summary.h"
+#include "agent/context/dropped.h"
+#include "agent/context/topic.h"
 #include "agent/report/advice.h"
 #include "agent/report/inspect.h"
 #include "agent/report/replaced.h"
 #include "agent/report/report.h"
-#include "agent/write/dropped.h"
-#include "agent/write/topic.h"
 #include "store/base/text/shown.h"
 
 #define QUARANTINED_MAX 1000

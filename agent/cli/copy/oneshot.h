@@ -7,9 +7,9 @@
 #define KV_ONESHOT_H
 
 #include "agent/cli/cli.h"
+#include "agent/context/key_table.h"
 #include "agent/process/agent.h"
 #include "agent/report/json.h"
-#include "agent/write/key_table.h"
 
 struct oneshot {
 	struct agent *agent; /* [in] */

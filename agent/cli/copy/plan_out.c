@@ -7,7 +7,7 @@
 
 #include "agent/cli/errors.h"
 #include "agent/cli/summary.h"
-#include "agent/write/deletes.h"
+#include "agent/context/deletes.h"
 
 /* The first byte of each line in the temporary file: when to print it. */
 enum {

@@ -11,10 +11,10 @@
 #include <stdlib.h>
 
 #include "agent/cli/status/status_int.h"
+#include "agent/context/key_table.h"
 #include "agent/report/no_route.h"
 #include "agent/report/overview.h"
 #include "agent/report/report.h"
-#include "agent/write/key_table.h"
 
 /* An agent that does not answer must not keep anybody waiting. */
 #define ASK_MS 5000

@@ -2,8 +2,8 @@
 #ifndef KV_REFILL_BATCH_H
 #define KV_REFILL_BATCH_H
 
+#include "agent/context/named.h"
 #include "agent/cutover/refill/refill_int.h"
-#include "agent/write/named.h"
 
 enum key_step { KEY_READ, KEY_DECIDE, KEY_SAVE, KEY_WRITE, KEY_DONE };
 

@@ -1,9 +1,9 @@
 /* refill_orders.c: begins and cancels refills, and ends them when their route
  * is removed. refill_step.c takes the steps. */
+#include "agent/context/dropped.h"
 #include "agent/cutover/refill/refill_int.h"
 #include "agent/read/rescue.h"
 #include "agent/rules/advice/store_label.h"
-#include "agent/write/dropped.h"
 #include "agent/write/reverse.h"
 #include "conf/suggest.h"
 #include "store/base/files/path.h"

@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "agent/context/topic.h"
 #include "agent/process/agent_int.h"
 #include "agent/process/ha/catch_up.h"
 #include "agent/route/fingerprint.h"
-#include "agent/write/topic.h"
 #include "state/record/records.h"
 #include "store/base/log.h"
 

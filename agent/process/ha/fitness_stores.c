@@ -10,10 +10,10 @@
  * The ledger may be older than every key of a busy source, and then proves
  * nothing. So a source that was recognized stays so while the journal names the
  * same stores, and one that was not gets another try with each newer ledger. */
+#include "agent/context/env.h"
 #include "agent/process/ha/fitness_int.h"
 #include "agent/route/fingerprint.h"
 #include "agent/route/recognize.h"
-#include "agent/write/env.h"
 #include "state/record/records.h"
 #include "store/base/log.h"
 #include "store/base/scope.h"

@@ -12,9 +12,9 @@
 #ifndef KV_KEY_CHECK_H
 #define KV_KEY_CHECK_H
 
+#include "agent/context/env.h"
+#include "agent/context/named.h"
 #include "agent/read/merge/merge.h"
-#include "agent/write/env.h"
-#include "agent/write/named.h"
 #include "store/base/scope.h"
 
 /* Zero it and set the members marked [in]. */

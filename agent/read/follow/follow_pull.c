@@ -7,10 +7,10 @@
  * watch wait, and memory stays bounded. */
 #include "agent/read/follow/follow_int.h"
 
+#include "agent/context/position.h"
 #include "agent/read/change.h"
 #include "agent/rules/filter.h"
 #include "agent/write/history.h"
-#include "agent/write/position.h"
 #include "agent/write/reread.h"
 #include "store/base/log.h"
 #include "store/internal/backup.h"

@@ -2,12 +2,12 @@
 #ifndef KV_MERGE_INT_H
 #define KV_MERGE_INT_H
 
+#include "agent/context/env.h"
+#include "agent/context/named.h"
 #include "agent/read/excluded_files.h"
 #include "agent/read/merge/merge.h"
 #include "agent/read/merge/sorter.h"
 #include "agent/read/pace.h"
-#include "agent/write/env.h"
-#include "agent/write/named.h"
 
 /* A copy of a key, which lives longer than the page that it is from. */
 struct key_buf {

@@ -6,7 +6,7 @@
 #ifndef KV_NESTING_H
 #define KV_NESTING_H
 
-#include "agent/write/env.h"
+#include "agent/context/env.h"
 
 /* True: the source's page has such a key, and a warning was logged. */
 bool nesting_warn(const struct route_env *env, const struct store_page *page);

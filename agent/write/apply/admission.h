@@ -13,7 +13,7 @@
 #ifndef KV_ADMISSION_H
 #define KV_ADMISSION_H
 
-#include "agent/write/env.h"
+#include "agent/context/env.h"
 
 struct apply;
 

@@ -22,10 +22,10 @@
  */
 #include "agent/write/apply/apply.h"
 
+#include "agent/context/position.h"
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/open_writes.h"
 #include "agent/write/new_mark.h"
-#include "agent/write/position.h"
 
 static void run_step(struct sched_task *task)
 {

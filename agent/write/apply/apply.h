@@ -29,11 +29,11 @@
 #ifndef KV_APPLY_H
 #define KV_APPLY_H
 
+#include "agent/context/dropped.h"
+#include "agent/context/named.h"
 #include "agent/write/apply/admission.h"
 #include "agent/write/apply/batch.h"
-#include "agent/write/dropped.h"
 #include "agent/write/ends/ends_look.h"
-#include "agent/write/named.h"
 #include "agent/write/replaced/replaced.h"
 
 struct apply;

@@ -1,10 +1,10 @@
 /* apply_gather.c: what each item of a batch has to save: its row, and its
  * entries in the lists. apply_save.c saves it. */
 #include "agent/write/apply/apply_gather.h"
+#include "agent/context/position.h"
+#include "agent/context/topic.h"
 #include "agent/write/client_change.h"
-#include "agent/write/position.h"
 #include "agent/write/reverse.h"
-#include "agent/write/topic.h"
 #include "store/base/log.h"
 #include "store/internal/refused.h"
 

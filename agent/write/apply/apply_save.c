@@ -10,9 +10,9 @@
  */
 #include <stdlib.h>
 
+#include "agent/context/position.h"
 #include "agent/write/apply/apply_gather.h"
 #include "agent/write/apply/open_writes.h"
-#include "agent/write/position.h"
 #include "agent/write/reread.h"
 #include "agent/write/reverse.h"
 #include "store/base/log.h"

@@ -7,11 +7,11 @@
 #ifndef KV_BATCH_H
 #define KV_BATCH_H
 
+#include "agent/context/deletes.h"
+#include "agent/context/env.h"
 #include "agent/rules/content.h"
 #include "agent/rules/reconcile.h"
 #include "agent/write/apply/tries.h"
-#include "agent/write/deletes.h"
-#include "agent/write/env.h"
 
 /* What an item needs next. The picture in apply.h shows the way. */
 enum item_step {

@@ -3,6 +3,7 @@
 #include "agent/write/apply/decide.h"
 
 #include "agent/rules/coverage.h"
+#include "agent/write/ends/ends.h"
 #include "agent/write/replaced/replaced.h"
 
 static struct reconcile_side side_of(const struct store_pair *pair, uint64_t at)

@@ -14,9 +14,9 @@
 #ifndef KV_DECIDE_H
 #define KV_DECIDE_H
 
+#include "agent/context/env.h"
 #include "agent/rules/reconcile.h"
 #include "agent/write/apply/batch.h"
-#include "agent/write/env.h"
 
 /* What the stores and the ledger have of a key. */
 struct decide_read {

@@ -2,7 +2,7 @@
 #ifndef KV_OPEN_WRITES_H
 #define KV_OPEN_WRITES_H
 
-#include "agent/write/env.h"
+#include "agent/context/env.h"
 
 /* An open put is a put of ours whose answer was lost. It may still reach the
  * target until the target's write_timeout_ms have passed. What it does then

@@ -6,8 +6,8 @@
 #ifndef KV_TRIES_H
 #define KV_TRIES_H
 
+#include "agent/context/env.h"
 #include "agent/rules/reconcile.h"
-#include "agent/write/env.h"
 
 struct batch;
 struct batch_item;

@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "agent/write/counts.h"
-#include "agent/write/named.h"
+#include "agent/context/counts.h"
+#include "agent/context/named.h"
 #include "store/internal/paging.h"
 
 /* The caller's keys below both prefixes, ends.key, and that of a search. */

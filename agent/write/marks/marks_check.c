@@ -4,7 +4,7 @@
  */
 #include <stdio.h>
 
-#include "agent/write/counts.h"
+#include "agent/context/counts.h"
 #include "agent/write/marks/mark_format.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"

@@ -3,9 +3,9 @@
  * takes a group of requests through its stages. */
 #include "agent/write/replaced/replaced.h"
 
-#include "agent/write/env.h"
+#include "agent/context/env.h"
+#include "agent/context/topic.h"
 #include "agent/write/replaced/bring_back.h"
-#include "agent/write/topic.h"
 #include "state/saved_files.h"
 #include "store/base/log.h"
 #include "store/base/point.h"

@@ -1,6 +1,6 @@
 /* model.c: what the checks know about each key. Writes and sources come from
  * the fake stores. Adoptions and holds show only in the state file. */
-#include "agent/write/env.h"
+#include "agent/context/env.h"
 #include "gather.h"
 #include "state/commit.h"
 #include "state/lists.h"

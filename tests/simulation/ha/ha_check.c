@@ -4,8 +4,8 @@
  *   - the journal stays small.
  * Nothing is forgiven a new leader, unless the journal was damaged.
  */
+#include "agent/context/env.h"
 #include "agent/journal/piece.h"
-#include "agent/write/env.h"
 #include "ha.h"
 #include "state/orders.h"
 

@@ -8,7 +8,7 @@
  *   each step: saved <= applied <= seen; what `saved` claims is true
  *   each crash: what the checkpoint in the file claims is true (G4)
  */
-#include "agent/write/env.h"
+#include "agent/context/env.h"
 #include "sim.h"
 #include "state/summary.h"
 

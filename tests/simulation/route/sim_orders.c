@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/context/deletes.h"
 #include "agent/route/route_int.h"
-#include "agent/write/deletes.h"
 #include "sim.h"
 
 static bool one_in(struct sim *sim, uint64_t n)

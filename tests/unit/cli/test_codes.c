@@ -2,7 +2,7 @@
  * their texts. Only what an older version has saved is classified by its text.
  */
 #include "agent/cli/errors.h"
-#include "agent/write/counts.h"
+#include "agent/context/counts.h"
 #include "state/record/record_code.h"
 #include "tests/unit/state/test_state_world.h"
 

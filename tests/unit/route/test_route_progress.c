@@ -1,6 +1,6 @@
 /* test_route_progress.c: how far a copy is, and what it has done. */
+#include "agent/context/env.h"
 #include "agent/read/pace.h"
-#include "agent/write/env.h"
 #include "tests/unit/route/test_route_world.h"
 
 #define N_KEYS 400

@@ -1,5 +1,5 @@
-/* test_route_reads.c: reading keys by name (agent/write/named.h). */
-#include "agent/write/named.h"
+/* test_route_reads.c: reading keys by name (agent/context/named.h). */
+#include "agent/context/named.h"
 #include "tests/unit/route/test_route_world.h"
 
 #define KEYS 40 /* three scans of the fake store */

@@ -1,5 +1,5 @@
 /* env_log.c: keeps a route from logging the same thing too often. */
-#include "agent/write/env.h"
+#include "agent/context/env.h"
 #include "store/base/log.h"
 
 #define LOGGED_MAX 256

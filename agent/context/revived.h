@@ -15,7 +15,7 @@
 #ifndef KV_REVIVED_H
 #define KV_REVIVED_H
 
-#include "agent/write/key_table.h"
+#include "agent/context/key_table.h"
 #include "state/ledger/ledger.h"
 #include "store/store.h"
 

@@ -1,8 +1,8 @@
 /* lease_warning.c: warns of locks that would outlive a failover. */
-#include "agent/write/lease_warning.h"
+#include "agent/context/lease_warning.h"
 
+#include "agent/context/env.h"
 #include "agent/rules/filter.h"
-#include "agent/write/env.h"
 #include "store/base/log.h"
 
 /* How many keys a look reads, without and with their values. */

@@ -1,7 +1,7 @@
 /* budget.c: limits how many bytes, or keys, pass in a second. `credit`
  * counts thousandths of a byte, so that a millisecond adds exactly `rate` of
  * them. */
-#include "agent/write/budget.h"
+#include "agent/context/budget.h"
 
 #define PARTS 1000
 

@@ -1,4 +1,4 @@
-/* test_deletes.c: what agent/write/deletes.h asks the fuse, and what it
+/* test_deletes.c: what agent/context/deletes.h asks the fuse, and what it
  * remembers between two questions. test_fuse.c has the rules of the fuse. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
+#include "agent/context/deletes.h"
 #include "agent/rules/fuse.h"
-#include "agent/write/deletes.h"
 
 #define NOW_MS UINT64_C(1700000000000)
 

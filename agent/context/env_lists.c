@@ -1,6 +1,6 @@
 /* env_lists.c: counts the entries of a route's lists, and the keys that wait
  * for room. */
-#include "agent/write/env.h"
+#include "agent/context/env.h"
 #include "store/base/log.h"
 
 void env_take_counts(struct route_env *env,

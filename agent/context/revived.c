@@ -1,7 +1,7 @@
 /* revived.c: keys that a restore has brought back. */
-#include "agent/write/revived.h"
+#include "agent/context/revived.h"
 
-#include "agent/write/deletes.h"
+#include "agent/context/deletes.h"
 #include "state/summary.h"
 #include "store/base/log.h"
 

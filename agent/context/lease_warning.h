@@ -8,7 +8,7 @@
 #ifndef KV_LEASE_WARNING_H
 #define KV_LEASE_WARNING_H
 
-#include "agent/write/named.h"
+#include "agent/context/named.h"
 #include "store/base/scope.h"
 
 struct route_env;

@@ -26,7 +26,7 @@
 #ifndef KV_DELETES_H
 #define KV_DELETES_H
 
-#include "agent/write/env.h"
+#include "agent/context/env.h"
 
 /* Why a key may be deleted at the target. From DELETE_ABSENT on the delete is
  * inferred. */

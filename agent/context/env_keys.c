@@ -1,7 +1,7 @@
 /* env_keys.c: finds the name of a key at the other store, or why it cannot be
  * copied. */
+#include "agent/context/env.h"
 #include "agent/rules/filter.h"
-#include "agent/write/env.h"
 #include "store/internal/unreadable.h"
 
 const char *env_why_hidden(const struct store *source, struct slice key,

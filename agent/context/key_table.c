@@ -1,7 +1,7 @@
 /* key_table.c: a hash table from keys to small values. Open addressing: a key's
  * first slot comes from the first bytes of its hash. At most half of the slots
  * are used. */
-#include "agent/write/key_table.h"
+#include "agent/context/key_table.h"
 
 #define FIRST_CAP 16
 

@@ -1,5 +1,5 @@
 /* named.c: reads keys by name. */
-#include "agent/write/named.h"
+#include "agent/context/named.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
  * thread uses it: a job of the worker may read `state`, `route`, `mapping` and
  * the name in `conf`, and gets a copy of anything else.
  *
- * Words that all files of this folder use:
+ * Words that this folder and agent/write use:
  *
  *   state       the file in which the agent keeps what it knows (state.h)
  *   index       a store's counter of changes: a greater one is a later change
@@ -27,20 +27,19 @@
 #ifndef KV_ENV_H
 #define KV_ENV_H
 
+#include "agent/context/budget.h"
+#include "agent/context/counts.h"
+#include "agent/context/key_table.h"
+#include "agent/context/lease_warning.h"
+#include "agent/context/recent_writes.h"
+#include "agent/context/revived.h"
+#include "agent/context/unreported_deletes.h"
 #include "agent/journal/journal.h"
 #include "agent/rules/content.h"
 #include "agent/rules/identity/identity.h"
 #include "agent/rules/mapping.h"
 #include "agent/rules/superseded.h"
 #include "agent/rules/switch/doubt.h"
-#include "agent/write/budget.h"
-#include "agent/write/counts.h"
-#include "agent/write/key_table.h"
-#include "agent/write/lease_warning.h"
-#include "agent/write/marks/marks.h"
-#include "agent/write/recent_writes.h"
-#include "agent/write/revived.h"
-#include "agent/write/unreported_deletes.h"
 #include "conf/conf.h"
 #include "state/lists.h"
 #include "store/base/worker.h"
@@ -78,6 +77,7 @@ struct env_open_intent {
 
 struct adopt;
 struct coverage;
+struct marks;
 struct replaced;
 struct route_env;
 

@@ -1,5 +1,5 @@
 /* position.c: how far a route has come, in indexes of the source. */
-#include "agent/write/position.h"
+#include "agent/context/position.h"
 
 void position_load(struct route_env *env, const struct state_checkpoint *cp)
 {

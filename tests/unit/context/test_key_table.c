@@ -6,7 +6,7 @@
 #include <cmocka.h>
 #include <stdio.h>
 
-#include "agent/write/key_table.h"
+#include "agent/context/key_table.h"
 
 #define KEYS 5000
 

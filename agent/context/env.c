@@ -1,6 +1,6 @@
 /* env.c: what follows from a route's history for the values that it replaces.
  */
-#include "agent/write/env.h"
+#include "agent/context/env.h"
 
 bool env_source_went_back(const struct route_env *env)
 {

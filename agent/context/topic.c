@@ -1,5 +1,5 @@
 /* topic.c: remembers which topics of the log are muted. */
-#include "agent/write/topic.h"
+#include "agent/context/topic.h"
 
 #include <stdatomic.h>
 

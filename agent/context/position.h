@@ -3,7 +3,7 @@
 #ifndef KV_POSITION_H
 #define KV_POSITION_H
 
-#include "agent/write/env.h"
+#include "agent/context/env.h"
 
 /* The route continues from this checkpoint, which is in the state. */
 void position_load(struct route_env *env, const struct state_checkpoint *cp);

@@ -13,7 +13,7 @@
 #ifndef KV_DROPPED_H
 #define KV_DROPPED_H
 
-#include "agent/write/key_table.h"
+#include "agent/context/key_table.h"
 #include "state/state.h"
 #include "store/store.h"
 

@@ -1,13 +1,13 @@
 /* dropped.c: counts the source's keys that have an attribute which the route
  * does not copy. */
-#include "agent/write/dropped.h"
+#include "agent/context/dropped.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "agent/context/env.h"
+#include "agent/context/topic.h"
 #include "agent/rules/filter.h"
-#include "agent/write/env.h"
-#include "agent/write/topic.h"
 #include "store/base/log.h"
 
 /* How many keys are remembered. */

@@ -1,6 +1,6 @@
 /* deletes.c: decides whether a key that the source lacks may be deleted at
  * the target. */
-#include "agent/write/deletes.h"
+#include "agent/context/deletes.h"
 
 #include "agent/rules/fuse.h"
 

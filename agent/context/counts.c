@@ -1,5 +1,5 @@
 /* counts.c: what a route has done since the process began, for metrics. */
-#include "agent/write/counts.h"
+#include "agent/context/counts.h"
 
 #include <string.h>
 

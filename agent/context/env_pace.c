@@ -1,7 +1,7 @@
 /* env_pace.c: decides how large a route's batches are, and how fast they may
  * go.
  */
-#include "agent/write/env.h"
+#include "agent/context/env.h"
 
 /* The limits of a batch, even if the target would accept more. */
 #define BATCH_OPS_MAX 1024
