@@ -39,7 +39,7 @@ const char *count_side_name(const struct kv_err *err)
 	return sides[side_of(err)];
 }
 
-void count_blame(struct kv_err *err, enum count_side side)
+void blame_store(struct kv_err *err, enum count_side side)
 {
 	PRE(side != COUNT_AGENT);
 	if (err->status != KV_OK && side_of(err) == COUNT_AGENT) {

@@ -110,7 +110,7 @@ void count_error(struct route_counts *c, const struct kv_err *err,
 		 uint64_t wall_ms);
 /* Puts "source: " or "target: " before the text of a store's error, if it is
  * one, and tags it with that side. */
-void count_blame(struct kv_err *err, enum count_side side);
+void blame_store(struct kv_err *err, enum count_side side);
 /* "source", "target" or "agent" */
 const char *count_side_name(const struct kv_err *err);
 /* The counter of a state_conflict.decision. */

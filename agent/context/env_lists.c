@@ -48,7 +48,7 @@ void env_count_no_room(struct route_env *env, int status, const char *what,
 	struct kv_err err = {.status = status};
 
 	env->counts.no_room++;
-	count_blame(&err, COUNT_TARGET);
+	blame_store(&err, COUNT_TARGET);
 	count_error(&env->counts, &err, sched_wall(env->sched));
 	/* It counts as lag at once, not only when the batch is saved. */
 	*waiting = KV_MAX(*waiting, status == KV_NO_SPACE ? 1U : 0U);

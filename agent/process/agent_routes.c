@@ -244,7 +244,7 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 			    flags.source | (is_target_of_other(r) ? create : 0),
 			    &r->source, err);
 	if (status != KV_OK) {
-		count_blame(err, COUNT_SOURCE);
+		blame_store(err, COUNT_SOURCE);
 		return err->status;
 	}
 	if (seeks_unfit && adopt->overwrites) {
@@ -276,7 +276,7 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 				       r->conf.target, &r->target, err);
 	}
 	if (status != KV_OK) {
-		count_blame(err, COUNT_TARGET);
+		blame_store(err, COUNT_TARGET);
 		return err->status;
 	}
 	return check_outside_folders(a->p.state_path, r->source, r->target,

@@ -53,7 +53,7 @@ static void add_lead(const struct agent_route *r, uint64_t wall,
 		    out->phase >= ROUTE_DRAINING) {
 			return;
 		}
-		count_blame(&lead.error, COUNT_TARGET);
+		blame_store(&lead.error, COUNT_TARGET);
 		if (out->phase == ROUTE_INIT) {
 			out->lag_ms = wall - since;
 			route_orders_status(&r->orders, wall, out);

@@ -65,7 +65,7 @@ static void take_answer(struct sample *s, const struct named *read)
 
 	if (read->page == NULL && !is_compacted) {
 		s->err = read->err;
-		count_blame(&s->err, s->side == ROW_AT_SOURCE ? COUNT_SOURCE
+		blame_store(&s->err, s->side == ROW_AT_SOURCE ? COUNT_SOURCE
 							      : COUNT_TARGET);
 		return;
 	}

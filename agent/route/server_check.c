@@ -220,7 +220,7 @@ int server_check_judge(struct server_check *c,
 		if (judge_agreement(c, side, &found[side], is_new, err) !=
 			KV_OK ||
 		    judge_flapping(c, side, &found[side], err) != KV_OK) {
-			count_blame(err, side == SOURCE ? COUNT_SOURCE
+			blame_store(err, side == SOURCE ? COUNT_SOURCE
 							: COUNT_TARGET);
 			return err->status;
 		}

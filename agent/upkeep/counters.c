@@ -119,7 +119,7 @@ static void ended(struct counters *c)
 		}
 		c->now = NULL;
 	} while (!list_empty(&c->asked) && !begin(c));
-	count_blame(&err, COUNT_TARGET);
+	blame_store(&err, COUNT_TARGET);
 	if (!c->u->env->follows) {
 		upkeep_end_stage(c->u, &err);
 	} else if (conf->counters == CONF_COUNTERS_KEEP &&

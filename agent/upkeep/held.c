@@ -304,7 +304,7 @@ static void yielded_cb(struct named *read)
 	}
 	h->err = read->err;
 	if (h->err.status != KV_OK) {
-		count_blame(&h->err, COUNT_SOURCE);
+		blame_store(&h->err, COUNT_SOURCE);
 	}
 	named_free(read);
 	if (scope_end(&h->reading)) {

@@ -104,7 +104,7 @@ static void lease_cb(struct store_lease_req *req)
 	struct lease *l = req->data;
 	bool goes_on = scope_end(&l->asking);
 
-	count_blame(&req->err, COUNT_TARGET);
+	blame_store(&req->err, COUNT_TARGET);
 	if (req->err.status == KV_OK) {
 		note_lease(l);
 	}

@@ -123,7 +123,7 @@ static void asked_cb(struct store_scan *req)
 	struct target_watch *t = req->data;
 
 	(void)scope_end(&t->asking);
-	count_blame(&req->err, COUNT_TARGET);
+	blame_store(&req->err, COUNT_TARGET);
 	if (may_ask(t)) {
 		take_index(t, req);
 	}

@@ -130,7 +130,7 @@ static inline void refill_fail(struct refill *f, const struct kv_err *err)
 
 static inline void refill_fail_at_source(struct refill *f, struct kv_err err)
 {
-	count_blame(&err, COUNT_SOURCE);
+	blame_store(&err, COUNT_SOURCE);
 	refill_fail(f, &err);
 }
 

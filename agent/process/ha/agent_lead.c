@@ -138,7 +138,7 @@ static void changed_cb(void *ctx)
 			  LOG_S("route", r->conf.name), LOG_S("side", "target"),
 			  LOG_S("error", kv_status_text(s.error.status)),
 			  LOG_S("reason", s.error.text));
-		count_blame(&s.error, COUNT_TARGET);
+		blame_store(&s.error, COUNT_TARGET);
 		count_error(&r->failures, &s.error,
 			    sched_wall(r->agent->p.sched));
 	} else if (s.role == LEAD_STANDBY) {
@@ -247,7 +247,7 @@ int agent_open_lead(struct agent_route *r, struct journal **journal,
 			     &store, err);
 	kv_free(uri);
 	if (status != KV_OK) {
-		count_blame(err, COUNT_TARGET);
+		blame_store(err, COUNT_TARGET);
 		return err->status;
 	}
 	r->lead = p.ctx = l = kv_calloc(1, sizeof *l);

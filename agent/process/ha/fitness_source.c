@@ -84,7 +84,7 @@ static void note(struct fitness_tree *t, struct finding *f,
 
 	if (err.status != KV_OK) {
 		login_hint_add(&err, store_uri(t->store)->text);
-		count_blame(&err, COUNT_SOURCE);
+		blame_store(&err, COUNT_SOURCE);
 	}
 	if (!finding_set(f, &err, t->login->sched)) {
 		t->login->has_news = t->login->has_news || !was_known;

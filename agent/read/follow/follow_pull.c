@@ -373,7 +373,7 @@ static void on_next(struct store_next *req)
 	if (err.status != KV_OK) {
 		f->env->counts.watch_resets += req->stalled ? 1 : 0;
 		follow_close(f);
-		count_blame(&err, COUNT_SOURCE);
+		blame_store(&err, COUNT_SOURCE);
 		f->lost(f, &err);
 		return;
 	}
@@ -434,7 +434,7 @@ void follow_maybe_pull(struct follow *f)
 
 		f->pulling = false;
 		follow_close(f);
-		count_blame(&err, COUNT_SOURCE);
+		blame_store(&err, COUNT_SOURCE);
 		f->lost(f, &err);
 	}
 }

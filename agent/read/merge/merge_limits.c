@@ -10,7 +10,7 @@ static void asked_cb(struct named *read)
 
 	if (read->err.status != KV_OK) {
 		m->target.err = read->err;
-		count_blame(&m->target.err, COUNT_TARGET);
+		blame_store(&m->target.err, COUNT_TARGET);
 	} else if (!m->closing) {
 		m->has_limits = true;
 		merge_map_source_head(m);

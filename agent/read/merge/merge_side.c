@@ -25,7 +25,7 @@ static int check_page(struct side *s, const struct kv_err *err,
 {
 	if (err->status != KV_OK) {
 		s->err = *err;
-		count_blame(&s->err,
+		blame_store(&s->err,
 			    s == &s->m->source ? COUNT_SOURCE : COUNT_TARGET);
 		return err->status;
 	}

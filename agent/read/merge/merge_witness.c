@@ -10,7 +10,7 @@ static void reread_cb(struct named *read)
 
 	if (read->err.status != KV_OK) {
 		m->source.err = read->err;
-		count_blame(&m->source.err, COUNT_SOURCE);
+		blame_store(&m->source.err, COUNT_SOURCE);
 	} else if (named_compare(read, read->keys[0], ROW_AT_SOURCE,
 				 merge_ledger_head(m)) == ROW_OLDER) {
 		history_fail_went_back(read->keys[0], &m->source.err);

@@ -91,7 +91,7 @@ static void note_failure(struct backup *b)
 	b->continues = false;
 	if (b->req.parents != NULL) {
 		b->list.state = LIST_NONE;
-		count_blame(&err, is_list ? COUNT_SOURCE : COUNT_TARGET);
+		blame_store(&err, is_list ? COUNT_SOURCE : COUNT_TARGET);
 	} else {
 		kv_err_clear(&err);
 	}

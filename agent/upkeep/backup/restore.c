@@ -387,7 +387,7 @@ static void end_stage(void *upkeep, const struct kv_err *err)
 {
 	struct kv_err blamed = *err;
 
-	count_blame(&blamed, COUNT_TARGET);
+	blame_store(&blamed, COUNT_TARGET);
 	upkeep_end_stage(upkeep, &blamed);
 }
 

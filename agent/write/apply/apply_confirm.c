@@ -79,7 +79,7 @@ static void confirm_cb(struct named *read)
 	}
 	named_free(read);
 	if (read->err.status != KV_OK && !apply_is_aborting(a)) {
-		count_blame(&read->err, COUNT_SOURCE);
+		blame_store(&read->err, COUNT_SOURCE);
 		apply_trouble(a, &read->err);
 	} else {
 		apply_step(a);

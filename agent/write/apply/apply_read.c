@@ -28,7 +28,7 @@ static void check_reads(const struct apply *a, struct kv_err *err)
 	for (int side = APPLY_SOURCE; side <= APPLY_TARGET; side++) {
 		if (a->read[side].err.status != KV_OK) {
 			*err = a->read[side].err;
-			count_blame(err, side == APPLY_SOURCE ? COUNT_SOURCE
+			blame_store(err, side == APPLY_SOURCE ? COUNT_SOURCE
 							      : COUNT_TARGET);
 			return;
 		}

@@ -282,7 +282,7 @@ static void write_result(struct apply *a)
 {
 	struct kv_err blamed = a->write.err, *err = &blamed;
 
-	count_blame(err, COUNT_TARGET);
+	blame_store(err, COUNT_TARGET);
 	if (err->status == KV_CANNOT_LOCK) {
 		journal_sync(
 		    a->env->journal); /* finds out if the lead is lost */

@@ -70,7 +70,7 @@ static void note_error(struct ends_look_run *r, const struct kv_err *err,
 
 	if (!is_refusal) {
 		r->look->err = *err;
-		count_blame(&r->look->err,
+		blame_store(&r->look->err,
 			    side == MARK_SOURCE ? COUNT_SOURCE : COUNT_TARGET);
 	}
 }

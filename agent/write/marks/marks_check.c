@@ -219,7 +219,7 @@ static void take_result(struct marks_check *c)
 static void fail_check(struct marks_check *c, const struct mark_read *r)
 {
 	c->err = r->err;
-	count_blame(&c->err,
+	blame_store(&c->err,
 		    r->side == MARK_SOURCE ? COUNT_SOURCE : COUNT_TARGET);
 	if (c->canceled) {
 		(void)kv_fail(&c->err, KV_CANCELED, "canceled");

@@ -22,7 +22,7 @@ static void a_path_does_not_classify_an_error(void **state KV_UNUSED)
 
 	(void)kv_fail(&err, KV_DENIED, "source: certificates.db");
 	assert_string_equal(count_side_name(&err), "agent");
-	count_blame(&err, COUNT_TARGET);
+	blame_store(&err, COUNT_TARGET);
 	(void)kv_wrap(&err, "route app");
 	cli_advise(&err);
 	assert_non_null(strstr(err.text, "check the credentials"));
