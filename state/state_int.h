@@ -3,7 +3,8 @@
  *   state.c         opening, closing        file.c      folder, lock, header
  *   schema.c        tables, migration       place.c     still at its path?
  *   sql.c           statements, errors      dump.c      the file as bytes
- *   routes.c        fingerprints            progress.c  checkpoints, counts
+ *   routes.c        fingerprints            tally.c     numbers of rows
+ *   checkpoint.c    where a route resumes   summary.c   what `status` shows
  *   ledger.c        rows                    newest.c    the newest rows
  *   ledger_check.c  are all rows there?     cache.c     kept between calls
  *   intents.c       the start of a batch    commit.c    its result
@@ -151,7 +152,20 @@ int routes_sweep(struct state *st, struct kv_err *err) KV_MUSTCHECK;
 int routes_forget(struct state *st, const char *name,
 		  struct kv_err *err) KV_MUSTCHECK;
 
-/* ---- progress.c */
+/* ---- checkpoint.c */
+
+int checkpoint_save(struct state *st, int64_t route,
+		    const struct state_checkpoint *cp,
+		    struct kv_err *err) KV_MUSTCHECK;
+
+/* ---- checkpoint_text.c */
+
+/* The counters of a checkpoint, its hold and more as one text. */
+#define COUNTERS_MAX 3072
+void counters_print(const struct state_checkpoint *cp, char text[COUNTERS_MAX]);
+void counters_parse(const char *text, struct state_checkpoint *cp);
+
+/* ---- tally.c */
 
 /* Numbers of rows of a route, or differences of them. Each commit updates them.
  */
@@ -166,11 +180,8 @@ struct tally {
 	int64_t classes[STATE_CLASSES];
 };
 
-/* The counters of a checkpoint, its hold and more as one text. */
-#define COUNTERS_MAX 3072
-void counters_print(const struct state_checkpoint *cp, char text[COUNTERS_MAX]);
-void counters_parse(const char *text, struct state_checkpoint *cp);
-
+/* A saved number as a count: 0 if it is negative. */
+uint64_t tally_count(int64_t n);
 /* The id that a person sees of the deletes that wait. */
 uint64_t hold_id(const struct tally *t);
 int tally_get(struct state *st, int64_t route, struct tally *t,
@@ -180,9 +191,8 @@ int tally_add(struct state *st, int64_t route, struct tally *t,
 	      struct kv_err *err) KV_MUSTCHECK;
 int progress_add(struct state *st, int64_t route,
 		 struct kv_err *err) KV_MUSTCHECK;
-int checkpoint_save(struct state *st, int64_t route,
-		    const struct state_checkpoint *cp,
-		    struct kv_err *err) KV_MUSTCHECK;
+/* Fails a query that has not found the row that progress_add made. */
+void progress_fail_missing(struct sql *q);
 
 /* ---- ledger.c */
 

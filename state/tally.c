@@ -1,0 +1,194 @@
+/* tally.c: keeps the numbers of a route's rows, so that nobody has to count
+ * them. They share a row of the table `progress` with the checkpoint. */
+#include "state/state_int.h"
+#include "state/summary.h"
+
+/* The counts as an array of numbers, in the order of their columns. */
+enum {
+	TALLY_FIRST = STATE_ROW_STALE + 3,
+	TALLY_COLUMNS = TALLY_FIRST + 2 + STATE_CLASSES - 1 + 1
+};
+
+static void tally_numbers(struct tally *t, int64_t *numbers[TALLY_COLUMNS])
+{
+	size_t n = 0;
+
+	for (int k = STATE_ROW_OWNED; k <= STATE_ROW_STALE; k++) {
+		numbers[n++] = &t->rows[k];
+	}
+	numbers[n++] = &t->quarantine;
+	numbers[n++] = &t->foreign;
+	numbers[n++] = &t->last_conflict;
+	numbers[n++] = &t->held;
+	numbers[n++] = &t->hold;
+	for (int c = STATE_CLASS_OTHER + 1; c < STATE_CLASSES; c++) {
+		numbers[n++] = &t->classes[c];
+	}
+	numbers[n++] = &t->rows[STATE_ROW_LEFT];
+	POST(n == TALLY_COLUMNS);
+}
+
+/* The counts have a checksum, as the fuse of inferred deletes relies on them.
+ * Those behind the first TALLY_FIRST columns were added by later schemas. At
+ * the end, columns that are 0 do not count, so that the rows of older files
+ * stay valid. */
+static int64_t tally_sum(int64_t route, int64_t *const numbers[TALLY_COLUMNS])
+{
+	uint8_t bytes[8 + 8 * TALLY_COLUMNS];
+	struct pack b = {.p = bytes};
+	size_t n = TALLY_COLUMNS;
+
+	while (n > TALLY_FIRST && *numbers[n - 1] == 0) {
+		n--;
+	}
+	pack_u64(&b, (uint64_t)route);
+	for (size_t i = 0; i < n; i++) {
+		pack_u64(&b, (uint64_t)*numbers[i]);
+	}
+	return sum_of(slice_of(b.p, b.n));
+}
+
+int progress_add(struct state *st, int64_t route, struct kv_err *err)
+{
+	struct sql q = sql_open(st, SQL_PROGRESS_ADD);
+	struct tally zero = {0};
+	int64_t *numbers[TALLY_COLUMNS];
+
+	tally_numbers(&zero, numbers);
+	sql_int(&q, route);
+	sql_int(&q, tally_sum(route, numbers));
+	(void)sql_run(&q);
+	return sql_close(&q, err);
+}
+
+void progress_fail_missing(struct sql *q)
+{
+	sql_stop(q, KV_BROKEN, "a route without progress");
+}
+
+int tally_get(struct state *st, int64_t route, struct tally *t,
+	      struct kv_err *err)
+{
+	struct sql q = sql_open(st, SQL_TALLY_GET);
+	int64_t *numbers[TALLY_COLUMNS];
+
+	memset(t, 0, sizeof *t);
+	tally_numbers(t, numbers);
+	sql_int(&q, route);
+	if (sql_next(&q)) {
+		for (size_t i = 0; i < TALLY_COLUMNS; i++) {
+			*numbers[i] = sql_get_int(&q);
+		}
+		if (sql_get_int(&q) != tally_sum(route, numbers)) {
+			sql_stop(&q, KV_BROKEN, "a route's counts");
+		}
+	} else if (q.query.at_end) {
+		progress_fail_missing(&q);
+	}
+	return sql_close(&q, err);
+}
+
+static int tally_set(struct state *st, int64_t route,
+		     int64_t *const numbers[TALLY_COLUMNS], struct kv_err *err)
+{
+	struct sql q = sql_open(st, SQL_TALLY_SET);
+
+	for (size_t i = 0; i < TALLY_COLUMNS; i++) {
+		sql_int(&q, *numbers[i]);
+	}
+	sql_int(&q, tally_sum(route, numbers));
+	sql_int(&q, route);
+	(void)sql_run(&q);
+	return sql_close(&q, err);
+}
+
+int tally_add(struct state *st, int64_t route, struct tally *t,
+	      struct kv_err *err)
+{
+	struct tally now;
+	int64_t *more[TALLY_COLUMNS];
+	int64_t *sums[TALLY_COLUMNS];
+	int64_t any = 0;
+	int status;
+
+	tally_numbers(t, more);
+	tally_numbers(&now, sums);
+	for (size_t i = 0; i < TALLY_COLUMNS; i++) {
+		any |= *more[i];
+	}
+	if (any == 0) {
+		return KV_OK;
+	}
+	status = tally_get(st, route, &now, err);
+	for (size_t i = 0; i < TALLY_COLUMNS; i++) {
+		*sums[i] += *more[i];
+	}
+	return status == KV_OK ? tally_set(st, route, sums, err) : status;
+}
+
+uint64_t tally_count(int64_t n)
+{
+	return n < 0 ? 0 : (uint64_t)n;
+}
+
+uint64_t hold_id(const struct tally *t)
+{
+	return tally_count(t->hold) + 1;
+}
+
+static uint64_t keys_of(const struct tally *t)
+{
+	return tally_count(t->rows[STATE_ROW_OWNED] +
+			   t->rows[STATE_ROW_YIELDED] +
+			   t->rows[STATE_ROW_STALE]);
+}
+
+int state_ledger_count(struct state *st, int64_t route, uint64_t *n,
+		       struct kv_err *err)
+{
+	struct tally t;
+	int status = tally_get(st, route, &t, err);
+
+	*n = keys_of(&t);
+	return status;
+}
+
+int state_count_lists(struct state *st, int64_t route,
+		      struct state_list_counts *counts, struct kv_err *err)
+{
+	struct tally t;
+	int status = tally_get(st, route, &t, err);
+
+	counts->quarantine = tally_count(t.quarantine);
+	counts->classes[STATE_CLASS_OTHER] = counts->quarantine;
+	for (int c = STATE_CLASS_OTHER + 1; c < STATE_CLASSES; c++) {
+		counts->classes[c] = tally_count(t.classes[c]);
+		counts->classes[STATE_CLASS_OTHER] -= KV_MIN(
+		    counts->classes[c], counts->classes[STATE_CLASS_OTHER]);
+	}
+	counts->foreign = tally_count(t.foreign);
+	counts->yielded = tally_count(t.rows[STATE_ROW_YIELDED]);
+	counts->left = tally_count(t.rows[STATE_ROW_LEFT]);
+	counts->held = tally_count(t.held);
+	counts->hold = t.held > 0 ? hold_id(&t) : 0;
+	counts->keys = keys_of(&t);
+	counts->overridden = 0;
+	if (status == KV_OK && counts->yielded > 0) {
+		status = overridden_count(st, route, &counts->overridden, err);
+	}
+	return status;
+}
+
+int state_details(struct state *st, int64_t route, struct state_details *out,
+		  struct kv_err *err)
+{
+	struct sql q = sql_open(st, SQL_DETAILS);
+
+	*out = (struct state_details){0};
+	sql_int(&q, route);
+	if (sql_next(&q)) {
+		out->intents = tally_count(sql_get_int(&q));
+		out->leased = tally_count(sql_get_int(&q));
+	}
+	return sql_close(&q, err);
+}
