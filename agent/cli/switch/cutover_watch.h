@@ -1,5 +1,5 @@
 /* cutover_watch.h: what `kvmirror cutover` and `failover` know of the routes
- * that they wait for, and how they show it. cmd_cutover.c asks the agent. */
+ * that they wait for, and how they show it. cutover_wait.c asks the agent. */
 #ifndef KV_CLI_CUTOVER_WATCH_H
 #define KV_CLI_CUTOVER_WATCH_H
 
