@@ -97,4 +97,14 @@ bool call_try_other_name(struct call *c);
 void call_end(struct call *c, int code);
 void call_end_failed(struct call *c, const struct kv_err *err);
 
+/* For call_row.submit, in call_single.c, call_scan.c and call_watch.c. False:
+ * nothing was sent, and `err` says why. */
+bool call_submit_get(struct call *c, struct kv_err *err);
+bool call_submit_put(struct call *c, struct kv_err *err);
+bool call_submit_delete(struct call *c, struct kv_err *err);
+bool call_submit_exists(struct call *c, struct kv_err *err);
+bool call_submit_list(struct call *c, struct kv_err *err);
+bool call_submit_tree(struct call *c, struct kv_err *err);
+bool call_submit_watch(struct call *c, struct kv_err *err);
+
 #endif /* KV_CLI_STORE_CALL_H */

@@ -1,0 +1,150 @@
+/* call_scan.c: `kvmirror store list` and `tree`: prints keys page by page. */
+#include <inttypes.h>
+
+#include "agent/cli/store/store_call.h"
+#include "agent/cli/store/store_print.h"
+#include "store/base/text/shown.h"
+#include "store/internal/paging.h"
+
+static void print_pair(struct call *c, const struct store_pair *p, bool value)
+{
+	if (p->unreadable && explain_unreadable("store", c->store, p->key)) {
+		c->has_explained = true;
+	} else if (p->unreadable) {
+		c->unreadable++;
+	}
+	if (c->args->format != NULL) {
+		export_pair(&c->exported, &c->out, p);
+		return;
+	}
+	if (c->args->json) {
+		out_json(&c->out, json_of_pair(p, value));
+		return;
+	}
+	out_key(&c->out, p->key);
+	if (value && !p->unreadable) {
+		out_text(&c->out, "\t");
+		out_value(&c->out, p->value);
+	}
+	out_text(&c->out, "\n");
+}
+
+static void end_scan(struct call *c)
+{
+	int code = c->has_explained ? CLI_DIFFERENT : CLI_OK;
+
+	if (c->unreadable > 0) {
+		code =
+		    cli_complain(CLI_DIFFERENT,
+				 "store %s: %" PRIu64
+				 " %s not readable, nor is anything below; use "
+				 "credentials with read access",
+				 c->row->name, c->unreadable,
+				 plural(c->unreadable, "key is", "keys are"));
+	}
+	if (c->args->format != NULL) {
+		code = export_end(&c->exported, &c->out, code);
+	}
+	call_end(c, code);
+}
+
+static void left_out_cb(struct left_out *b)
+{
+	struct call *c = kv_container_of(b, struct call, left_out);
+
+	call_answered(c, &b->scan.err);
+	if (b->names > 0) {
+		out_flush(&c->out);
+		(void)cli_complain(CLI_OK, "store %s: %s", c->row->name,
+				   b->text);
+	}
+	if (c->scan.err.status != KV_OK) {
+		call_end_failed(c, &c->scan.err);
+	} else {
+		end_scan(c);
+	}
+}
+
+/* All pages are printed. Warns of names without a leading slash, unless the
+ * user has asked for one directory and found it. */
+static void find_left_out(struct call *c, bool is_empty)
+{
+	if (c->key.n > 1 && !is_empty) {
+		end_scan(c);
+		return;
+	}
+	c->outstanding = &c->left_out.scan.req;
+	left_out_count(&c->left_out, c->store, is_empty, left_out_cb);
+}
+
+static void scan_cb(struct store_scan *req)
+{
+	struct call *c = kv_container_of(req, struct call, scan);
+	struct store_page *page = req->page;
+	bool values = c->row->kind == CALL_TREE;
+	bool more, absent;
+	size_t i;
+
+	call_answered(c, &req->err);
+	if (req->err.status == KV_KEY_NOT_FOUND && !c->timed_out) {
+		if (!call_try_other_name(c)) {
+			find_left_out(c, true);
+		}
+		return;
+	}
+	if (req->err.status != KV_OK) {
+		call_failed(c, &req->err);
+		return;
+	}
+	for (i = 0; i < page->n; i++) {
+		print_pair(c, &page->pairs[i], values);
+	}
+	absent = page->n == 0 && req->after.n == 0;
+	more = paging_has_next(page);
+	if (more) {
+		req->after = paging_copy_after(page, &c->after);
+	}
+	store_page_free(page);
+	req->page = NULL;
+	/* A page is an answer, so the next one has the whole --timeout. */
+	sched_timer_start(c->loop.sched, &c->deadline, c->args->timeout_ms);
+	backoff_reset(&c->backoff);
+	if (absent && call_try_other_name(c)) {
+		return;
+	}
+	if (!out_ok(&c->out)) {
+		end_scan(c);
+	} else if (!more) {
+		find_left_out(c, absent);
+	} else {
+		call_submit(c);
+	}
+}
+
+static bool submit_scan(struct call *c,
+			int (*fn)(struct store *st, struct store_scan *req),
+			struct kv_err *err)
+{
+	struct slice after = c->scan.after;
+
+	c->scan = (struct store_scan){.dir = c->key,
+				      .after = after,
+				      .names_only = fn == store_list,
+				      .cb = scan_cb};
+	if (fn(c->store, &c->scan) != KV_OK) {
+		*err = c->scan.err;
+		return false;
+	}
+	c->outstanding = &c->scan.req;
+	return true;
+}
+
+bool call_submit_list(struct call *c, struct kv_err *err)
+{
+	return submit_scan(c, store_list, err);
+}
+
+bool call_submit_tree(struct call *c, struct kv_err *err)
+{
+	return submit_scan(c, store_get_tree, err);
+}

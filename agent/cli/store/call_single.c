@@ -1,0 +1,92 @@
+/* call_single.c: `kvmirror store get`, `put`, `delete` and `exists`: the calls
+ * about one key. */
+#include "agent/cli/store/store_call.h"
+#include "agent/cli/store/store_print.h"
+
+static void print_single(struct call *c)
+{
+	const struct store_single *s = &c->single;
+	json_t *object;
+
+	if (c->row->kind == CALL_GET) {
+		if (c->args->json) {
+			out_json(&c->out, json_of_pair(&s->pair, true));
+		} else {
+			out_value(&c->out, s->pair.value);
+		}
+		return;
+	}
+	if (c->row->kind == CALL_EXISTS && !c->args->json) {
+		out_text(&c->out, s->found ? "true\n" : "false\n");
+	}
+	if (!c->args->json) {
+		return;
+	}
+	object = json_object();
+	json_add_key(object, "key", c->key);
+	if (c->row->kind == CALL_EXISTS) {
+		json_add_bool(object, "exists", s->found);
+	} else if (c->row->kind == CALL_PUT) {
+		json_add_uint(object, "index", s->pair.index);
+		json_add_uint(object, "version", s->pair.version.a);
+	} else {
+		json_add_uint(object, "deleted", s->deleted);
+	}
+	out_json(&c->out, object);
+}
+
+static void single_cb(struct store_single *req)
+{
+	struct call *c = kv_container_of(req, struct call, single);
+	bool missing;
+
+	call_answered(c, &req->err);
+	if (req->err.status != KV_OK) {
+		call_failed(c, &req->err);
+		return;
+	}
+	missing = c->row->kind == CALL_EXISTS && !req->found;
+	if (missing && call_try_other_name(c)) {
+		return;
+	}
+	print_single(c);
+	call_end(c, missing ? CLI_DIFFERENT : CLI_OK);
+}
+
+typedef int (*single_fn)(struct store *st, struct store_single *req);
+
+static bool submit_single(struct call *c, single_fn fn, struct kv_err *err)
+{
+	store_single_free(&c->single);
+	c->deleted = 0;
+	c->single = (struct store_single){.key = c->key,
+					  .value = c->value,
+					  .recursive = c->args->recursive,
+					  .cb = single_cb};
+	if (fn(c->store, &c->single) != KV_OK) {
+		*err = c->single.err;
+		return false;
+	}
+	c->outstanding = &c->single.req;
+	return true;
+}
+
+bool call_submit_get(struct call *c, struct kv_err *err)
+{
+	return submit_single(c, store_get, err);
+}
+
+bool call_submit_put(struct call *c, struct kv_err *err)
+{
+	return submit_single(c, store_put, err);
+}
+
+bool call_submit_delete(struct call *c, struct kv_err *err)
+{
+	return submit_single(c, store_delete, err);
+}
+
+bool call_submit_exists(struct call *c, struct kv_err *err)
+{
+	return submit_single(c, store_exists, err);
+}

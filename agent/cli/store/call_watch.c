@@ -1,0 +1,74 @@
+/* call_watch.c: `kvmirror store watch`: prints changes as they happen. */
+#include "agent/cli/store/store_call.h"
+#include "agent/cli/store/store_print.h"
+
+/* Returns false after --count changes. */
+static bool print_batch(struct call *c, const struct store_batch *b)
+{
+	size_t i;
+
+	if (b->init) {
+		print_watch_start(&c->out, c->args->json, b);
+	}
+	for (i = 0; i < b->n; i++) {
+		print_watch_change(&c->out, c->args->json, &b->changes[i]);
+		c->changes++;
+		if (c->args->count > 0 && c->changes >= c->args->count) {
+			return false;
+		}
+	}
+	return true;
+}
+
+static void next_cb(struct store_next *req)
+{
+	struct call *c = kv_container_of(req, struct call, next);
+	bool more;
+
+	call_answered(c, &req->err);
+	if (c->ended) {
+		return;
+	}
+	if (req->err.status != KV_OK) {
+		call_failed(c, &req->err);
+		return;
+	}
+	c->begun = true;
+	sched_timer_stop(&c->deadline);
+	more = print_batch(c, req->batch);
+	store_batch_free(req->batch);
+	req->batch = NULL;
+	out_flush(&c->out);
+	if (!more || c->stopped || !out_ok(&c->out)) {
+		call_end(c, CLI_OK);
+	} else {
+		call_submit(c);
+	}
+}
+
+/* Watches one key (KEY), all keys below one (DIR/), or the whole tree. */
+static struct store_watch *open_watch(struct call *c)
+{
+	struct store_watch_params p = {.after = c->args->index};
+
+	if (c->key.n > 0 && c->key.p[c->key.n - 1] != '/') {
+		p.key = c->key;
+	} else {
+		p.dir = c->key;
+	}
+	return store_watch_open(c->store, &p);
+}
+
+bool call_submit_watch(struct call *c, struct kv_err *err)
+{
+	if (c->watch == NULL) {
+		c->watch = open_watch(c);
+	}
+	c->next = (struct store_next){.cb = next_cb};
+	if (store_watch_next(c->watch, &c->next) != KV_OK) {
+		*err = c->next.err;
+		return false;
+	}
+	c->outstanding = &c->next.req;
+	return true;
+}
