@@ -1,5 +1,5 @@
-/* consul_loop.h: what consul_http.c, consul_loop.c, consul_address.c and
- * consul_admit.c call of each other. */
+/* consul_loop.h: what consul_http.c, consul_transfer.c, consul_silence.c,
+ * consul_loop.c, consul_address.c and consul_admit.c call of each other. */
 #ifndef KV_CONSUL_LOOP_H
 #define KV_CONSUL_LOOP_H
 
@@ -57,8 +57,16 @@ void address_failed(struct http_call *call, CURLcode rc);
 /* Frees what address_submit has added to the call. */
 void address_release(struct http_call *call);
 
-/* curl has got the attempt. */
+/* Sets up call->easy. A failure is left in call->data_status. */
+void http_set_options(struct http_call *call);
+/* The time for a lookup, and for connecting: each server gets an equal part. */
+uint64_t http_connect_ms(const struct http_client *c);
+
+/* curl has got the attempt: starts the timer that ends a silent call. */
 void http_submitted(struct http_call *call);
+/* Notes that bytes were sent or received. */
+void http_note_moved(struct http_call *call);
+
 /* Starts an attempt. When that fails, the call ends later. */
 void http_send(struct http_call *call);
 /* Lets the call fail with its `err` on a later turn of the loop. */
