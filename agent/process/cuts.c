@@ -85,7 +85,7 @@ struct agent_route *agent_find_running(struct agent *a, const char *name)
 	return r != NULL && agent_way_back(r) != NULL ? agent_way_back(r) : r;
 }
 
-static enum mark_way way_of(const struct state_cut *row)
+static enum way_back_state way_of(const struct state_cut *row)
 {
 	if (state_cut_is_forgotten(row)) {
 		return MARK_FORGOTTEN;

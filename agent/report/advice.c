@@ -87,7 +87,7 @@ static bool is_zookeeper(const char *uri)
 	       slice_starts(slice_str(uri), slice_str("zks:"));
 }
 
-/* `lost` is needed only with WAY_HAS_REPLACED. */
+/* `lost` is needed only with FACT_HAS_REPLACED. */
 static json_t *advice_json(struct situation s, const struct lost_values *lost,
 			   const char *source_uri, const char *target_uri)
 {
@@ -99,7 +99,7 @@ static json_t *advice_json(struct situation s, const struct lost_values *lost,
 
 	if (is_zookeeper(s.reason == WAIT_FAILED_BACK ? target_uri
 						      : source_uri)) {
-		s.facts |= WAY_REJOINS_ZOOKEEPER;
+		s.facts |= FACT_REJOINS_ZOOKEEPER;
 	}
 	/* Otherwise the URIs are unknown, or differ only in their options. */
 	if (strcmp(source, target) != 0) {
@@ -130,7 +130,7 @@ static void set_advice(json_t *route, const struct situation *s)
 
 /* ---- the situation ---- */
 
-static void note(struct situation *s, enum way_fact fact, bool holds)
+static void note(struct situation *s, enum advice_fact fact, bool holds)
 {
 	if (holds) {
 		s->facts |= (unsigned)fact;
@@ -157,8 +157,8 @@ static json_t *note_replaced(struct situation *s, const json_t *route)
 		return NULL;
 	}
 	files = report_files_of_loss(json_object_get(route, "replaced"));
-	note(s, WAY_HAS_REPLACED, json_array_size(files) > 0);
-	note(s, WAY_SAVED_ELSEWHERE,
+	note(s, FACT_HAS_REPLACED, json_array_size(files) > 0);
+	note(s, FACT_SAVED_ELSEWHERE,
 	     has_ha && report_count_values(files) <
 			   json_number_of(route, "hold_saved"));
 	return files;
@@ -177,11 +177,11 @@ static struct situation situation_of(const json_t *route)
 		s.reason = WAIT_NONE; /* a way has been chosen */
 	}
 
-	note(&s, WAY_FOLLOWS, true);
-	note(&s, WAY_HAS_HOLD_ID, s.hold[0] != '\0');
-	note(&s, WAY_IS_PAUSED,
+	note(&s, FACT_FOLLOWS, true);
+	note(&s, FACT_HAS_HOLD_ID, s.hold[0] != '\0');
+	note(&s, FACT_IS_PAUSED,
 	     json_is_object(json_object_get(route, "paused")));
-	note(&s, WAY_IS_STANDBY, part_is(route, "ha", "role", "standby"));
+	note(&s, FACT_IS_STANDBY, part_is(route, "ha", "role", "standby"));
 	return s;
 }
 
@@ -261,7 +261,7 @@ static char *find_obstacle(const struct agent_route *r, enum wait_reason reason)
 static void note_obstacle(struct situation *s, const char *obstacle)
 {
 	s->obstacle = obstacle;
-	note(s, WAY_CANNOT_REJOIN, obstacle != NULL);
+	note(s, FACT_CANNOT_REJOIN, obstacle != NULL);
 }
 
 /* Adds what only the process that runs the route knows. */
@@ -278,16 +278,16 @@ static json_t *advice_of_route(struct situation s, const json_t *route,
 	if (s.reason == WAIT_SOURCE_WENT_BACK && refill_is_outdated(r)) {
 		s.reason = WAIT_SOURCE_REJOINED;
 	}
-	note(&s, WAY_SIBLING_RESUMED,
+	note(&s, FACT_SIBLING_RESUMED,
 	     s.reason == WAIT_SOURCE_WENT_BACK && has_sibling_resumed(r, &st));
-	note(&s, WAY_IS_REFILLED, refill_is_redundant(r));
-	note(&s, WAY_HAS_DELETED,
+	note(&s, FACT_IS_REFILLED, refill_is_redundant(r));
+	note(&s, FACT_HAS_DELETED,
 	     s.reason == WAIT_DELETES_HELD && has_deleted_lately(r));
 	s.base = agent_base_name(r->agent, r->conf.name);
-	note(&s, WAY_CAN_FAIL_OVER, can_fail_over(r));
+	note(&s, FACT_CAN_FAIL_OVER, can_fail_over(r));
 	note_obstacle(&s, obstacle);
-	note(&s, WAY_HAS_CONFIG, r->agent->p.reload);
-	note(&s, WAY_IS_REVERSE, r->conf.way_back);
+	note(&s, FACT_HAS_CONFIG, r->agent->p.reload);
+	note(&s, FACT_IS_REVERSE, r->conf.way_back);
 	advice = advice_json(s, &lost, agent_uri(r, AGENT_SOURCE),
 			     agent_uri(r, AGENT_TARGET));
 	json_decref(lost.files);
@@ -300,7 +300,7 @@ void advice_from_agent(json_t *route, const struct agent_route *r)
 	struct situation s = situation_of(route);
 
 	if (wait_is_loss(s.reason) && json_number_of(route, "keys") > 0) {
-		note(&s, WAY_CAN_REFILL, refill_check_route(r, NULL) == KV_OK);
+		note(&s, FACT_CAN_REFILL, refill_check_route(r, NULL) == KV_OK);
 	}
 	(void)json_object_set_new(
 	    route, "advice",
@@ -315,12 +315,12 @@ static void note_flaws_of_copy(struct situation *s, const struct agent_route *r,
 			  !store_carries_attrs(r->source);
 	bool drops_attrs = drops_acls || st->dropped.n > 0;
 
-	note(s, WAY_HAS_UNOWNED_KEYS,
+	note(s, FACT_HAS_UNOWNED_KEYS,
 	     st->unowned != NULL || r->conf.delete_policy == CONF_DELETE_NEVER);
-	note(s, WAY_DROPS_LEASES,
+	note(s, FACT_DROPS_LEASES,
 	     r->conf.leases == CONF_LEASES_DROP && store_has_leases(r->source));
-	note(s, WAY_DROPS_ATTRS, drops_attrs);
-	note(s, WAY_INHERITS_ACLS,
+	note(s, FACT_DROPS_ATTRS, drops_attrs);
+	note(s, FACT_INHERITS_ACLS,
 	     drops_attrs && command_needs_inherited_acls(r->conf.source));
 }
 
@@ -348,7 +348,7 @@ json_t *advice_for_pass(const struct agent_route *r, enum wait_reason reason)
 	s.copy_back = arguments;
 	s.unowned = unowned;
 	/* After a switch, the marks refuse a copy to the primary. */
-	note(&s, WAY_CAN_REFILL,
+	note(&s, FACT_CAN_REFILL,
 	     refill_check_route(r, NULL) == KV_OK && !r->conf.way_back &&
 		 !agent_primary(r, &primary));
 	note_flaws_of_copy(&s, r, &st);
@@ -407,9 +407,9 @@ void advice_from_file(json_t *route, const struct report_file *f)
 	struct situation s = situation_of(route);
 	char *options = kv_asprintf(" -c FILE%s", suggest_switch_options());
 
-	note(&s, WAY_HAS_CONFIG, f->conf != NULL);
-	note(&s, WAY_HAS_NO_AGENT, !f->in_use);
-	note(&s, WAY_CAN_FAIL_OVER,
+	note(&s, FACT_HAS_CONFIG, f->conf != NULL);
+	note(&s, FACT_HAS_NO_AGENT, !f->in_use);
+	note(&s, FACT_CAN_FAIL_OVER,
 	     !f->in_use && is_between_servers(f->conf, s.route));
 	if (has_overlapping_target(f->conf, s.route)) {
 		note_obstacle(&s, UNTIL_UNSHARED);

@@ -200,7 +200,7 @@ static void add_primary(json_t *object, const struct report_status *s)
 		      p->side == MARK_SOURCE ? "source" : "target");
 	json_add_text(part, "store",
 		      p->side == MARK_SOURCE ? s->source : s->target);
-	json_add_text(part, "way_back", mark_way_name(p->way));
+	json_add_text(part, "way_back", way_back_state_name(p->way));
 	add_number(part, "since_ms", p->since_ms);
 	add_number(part, "generation", p->generation);
 	json_add_text(part, "unmarked", p->unmarked);

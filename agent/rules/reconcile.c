@@ -544,7 +544,8 @@ static bool has_client_gone(const struct reconcile_in *in)
 static struct reconcile_out decide_after_switch(const struct reconcile_in *in)
 {
 	if (in->obstacle == OBSTACLE_UNFIT) {
-		bool adopts = in->way != WAY_FORWARD && is_there_already(in);
+		bool adopts =
+		    in->direction != RUNS_FORWARD && is_there_already(in);
 
 		return adopts ? decide_equal(in) : decide_mirror(in);
 	}
@@ -554,7 +555,7 @@ static struct reconcile_out decide_after_switch(const struct reconcile_in *in)
 	if (is_left_alone(in) && !has_client_gone(in)) {
 		return verdict(RECONCILE_NOTHING, STATE_ROW_LEFT);
 	}
-	if (in->way == WAY_BACK_TO_ZOOKEEPER && !in->target.present &&
+	if (in->direction == RUNS_BACK_TO_ZOOKEEPER && !in->target.present &&
 	    is_mirrored(in)) {
 		return write_verdict(in, RECONCILE_PUT);
 	}
@@ -567,7 +568,7 @@ static struct reconcile_out decide_one_way(const struct reconcile_in *in)
 	if (is_stale_read(in)) {
 		return verdict(RECONCILE_NOTHING, row_kind(in));
 	}
-	if (in->way == WAY_FORWARD && row_kind(in) != STATE_ROW_LEFT) {
+	if (in->direction == RUNS_FORWARD && row_kind(in) != STATE_ROW_LEFT) {
 		return decide_mirror(in);
 	}
 	return decide_after_switch(in);

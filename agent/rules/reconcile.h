@@ -67,12 +67,12 @@ enum reconcile_obstacle {
 
 /* Has the route taken over from the other direction, in a cutover or failover?
  */
-enum reconcile_way {
-	WAY_FORWARD,
-	WAY_BACK, /* it adopts an equal value even if it could not write it */
+enum reconcile_direction {
+	RUNS_FORWARD,
+	RUNS_BACK, /* it adopts an equal value even if it could not write it */
 	/* The same, and a missing key is no conflict: the old store removes its
 	 * containers and TTL znodes by itself. */
-	WAY_BACK_TO_ZOOKEEPER
+	RUNS_BACK_TO_ZOOKEEPER
 };
 
 /* Is the route one of a pair? Then this says who wins if both sides have
@@ -143,7 +143,7 @@ struct reconcile_in {
 	bool spares_clients;
 
 	/* ---- all zero for a plain mirror */
-	enum reconcile_way way;
+	enum reconcile_direction direction;
 	enum reconcile_share share;
 	enum reconcile_pair pair;
 

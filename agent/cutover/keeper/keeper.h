@@ -17,7 +17,7 @@
 
 struct primary_status {
 	enum mark_side side; /* of ROUTE, not of ROUTE-back */
-	enum mark_way way;
+	enum way_back_state way;
 	uint64_t since_ms;
 	uint64_t generation;
 	/* Why the primary store has no readable mark, so that only the state

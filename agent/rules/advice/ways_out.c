@@ -9,39 +9,39 @@
 #define RESUME "kvmirror ctl resume {route}{options}"
 #define RELEASE_STEPS \
 	{{"kvmirror ctl release {route} --hold {hold}{options}", 0}, \
-	 {RESUME, WAY_IS_PAUSED}}
+	 {RESUME, FACT_IS_PAUSED}}
 
 #define FAIL_OVER "kvmirror failover {base}{back}{switch}"
 #define BRING_BACK_STEPS(command) \
-	{"kvmirror " command " --dry-run", WAY_HAS_REPLACED}, \
+	{"kvmirror " command " --dry-run", FACT_HAS_REPLACED}, \
 	{"Bring back these values from before the loss. Add --exclude for keys " \
-	 "whose present values are right.", WAY_HAS_REPLACED}, \
-	{"kvmirror " command, WAY_HAS_REPLACED}
+	 "whose present values are right.", FACT_HAS_REPLACED}, \
+	{"kvmirror " command, FACT_HAS_REPLACED}
 #define STILL_MISSING \
 	{"The values that another agent has replaced and saved are still missing.", \
-	 WAY_SAVED_ELSEWHERE}, \
+	 FACT_SAVED_ELSEWHERE}, \
 	{"Keys that went missing before the hold began are gone from both stores. " \
-	 "Restore those that you need from a backup.", WAY_HAS_DELETED}
+	 "Restore those that you need from a backup.", FACT_HAS_DELETED}
 
 static const struct way start_agent = {
 	.name = "start",
 	.when = "If no other agent runs the route, start its service, or run it here",
 	.effect = WAY_OVERWRITES_TARGET,
-	.needs = WAY_HAS_CONFIG,
+	.needs = FACT_HAS_CONFIG,
 	.steps = {{"kvmirror run{switch}", 0}}};
 
 static const struct way repeat_command = {
 	.name = "start",
 	.when = "If the route should go on",
 	.effect = WAY_OVERWRITES_TARGET,
-	.unless = WAY_HAS_CONFIG,
+	.unless = FACT_HAS_CONFIG,
 	.steps = {{"Start its sync or its service again. If the route is held, "
 		   "that shows what you can do.", 0}}};
 
 static const struct way preview_failover = {
 	.name = "preview",
 	.when = "If {source} is lost, preview a failover to {target}",
-	.needs = WAY_CAN_FAIL_OVER,
+	.needs = FACT_CAN_FAIL_OVER,
 	.steps = {{"kvmirror failover {base}{back} --dry-run{switch}", 0}}};
 
 static const struct way resume = {
@@ -53,22 +53,22 @@ static const struct way resume = {
 static const struct way ask_other_agent = {
 	.name = "other_agent",
 	.when = "If {source} lost data, first find the values that another agent has saved",
-	.needs = WAY_SAVED_ELSEWHERE,
+	.needs = FACT_SAVED_ELSEWHERE,
 	.steps = {{"Run `kvmirror status {route}` on the other agents' hosts. "
 		   "Take a way out where they are, and bring back those of each agent.", 0}}};
 
 static const struct way fail_over = {
 	.name = "failover",
 	.when = "If {source} lost data, and applications can move to {target}",
-	.needs = WAY_CAN_FAIL_OVER,
-	.unless = WAY_HAS_REPLACED,
+	.needs = FACT_CAN_FAIL_OVER,
+	.unless = FACT_HAS_REPLACED,
 	.steps = {{FAIL_OVER, 0}, STILL_MISSING}};
 
 static const struct way fail_over_and_bring_back = {
 	.name = "failover",
 	.when = "If {source} lost data, and applications can move to {target}",
 	.effect = WAY_OVERWRITES_TARGET,
-	.needs = WAY_CAN_FAIL_OVER | WAY_HAS_REPLACED,
+	.needs = FACT_CAN_FAIL_OVER | FACT_HAS_REPLACED,
 	.steps = {{FAIL_OVER, 0},
 		  BRING_BACK_STEPS("{saved_to_target}"),
 		  {"Only now start the applications on {target}.", 0}}};
@@ -78,21 +78,21 @@ static const struct way fail_over_and_bring_back = {
 #define REFILL_STEPS \
 	{"kvmirror refill {route} --dry-run{options}", 0}, \
 	{"kvmirror refill {route}{options}", 0}, \
-	{RESUME, WAY_IS_PAUSED}
+	{RESUME, FACT_IS_PAUSED}
 
 static const struct way refill_all = {
 	.name = "refill",
 	.when = IF_REFILL,
 	.effect = WAY_OVERWRITES_SOURCE,
-	.needs = WAY_CAN_REFILL | WAY_FOLLOWS,
-	.unless = WAY_IS_REFILLED,
+	.needs = FACT_CAN_REFILL | FACT_FOLLOWS,
+	.unless = FACT_IS_REFILLED,
 	.steps = {STOP_APPLICATIONS, REFILL_STEPS}};
 
 static const struct way refill_missing = {
 	.name = "refill",
 	.when = IF_REFILL,
 	.effect = WAY_OVERWRITES_SOURCE,
-	.needs = WAY_CAN_REFILL | WAY_FOLLOWS,
+	.needs = FACT_CAN_REFILL | FACT_FOLLOWS,
 	.steps = {REFILL_STEPS, BRING_BACK_STEPS("{saved_to_source}"), STILL_MISSING}};
 
 /* A single `sync` has no agent. The dry run is always there, because other
@@ -101,37 +101,37 @@ static const struct way copy_back = {
 	.name = "refill",
 	.when = IF_REFILL,
 	.effect = WAY_OVERWRITES_SOURCE,
-	.needs = WAY_CAN_REFILL,
-	.unless = WAY_FOLLOWS,
+	.needs = FACT_CAN_REFILL,
+	.unless = FACT_FOLLOWS,
 	.steps = {STOP_APPLICATIONS,
 		  {"New znodes get the ACL of their parent. Create protected parents first, "
-		   "or everybody can read them.", WAY_INHERITS_ACLS},
+		   "or everybody can read them.", FACT_INHERITS_ACLS},
 		  {"kvmirror sync {copy_back} --dry-run", 0},
 		  {"Check that list before you go on. The target has keys that the route "
-		   "does not own{unowned}. Add --exclude for them.", WAY_HAS_UNOWNED_KEYS},
+		   "does not own{unowned}. Add --exclude for them.", FACT_HAS_UNOWNED_KEYS},
 		  {"kvmirror sync {copy_back}", 0},
 		  BRING_BACK_STEPS("{saved_to_source}"),
 		  STILL_MISSING,
-		  {"Keys come back without their own ACLs or flags. Set those again.", WAY_DROPS_ATTRS},
+		  {"Keys come back without their own ACLs or flags. Set those again.", FACT_DROPS_ATTRS},
 		  {"Delete any locks and registrations that came back: without their "
-		   "leases, they never expire.", WAY_DROPS_LEASES},
+		   "leases, they never expire.", FACT_DROPS_LEASES},
 		  {"Start the applications, unless a copy has failed, or the route still waits.", 0}}};
 
 static const struct way repair_source = {
 	.name = "repair",
 	.when = "If {source} lost data that you have elsewhere",
 	.effect = WAY_OVERWRITES_SOURCE,
-	.needs = WAY_FOLLOWS,
-	.unless = WAY_CAN_REFILL,
+	.needs = FACT_FOLLOWS,
+	.unless = FACT_CAN_REFILL,
 	.steps = {{"Restore the keys in {source}. The route notices that "
 		   "within five minutes.", 0},
-		  {RESUME, WAY_IS_PAUSED}}};
+		  {RESUME, FACT_IS_PAUSED}}};
 
 static const struct way release_deletes = {
 	.name = "release",
 	.when = "If the keys were deleted on purpose, delete their copies",
 	.effect = WAY_OVERWRITES_TARGET,
-	.needs = WAY_HAS_HOLD_ID,
+	.needs = FACT_HAS_HOLD_ID,
 	.steps = RELEASE_STEPS};
 
 static const struct way keep_revived = {
@@ -145,14 +145,14 @@ static const struct way accept_source = {
 	.name = "release",
 	.when = "If {source} is right as it is, discard what differs",
 	.effect = WAY_OVERWRITES_TARGET,
-	.needs = WAY_HAS_HOLD_ID,
+	.needs = FACT_HAS_HOLD_ID,
 	.steps = RELEASE_STEPS};
 
 static const struct way accept_rejoined = {
 	.name = "release",
 	.when = "If {source} has the current data again, copy it",
 	.effect = WAY_OVERWRITES_TARGET,
-	.needs = WAY_HAS_HOLD_ID,
+	.needs = FACT_HAS_HOLD_ID,
 	.steps = RELEASE_STEPS};
 
 /* A second refill would undo what applications have written since the first. */
@@ -160,13 +160,13 @@ static const struct way accept_refilled = {
 	.name = "refilled",
 	.when = "If you have already refilled these keys of {source} for another route, copy them",
 	.effect = WAY_OVERWRITES_TARGET,
-	.needs = WAY_HAS_HOLD_ID | WAY_SIBLING_RESUMED,
+	.needs = FACT_HAS_HOLD_ID | FACT_SIBLING_RESUMED,
 	.steps = RELEASE_STEPS};
 
 /* The dry run warns if everybody could read the new znodes. */
 #define REJOIN_STEPS \
-	{"kvmirror failover {base} --rejoin --dry-run{switch}", WAY_REJOINS_ZOOKEEPER}, \
-	{"If that warns about ACLs, do what it says first.", WAY_REJOINS_ZOOKEEPER}, \
+	{"kvmirror failover {base} --rejoin --dry-run{switch}", FACT_REJOINS_ZOOKEEPER}, \
+	{"If that warns about ACLs, do what it says first.", FACT_REJOINS_ZOOKEEPER}, \
 	{"kvmirror failover {base} --rejoin{switch}", 0}
 
 /* A standby may lack the cut row that causes the doubt. */
@@ -174,22 +174,22 @@ static const struct way rejoin_renamed = {
 	.name = "rejoin",
 	.when = "If {source} is the old store, and {target} is up to date, rejoin",
 	.effect = WAY_OVERWRITES_SOURCE,
-	.steps = {{"Run this at the agent that leads the route.", WAY_IS_STANDBY},
+	.steps = {{"Run this at the agent that leads the route.", FACT_IS_STANDBY},
 		  REJOIN_STEPS}};
 
 static const struct way accept_new_source = {
 	.name = "release",
 	.when = "If {source} is not the old store, and its values should win, copy them",
 	.effect = WAY_OVERWRITES_TARGET,
-	.needs = WAY_HAS_HOLD_ID,
+	.needs = FACT_HAS_HOLD_ID,
 	.steps = RELEASE_STEPS};
 
 /* A reverse route never lets its target win. */
 static const struct way let_target_win = {
 	.name = "target_wins",
 	.when = "If {target} may keep its own values, skip such keys",
-	.needs = WAY_HAS_CONFIG,
-	.unless = WAY_IS_REVERSE,
+	.needs = FACT_HAS_CONFIG,
+	.unless = FACT_IS_REVERSE,
 	.steps = {{"Set `conflict: target-wins` in the configuration.", 0},
 		  {"kvmirror ctl reload{options}", 0}}};
 
@@ -238,7 +238,7 @@ static const struct way reconcile = {
 static const struct way ask_agent = {
 	.name = "start",
 	.when = "If you do not know why it failed over, start the agent, and run `status` again",
-	.needs = WAY_HAS_NO_AGENT,
+	.needs = FACT_HAS_NO_AGENT,
 	.steps = {{"kvmirror run{switch}", 0}}};
 
 static const struct way end_rehearsal = {
@@ -252,7 +252,7 @@ static const struct way rejoin_source = {
 	.when = "If the applications use {target}, and {source} is back",
 	.effect = WAY_OVERWRITES_SOURCE,
 	.steps = {REJOIN_STEPS,
-		  {"That is refused {obstacle}.", WAY_CANNOT_REJOIN}}};
+		  {"That is refused {obstacle}.", FACT_CANNOT_REJOIN}}};
 
 static const struct way rejoin_target = {
 	.name = "rejoin",
@@ -396,5 +396,5 @@ bool way_step_is_command(const struct way_step *step)
 
 bool way_step_is_for_each_file(const struct way_step *step)
 {
-	return way_step_is_command(step) && step->needs == WAY_HAS_REPLACED;
+	return way_step_is_command(step) && step->needs == FACT_HAS_REPLACED;
 }

@@ -11,35 +11,35 @@
 #define WAY_STEPS_MAX 13
 
 /* What a way or one of its steps can depend on. */
-enum way_fact {
-	WAY_CAN_FAIL_OVER = 1 << 0,
-	WAY_CAN_REFILL = 1 << 1,
-	WAY_HAS_CONFIG = 1 << 2,
-	WAY_HAS_HOLD_ID = 1 << 3,
-	WAY_HAS_UNOWNED_KEYS = 1 << 4, /* at the target */
-	WAY_IS_PAUSED = 1 << 5,
-	WAY_IS_REVERSE = 1 << 6, /* the route is ROUTE-back */
-	WAY_IS_STANDBY = 1 << 7,
-	WAY_FOLLOWS = 1 << 8, /* it is not a single `sync` */
-	WAY_DROPS_LEASES = 1 << 9,
-	WAY_DROPS_ATTRS = 1 << 10,
-	WAY_INHERITS_ACLS = 1 << 11, /* the refill does */
+enum advice_fact {
+	FACT_CAN_FAIL_OVER = 1 << 0,
+	FACT_CAN_REFILL = 1 << 1,
+	FACT_HAS_CONFIG = 1 << 2,
+	FACT_HAS_HOLD_ID = 1 << 3,
+	FACT_HAS_UNOWNED_KEYS = 1 << 4, /* at the target */
+	FACT_IS_PAUSED = 1 << 5,
+	FACT_IS_REVERSE = 1 << 6, /* the route is ROUTE-back */
+	FACT_IS_STANDBY = 1 << 7,
+	FACT_FOLLOWS = 1 << 8, /* it is not a single `sync` */
+	FACT_DROPS_LEASES = 1 << 9,
+	FACT_DROPS_ATTRS = 1 << 10,
+	FACT_INHERITS_ACLS = 1 << 11, /* the refill does */
 	/* During the hold, the route has replaced values that the source had
 	 * lost. Some are saved on this machine, or at another agent. */
-	WAY_HAS_REPLACED = 1 << 12,
-	WAY_SAVED_ELSEWHERE = 1 << 13,
-	WAY_HAS_NO_AGENT = 1 << 14,
-	WAY_HAS_DELETED = 1 << 15,     /* absent keys, in the last hour */
-	WAY_SIBLING_RESUMED = 1 << 16, /* another route from the source */
-	WAY_CANNOT_REJOIN = 1 << 17,
-	WAY_IS_REFILLED = 1 << 18,	 /* for certain, by another route */
-	WAY_REJOINS_ZOOKEEPER = 1 << 19, /* the old store is one */
-	WAY_ALL_FACTS = (1 << 20) - 1
+	FACT_HAS_REPLACED = 1 << 12,
+	FACT_SAVED_ELSEWHERE = 1 << 13,
+	FACT_HAS_NO_AGENT = 1 << 14,
+	FACT_HAS_DELETED = 1 << 15,	/* absent keys, in the last hour */
+	FACT_SIBLING_RESUMED = 1 << 16, /* another route from the source */
+	FACT_CANNOT_REJOIN = 1 << 17,
+	FACT_IS_REFILLED = 1 << 18,	  /* for certain, by another route */
+	FACT_REJOINS_ZOOKEEPER = 1 << 19, /* the old store is one */
+	ALL_FACTS = (1 << 20) - 1
 };
 
 struct situation {
 	enum wait_reason reason;
-	unsigned facts; /* of enum way_fact */
+	unsigned facts; /* of enum advice_fact */
 	const char *route;
 	const char *base;	     /* ROUTE of a ROUTE-back; NULL: `route` */
 	const char *source, *target; /* short names; NULL: "the source" */
@@ -47,7 +47,7 @@ struct situation {
 	const char *copy_back; /* the arguments of `sync`, see copy_back.h */
 	const char *unowned;   /* ", such as KEY", or NULL */
 	const char
-	    *obstacle; /* of WAY_CANNOT_REJOIN: "until ..." or "because ..." */
+	    *obstacle; /* of FACT_CANNOT_REJOIN: "until ..." or "because ..." */
 	/* For way_step_is_for_each_file(): what follows `kvmirror` to bring
 	 * back the values of one file. */
 	const char *saved_to_source, *saved_to_target;
@@ -63,7 +63,7 @@ enum way_effect {
 
 struct way_step {
 	const char *text; /* a command to paste, or a sentence */
-	unsigned needs;	  /* of enum way_fact: all of these */
+	unsigned needs;	  /* of enum advice_fact: all of these */
 };
 
 /* Its texts have {placeholders}: see way_expand(). */
@@ -92,7 +92,7 @@ enum wait_reason wait_reason_of_deletes(const struct state_hold *hold);
 size_t ways_out(const struct situation *s, const struct way *found[WAYS_MAX]);
 bool way_step_applies(const struct way_step *step, const struct situation *s);
 bool way_step_is_command(const struct way_step *step);
-/* Is it repeated for each file of WAY_HAS_REPLACED? */
+/* Is it repeated for each file of FACT_HAS_REPLACED? */
 bool way_step_is_for_each_file(const struct way_step *step);
 
 /* ---- ways_text.c: each returns a new string ---- */

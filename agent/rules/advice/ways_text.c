@@ -37,7 +37,7 @@ char *way_expand(const char *text, const struct situation *s)
 	const struct placeholder all[] = {
 	    {"{route}", LONG_ROUTE_WORD(s->route)},
 	    {"{base}", LONG_ROUTE_WORD(or_else(s->base, s->route))},
-	    {"{back}", (s->facts & WAY_IS_REVERSE) != 0 ? " --back" : ""},
+	    {"{back}", (s->facts & FACT_IS_REVERSE) != 0 ? " --back" : ""},
 	    {"{source}", or_else(s->source, "the source")},
 	    {"{target}", or_else(s->target, "the target")},
 	    {"{unowned}", or_else(s->unowned, "")},

@@ -16,7 +16,7 @@ static inline enum mark_side mark_other(enum mark_side side)
 }
 
 /* Are changes copied back to the old store? */
-enum mark_way {
+enum way_back_state {
 	MARK_RUNNING, /* after a cutover or a rejoin */
 	MARK_WAITING, /* after a failover, until the old store rejoins */
 	MARK_FINISHED,
@@ -44,7 +44,7 @@ struct mark {
 	/* Of --forget: time_ms of the switch that it has undone; 0: unknown. */
 	uint64_t undone_ms;
 	uint64_t index; /* of the old store at the switch; 0: unknown */
-	enum mark_way way;
+	enum way_back_state way;
 	/* A failover from a healthy store: probably a rehearsal. Only advice
 	 * uses it. */
 	bool is_forced;

@@ -62,14 +62,14 @@ static bool spares_clients(const struct route_env *env)
 	return is_restore || !store_has_leases(env->source);
 }
 
-static enum reconcile_way way_of(const struct route_env *env)
+static enum reconcile_direction direction_of(const struct route_env *env)
 {
 	if (env->conf->way_back &&
 	    store_capabilities(env->target)->hierarchical) {
-		return WAY_BACK_TO_ZOOKEEPER;
+		return RUNS_BACK_TO_ZOOKEEPER;
 	}
-	return env->conf->way_back || env->adopt != NULL ? WAY_BACK
-							 : WAY_FORWARD;
+	return env->conf->way_back || env->adopt != NULL ? RUNS_BACK
+							 : RUNS_FORWARD;
 }
 
 static enum reconcile_pair pair_of(const struct route_env *env)
@@ -106,7 +106,7 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 	    .source_history = env->history.source,
 	    .target_history = env->history.target,
 	    .keep_leases = env->conf->leases == CONF_LEASES_KEEP,
-	    .way = way_of(env),
+	    .direction = direction_of(env),
 	    .spares_clients = spares_clients(env),
 	    .conflict = env->conf->conflict,
 	    .delete_policy = delete_policy_of(env, read),

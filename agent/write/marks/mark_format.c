@@ -9,7 +9,7 @@
 #include "store/base/files/path.h"
 #include "store/base/hash.h"
 
-const char *mark_way_name(enum mark_way way)
+const char *way_back_state_name(enum way_back_state way)
 {
 	static const char *const names[] = {"running", "waiting", "finished",
 					    "pending", "forgotten"};
@@ -152,7 +152,7 @@ char *mark_add_to_group(const char *group, const char *route,
 /* After a switch, the old store itself has a notice for agents that reach it by
  * another address. But after a failover it may be dead. */
 const struct store *mark_alias_for(const struct marks *m, enum mark_side old,
-				   enum mark_kind kind, enum mark_way way)
+				   enum mark_kind kind, enum way_back_state way)
 {
 	if (m->find_alias == NULL || kind != MARK_PRIMARY ||
 	    way != MARK_WAITING) {
@@ -184,7 +184,7 @@ char *mark_format(const struct marks *m, enum mark_side side,
 	    "prefix", json_object_get(own, "prefix"), "generation",
 	    (json_int_t)mark->generation, "time_ms", (json_int_t)mark->time_ms,
 	    "index", (json_int_t)mark->index, "way_back",
-	    mark_way_name(mark->way), "by", valid_part(mark->by),
+	    way_back_state_name(mark->way), "by", valid_part(mark->by),
 	    other_member[mark->kind], from);
 	const struct store *alias =
 	    mark_alias_for(m, old, mark->kind, mark->way);

@@ -19,6 +19,7 @@ json_t *mark_describe(const struct store *tree, const char *identity);
 /* The old store under another address, if such a mark names that too; else
  * NULL. */
 const struct store *mark_alias_for(const struct marks *m, enum mark_side old,
-				   enum mark_kind kind, enum mark_way way);
+				   enum mark_kind kind,
+				   enum way_back_state way);
 
 #endif /* KV_MARK_FORMAT_INT_H */

@@ -122,7 +122,7 @@ void mark_set_first(struct mark *mark, const char *route)
 	}
 }
 
-static enum mark_way way_of(const json_t *mark, enum mark_kind kind)
+static enum way_back_state way_of(const json_t *mark, enum mark_kind kind)
 {
 	const char *word = text_of(mark, "way_back");
 

@@ -25,7 +25,7 @@
 /* So long after a route has asked for the marks, it may act on the answer. */
 #define MARKS_TRUST_MS 2000
 
-const char *mark_way_name(enum mark_way way);
+const char *way_back_state_name(enum way_back_state way);
 
 /* Where the marks of two trees are. The owner fills it in, by mark_side. */
 struct marks {

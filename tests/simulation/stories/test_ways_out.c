@@ -609,7 +609,7 @@ static void expect_trials_of(enum wait_reason reason)
 	const struct way *ways[WAYS_MAX];
 	size_t total = 0;
 
-	for (s.facts = 0; s.facts <= WAY_ALL_FACTS; s.facts++) {
+	for (s.facts = 0; s.facts <= ALL_FACTS; s.facts++) {
 		size_t n = ways_out(&s, ways);
 
 		for (size_t i = 0; i < n; i++) {

@@ -215,12 +215,12 @@ static unsigned pick(unsigned n)
 }
 
 /* `special` is the way that this sort of mark has beside the usual three. */
-static struct mark any_mark(enum mark_way special)
+static struct mark any_mark(enum way_back_state special)
 {
 	unsigned way = pick(4);
 	uint64_t generation = 1 + pick(GENERATIONS);
 	struct mark mark =
-	    MARK(generation, way == 3 ? special : (enum mark_way)way);
+	    MARK(generation, way == 3 ? special : (enum way_back_state)way);
 
 	return pick(2) == 0 ? mark : (struct mark){0};
 }
@@ -292,7 +292,7 @@ static int rank(const struct mark *m)
 	return m->there ? (int)m->generation : -1;
 }
 
-static int rank_if(const struct mark *m, enum mark_way way)
+static int rank_if(const struct mark *m, enum way_back_state way)
 {
 	return m->way == way ? rank(m) : -1;
 }

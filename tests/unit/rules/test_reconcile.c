@@ -29,7 +29,7 @@ struct row_case {
 	enum conf_drift drift;
 	bool new_source, new_target, uncarried;
 	enum reconcile_share share;
-	enum reconcile_way way;
+	enum reconcile_direction direction;
 	/* expected */
 	enum reconcile_verdict verdict;
 	bool is_conflict;
@@ -754,7 +754,7 @@ static const struct row_case table[] = {
      .source_at = 5,
      .target = 'a',
      .uncarried = true,
-     .way = WAY_BACK,
+     .direction = RUNS_BACK,
      .verdict = RECONCILE_ADOPT,
      .kind = O},
     {.what = "an expired znode",
@@ -763,7 +763,7 @@ static const struct row_case table[] = {
      .row = O,
      .row_value = 'a',
      .row_index = 5,
-     .way = WAY_BACK_TO_ZOOKEEPER,
+     .direction = RUNS_BACK_TO_ZOOKEEPER,
      .verdict = RECONCILE_PUT,
      .kind = O},
     /* a shared target */
@@ -852,7 +852,7 @@ static struct reconcile_out decide(const struct row_case *c)
 	    .target_history = c->new_target ? HISTORY_REPLACED : HISTORY_SAME,
 	    .obstacle = c->uncarried ? OBSTACLE_UNFIT : OBSTACLE_NONE,
 	    .share = c->share,
-	    .way = c->way,
+	    .direction = c->direction,
 	    .conflict = c->conflict,
 	    .delete_policy = c->delete_policy,
 	    .drift = c->drift};

@@ -103,7 +103,7 @@ static char *written_by(const char *source, const char *target)
 	return text;
 }
 
-static void assert_found_version_1(enum mark_way way)
+static void assert_found_version_1(enum way_back_state way)
 {
 	assert_int_equal(found.generation, 12);
 	assert_int_equal(found.time_ms, 11);
