@@ -239,6 +239,12 @@ static void begin_recall(struct survey *s)
 	submit(s, recall_work);
 }
 
+/* Does the round still use the reference of an earlier one? */
+static bool has_kept_reference(const struct survey_round *r)
+{
+	return r->references == 0;
+}
+
 /* False: there is no other. */
 static bool try_next_reference(struct survey *s)
 {
@@ -336,13 +342,14 @@ static void step_answers(struct survey *s)
 	}
 	/* What a kept reference knows may be out of date, so it judges nobody.
 	 */
-	if (r->references == 0 && agreement_finds_several(s->servers, s->n)) {
+	if (has_kept_reference(r) &&
+	    agreement_finds_several(s->servers, s->n)) {
 		begin_recall(s);
 		return;
 	}
 	agreement =
 	    agreement_judge(s->servers, s->n, reference_basis(&r->reference));
-	if (r->references == 0 && agreement == AGREEMENT_ONLY_STRAYS) {
+	if (has_kept_reference(r) && agreement == AGREEMENT_ONLY_STRAYS) {
 		begin_recall(s);
 		return;
 	}

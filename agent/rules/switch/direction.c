@@ -149,15 +149,21 @@ static bool is_void(const struct direction_in *in, const struct mark *m)
 
 /* With `ha`, --forget is a switch to the source. No other switch has a way back
  * that runs from no index. */
+static bool is_forget_with_ha(const struct decision *d)
+{
+	return d->mark->there && d->side == MARK_SOURCE &&
+	       d->mark->way == MARK_RUNNING && d->mark->index == 0;
+}
+
+/* The generation of the last decision if that was a --forget, or else 0. */
 static uint64_t last_forget(const struct direction_in *in)
 {
 	struct decision last = last_decision(in);
-	bool is_outranking = last.mark->there && last.side == MARK_SOURCE &&
-			     last.mark->way == MARK_RUNNING &&
-			     last.mark->index == 0;
 
-	return is_forgotten(last.mark) || is_outranking ? last.mark->generation
-							: 0;
+	if (is_forgotten(last.mark) || is_forget_with_ha(&last)) {
+		return last.mark->generation;
+	}
+	return 0;
 }
 
 /* ---- which direction runs ---- */
