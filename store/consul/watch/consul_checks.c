@@ -56,7 +56,7 @@ void delete_probe_done(struct consul_watch *cw)
 	if (cw->plan_n > 1) {
 		qsort_r(cw->plan, cw->plan_n, sizeof *cw->plan, by_index, cw);
 	}
-	cw->found_to = cw->target;
+	cw->found_to = cw->round_index;
 	cw->has_indexes = false;
 	cw->mostly_changed = cw->plan_n > cw->known.n / 2;
 	cw->took_ms = now - cw->began_ms;
@@ -80,7 +80,7 @@ static void end_checks(struct consul_watch *cw)
 	cw->known = cw->fresh;
 	cw->fresh = (struct consul_names){0};
 	cw->announce_gone = cw->gone_n > 0;
-	if (cw->gone_n > 0 && cw->target == cw->found_to) {
+	if (cw->gone_n > 0 && cw->round_index == cw->found_to) {
 		watch_fail_lost(cw,
 				"keys are gone, and the index did not change",
 				plan_key(cw, &cw->plan[0]));
@@ -151,7 +151,8 @@ static const char *check_known(const struct consul_watch *cw, uint64_t was,
 static bool take_bad_name(struct consul_watch *cw, const struct consul_item *it)
 {
 	struct consul_name *name = &cw->fresh.names[it->pos];
-	bool is_new = name->index != NAME_HIDDEN && cw->target > cw->found_to;
+	bool is_new =
+	    name->index != NAME_HIDDEN && cw->round_index > cw->found_to;
 
 	if (it->refused && !is_new) {
 		/* A scan may have read it by prefix, so it counts as hidden
@@ -159,7 +160,7 @@ static bool take_bad_name(struct consul_watch *cw, const struct consul_item *it)
 		return true;
 	}
 	name->index = NAME_HIDDEN;
-	if (is_new && !add_row(cw, cw->target, it->pos, ROW_PUT)) {
+	if (is_new && !add_row(cw, cw->round_index, it->pos, ROW_PUT)) {
 		watch_fail_memory(cw);
 		return false;
 	}
@@ -209,14 +210,14 @@ static bool take_listed(struct consul_watch *cw, const struct consul_item *it)
 		return true;
 	}
 	at = it->index;
-	if (at > cw->target) {
+	if (at > cw->round_index) {
 		/* The key changed after the index that this round stands for.
 		 * It is reported with this round's index now, and by the next
 		 * round with its own. */
 		name->index =
-		    made && cw->target == cw->found_to ? NAME_DEAD : 0;
+		    made && cw->round_index == cw->found_to ? NAME_DEAD : 0;
 		cw->unsure = true;
-		at = cw->target;
+		at = cw->round_index;
 	}
 	if (at > cw->found_to && !add_row(cw, at, it->pos, ROW_PUT)) {
 		watch_fail_memory(cw);
@@ -239,17 +240,19 @@ static bool take_gone(struct consul_watch *cw, const struct consul_item *it)
 
 	if (it->state == ITEM_MISSING) {
 		cw->gone_n++;
-		ok = add_row(cw, cw->target, it->pos, ROW_GONE);
+		ok = add_row(cw, cw->round_index, it->pos, ROW_GONE);
 	} else if (it->state == ITEM_HIDDEN && cw->one_key) {
 		watch_fail_hidden(cw, it->key);
 		return false;
 	} else if (it->refused) {
 		/* No later round could prove its absence either. If the name
 		 * were kept, the watch would never be settled. */
-		ok = reported || add_row(cw, cw->target, it->pos, ROW_HIDDEN);
+		ok = reported ||
+		     add_row(cw, cw->round_index, it->pos, ROW_HIDDEN);
 	} else if (it->state == ITEM_HIDDEN) {
 		ok = watch_keep_known(cw, it->key, NAME_HIDDEN) &&
-		     (reported || add_row(cw, cw->target, it->pos, ROW_HIDDEN));
+		     (reported ||
+		      add_row(cw, cw->round_index, it->pos, ROW_HIDDEN));
 	} else {
 		/* The key exists again. The next round reports its change, or
 		 * its delete. */

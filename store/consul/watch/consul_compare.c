@@ -339,7 +339,35 @@ static bool has_waited_in_full(const struct consul_watch *cw)
 	return cw->call.wait_ms > 0 && took_ms >= cw->call.wait_ms;
 }
 
-static void on_names(struct http_call *call)
+/* The names are listed, and the round stands for this index. */
+static void compare_at(struct consul_watch *cw, uint64_t index)
+{
+	cw->round_index = index;
+	if (cw->round_index < cw->found_to) {
+		watch_fail_lost(cw, "the index went back", (struct slice){0});
+	} else if (cw->w->known != NULL && !cw->known_read && !cw->one_key) {
+		ask_known(cw);
+	} else {
+		compare(cw);
+	}
+}
+
+/* A forced round has listed the names, without a wait. */
+static void on_forced_names(struct http_call *call)
+{
+	struct consul_watch *cw = call->ctx;
+	uint64_t index;
+
+	if (names_taken(cw, call, &index) != KV_OK) {
+		return;
+	}
+	POINT("consul.names");
+	cw->list_index = index;
+	compare_at(cw, KV_MAX(cw->global, index));
+}
+
+/* The wait for a change has ended. */
+static void on_awaited_names(struct http_call *call)
 {
 	struct consul_watch *cw = call->ctx;
 	bool has_run_out = has_waited_in_full(cw);
@@ -354,15 +382,12 @@ static void on_names(struct http_call *call)
 		return;
 	}
 	cw->list_index = index;
-	if (!cw->forced) {
-		cw->was_interrupted = !has_run_out && index <= cw->found_to;
-	}
+	cw->was_interrupted = !has_run_out && index <= cw->found_to;
 	if (has_run_out && index <= cw->found_to && quiet_is_same(cw)) {
 		quiet_check(cw);
 		return;
 	}
-	if (!cw->forced &&
-	    (index <= cw->found_to || (cw->fresh.n == 0 && cw->known.n > 0))) {
+	if (index <= cw->found_to || (cw->fresh.n == 0 && cw->known.n > 0)) {
 		/* Three cases: the wait has ended without a change; the
 		 * index went back; or all keys are gone. The store's own index
 		 * tells what happened. It also cannot be read when the token
@@ -370,17 +395,10 @@ static void on_names(struct http_call *call)
 		watch_round_start(cw, true);
 		return;
 	}
-	if (!cw->forced && call->code != 200) {
+	if (call->code != 200) {
 		cw->began_ms = sched_now(cw->c->st->sched);
 	}
-	cw->target = KV_MAX(cw->forced ? cw->global : 0, index);
-	if (cw->target < cw->found_to) {
-		watch_fail_lost(cw, "the index went back", (struct slice){0});
-	} else if (cw->w->known != NULL && !cw->known_read && !cw->one_key) {
-		ask_known(cw);
-	} else {
-		compare(cw);
-	}
+	compare_at(cw, index);
 }
 
 static void on_index(struct http_call *call)
@@ -390,7 +408,7 @@ static void on_index(struct http_call *call)
 	if (!watch_take_index(cw, call)) {
 		return;
 	}
-	names_start(cw, false, on_names);
+	names_start(cw, false, on_forced_names);
 }
 
 void watch_round_start(struct consul_watch *cw, bool forced)
@@ -399,7 +417,7 @@ void watch_round_start(struct consul_watch *cw, bool forced)
 	cw->began_ms = sched_now(cw->c->st->sched);
 	cw->began_bytes = cw->c->http->bytes;
 	if (!forced) {
-		names_start(cw, true, on_names);
+		names_start(cw, true, on_awaited_names);
 		return;
 	}
 	watch_index_path(cw, &cw->call);

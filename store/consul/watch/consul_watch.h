@@ -145,8 +145,8 @@ struct consul_watch {
 	 * server with a short max_query_time does that too, so it is no proof.
 	 */
 	bool was_interrupted;
-	uint64_t global; /* the store's index when a forced round began */
-	uint64_t target; /* the index that the round stands for */
+	uint64_t global;      /* the store's index when a forced round began */
+	uint64_t round_index; /* the index that the round stands for */
 	uint64_t began_ms;
 	uint64_t took_ms;
 	uint64_t began_bytes; /* http->bytes when the round began */
