@@ -113,6 +113,13 @@
 	X(EVENTS, KVFILE_EVENTS_OF(""))                                        \
 	X(KEY_EVENTS, KVFILE_EVENTS_OF("l.key = ?1 AND "))
 
+/* The columns of GET, SCAN, WAS, SCAN_PAST, EVENTS and KEY_EVENTS. The value of
+ * a deleted key is NULL. */
+enum { COLUMN_KEY, COLUMN_REVISION, COLUMN_VALUE };
+/* The columns of TIME, and of SPAN. */
+enum { TIME_FIRST_REVISION, TIME_MS };
+enum { SPAN_FLOOR, SPAN_OLDEST_MS, SPAN_NEWEST_MS, SPAN_KEEP_MS };
+
 /* The row of kv_attrs for the key ?1 at revision ?2. */
 #define KVFILE_ATTRS_AT                                           \
 	"key = ?1 AND (until IS NULL OR until > ?2) AND since = " \

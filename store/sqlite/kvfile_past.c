@@ -31,8 +31,8 @@ static int find_time(struct kvfile *f, struct store_event *e)
 
 	query_bind_uint(&q, 1, e->revision);
 	if (query_need_row(&q)) {
-		e->write = query_uint(&q, 0);
-		e->time_ms = query_uint(&q, 1);
+		e->write = query_uint(&q, TIME_FIRST_REVISION);
+		e->time_ms = query_uint(&q, TIME_MS);
 	}
 	return query_close(&q);
 }
@@ -59,9 +59,10 @@ static int read_span(struct kvfile *f, struct span *span, struct kv_err *err)
 	if (!query_need_row(&q)) {
 		return kvfile_fail(f, q.rc, "reading its history", err);
 	}
-	*span = (struct span){{query_uint(&q, 0), query_uint(&q, 1)},
-			      query_uint(&q, 2),
-			      query_uint(&q, 3)};
+	span->oldest.revision = query_uint(&q, SPAN_FLOOR);
+	span->oldest.time_ms = query_uint(&q, SPAN_OLDEST_MS);
+	span->newest_ms = query_uint(&q, SPAN_NEWEST_MS);
+	span->keep_ms = query_uint(&q, SPAN_KEEP_MS);
 	rc = query_close(&q);
 	POST(rc == SQLITE_OK);
 	return KV_OK;
@@ -209,7 +210,8 @@ static int find_past(struct kvfile *f, struct slice key, sqlite3_stmt **row)
 	if (rc == SQLITE_OK) {
 		rc = sqlite3_step(s);
 	}
-	return rc == SQLITE_ROW && sqlite3_column_type(s, 2) == SQLITE_NULL
+	return rc == SQLITE_ROW &&
+		       sqlite3_column_type(s, COLUMN_VALUE) == SQLITE_NULL
 		   ? SQLITE_DONE
 		   : rc;
 }
@@ -226,7 +228,8 @@ int kvfile_find(struct kvfile *f, struct slice key, sqlite3_stmt **row)
 	}
 	if (f->view.on &&
 	    (rc == SQLITE_DONE ||
-	     (rc == SQLITE_ROW && column_uint(s, 1) > f->view.at.revision))) {
+	     (rc == SQLITE_ROW &&
+	      column_uint(s, COLUMN_REVISION) > f->view.at.revision))) {
 		return find_past(f, key, row);
 	}
 	return rc;
@@ -263,16 +266,17 @@ int kvfile_next_row(struct kvfile *f, sqlite3_stmt **row)
 	while ((rc = sqlite3_step(s)) == SQLITE_ROW && f->view.on) {
 		struct slice key;
 
-		if (column_uint(s, 1) <= f->view.at.revision) {
-			if (sqlite3_column_type(s, 2) == SQLITE_NULL) {
+		if (column_uint(s, COLUMN_REVISION) <= f->view.at.revision) {
+			if (sqlite3_column_type(s, COLUMN_VALUE) ==
+			    SQLITE_NULL) {
 				continue;
 			}
 			*row = s;
 			break;
 		}
-		key = stmt_column(s, 0);
+		key = stmt_column(s, COLUMN_KEY);
 		if (sqlite3_data_count(was) > 0 &&
-		    slice_eq(key, stmt_column(was, 0))) {
+		    slice_eq(key, stmt_column(was, COLUMN_KEY))) {
 			continue;
 		}
 		rc = find_past(f, key, row);
@@ -291,10 +295,10 @@ static int add_event(struct kvfile *f, const struct store *st, sqlite3_stmt *s,
 		     struct store_history *req, size_t limit)
 {
 	struct store_event e = {
-	    .key = store_relative_key(st, stmt_column(s, 0)),
-	    .revision = column_uint(s, 1),
-	    .deleted = sqlite3_column_type(s, 2) == SQLITE_NULL,
-	    .value = stmt_column(s, 2)};
+	    .key = store_relative_key(st, stmt_column(s, COLUMN_KEY)),
+	    .revision = column_uint(s, COLUMN_REVISION),
+	    .deleted = sqlite3_column_type(s, COLUMN_VALUE) == SQLITE_NULL,
+	    .value = stmt_column(s, COLUMN_VALUE)};
 	bool outside, repeated;
 
 	if (sqlite3_errcode(f->h) == SQLITE_NOMEM) {

@@ -219,7 +219,7 @@ static int read_last_write(const struct peeking *p)
 		return SQLITE_OK;
 	}
 	if (query_step(&q)) {
-		p->peek->written_ms = query_uint(&q, 2);
+		p->peek->written_ms = query_uint(&q, SPAN_NEWEST_MS);
 	}
 	return query_close(&q);
 }
