@@ -12,7 +12,7 @@
  *
  * The scan runs whenever the watch is opened, and for `cutover --finish`.
  * Nothing is saved: the ledger shows the client changes that the old store
- * still has, and the journal those that ROUTE-back has overwritten.
+ * still has, and the conflict list those that ROUTE-back has overwritten.
  */
 #ifndef KV_OLD_STORE_H
 #define KV_OLD_STORE_H

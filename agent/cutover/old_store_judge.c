@@ -75,7 +75,7 @@ static void read_cb(struct named *req)
 	(void)scope_end(&c->reading);
 }
 
-/* An empty chunk reads only the journal. */
+/* An empty chunk reads only the conflict list. */
 void old_store_begin_chunk(struct old_store *w)
 {
 	struct chunk *c = &w->chunk;

@@ -1,5 +1,5 @@
 # The simulation: the agent's own code over played stores, with a clock and a
-# chance of its own. See DESIGN section 6: after every run G1 to G6 are checked.
+# chance of its own. After every run, G1 to G6 of tests/README.md are checked.
 add_library(sim_core STATIC beside.c fake_lease.c fake_member.c fake_store.c fake_watch.c
   fake_world.c fake_write.c lab.c sim_mem.c sim_region.c sim_sched.c)
 target_sources(sim_core PRIVATE harness.c seeds.c state_copy.c trace.c)

@@ -4,8 +4,11 @@
  *   LOOKUP   read its row of the ledger, and save an intent: what is about to
  *            be written, so that a start after a crash knows it
  *   CONFIRM  a list of the source lacks the key: read it there by name
+ *   ENDS     source and target may be one tree: read both to tell them apart
  *   RESCUE   the write would destroy a value that is not superseded: save that
  *            value first
+ *   MARKS    the primary marks were read too long ago, or somebody else has
+ *            changed the key: check that the route has not been switched
  *   WRITE    write it with a guard: the target refuses if somebody else has
  *            changed the key
  *   READ     the guard failed, or the answer was lost: read both stores, and
@@ -18,6 +21,8 @@
  *               \           \         | ^ guard failed, answer lost
  *                \           \        v |
  *                 `-----------`----> READ <--> WAIT
+ *
+ * ENDS, RESCUE and MARKS come before WRITE, and only when they are needed.
  *
  * A key that has to WAIT does not hold up its batch: the park, another apply of
  * the route, takes the key over, and the rest of the batch is saved.

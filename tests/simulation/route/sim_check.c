@@ -485,7 +485,7 @@ bool check_is_held_key(struct sim *sim, const struct sim_key *k)
 /* Did the key outgrow the target after that index? Changes of one key coalesce,
  * and a scan shows the newest: the agent then saw the value that it cannot
  * carry in place of the one of that index, and the older value that the target
- * keeps is rightly behind (DESIGN 4, Quarantine). It is so only while the state
+ * keeps is rightly behind, as it is quarantined. It is so only while the state
  * says so: a key that was merely forgotten is no such case. */
 static bool is_outgrown(struct sim *sim, const struct sim_key *k,
 			uint64_t index)
@@ -678,7 +678,7 @@ static uint64_t count_faults(const struct sim *sim)
 
 /* May the agent doubt that the source's history is the one it knows? Only where
  * the past of its newest key cannot be read any more: then nothing is claimed
- * until hashes have been compared (DESIGN 1, incarnation). */
+ * until hashes have been compared. */
 static bool may_doubt(const struct sim *sim)
 {
 	return sim->source.era > 0 || !sim->source.kind.at ||
