@@ -272,7 +272,8 @@ static int check_ha_route(struct pair_end *end, struct kv_err *err)
 		return kv_fail(
 		    err, KV_BAD_ARGUMENT,
 		    "it is a pair with route '%s', and `ha` cannot "
-		    "save both directions in one transaction; " WITHOUT_HA,
+		    "save both directions in one transaction; move both routes "
+		    "to one configuration without `ha`",
 		    e->name);
 	}
 	while ((e = trees_next(&w)) != NULL) {
