@@ -1,6 +1,7 @@
 /* advice.c: finds a route's situation, and reports its ways out. */
 #include "agent/report/advice.h"
 
+#include "agent/context/command_text.h"
 #include "agent/context/env.h"
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/refill/refill.h"
@@ -10,7 +11,6 @@
 #include "agent/rules/advice/store_label.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/rules/fuse.h"
-#include "agent/write/command_text.h"
 #include "conf/suggest.h"
 
 /* ---- the object ---- */

@@ -1,11 +1,11 @@
 /* mass_delete.c: the advice after a mass delete; see mass_delete.h. */
 #include "agent/report/mass_delete.h"
 
+#include "agent/context/command_text.h"
 #include "agent/process/agent_int.h"
 #include "agent/report/copy_back.h"
 #include "agent/route/health.h"
 #include "agent/rules/filter.h"
-#include "agent/write/command_text.h"
 
 /* Does the tree of `outer` contain that of `inner`? */
 static bool contains(const struct store *outer, const struct store *inner)

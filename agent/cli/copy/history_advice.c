@@ -4,9 +4,9 @@
 #include <inttypes.h>
 
 #include "agent/cli/out.h"
+#include "agent/context/command_text.h"
+#include "agent/context/escape.h"
 #include "agent/rules/coverage.h"
-#include "agent/write/command_text.h"
-#include "agent/write/marks/mark_format.h"
 
 /* A backup notices within this time that a directory is gone, unless its tree
  * is very large. */
@@ -87,7 +87,7 @@ void history_advice_init(struct history_advice *a, const struct store *st)
 	}
 	a->peek = (struct store_peek){.see_gone = see_gone, .ctx = a};
 	(void)!store_peek(st, &a->peek, &ignored);
-	a->path = mark_escape(slice_str(u->path));
+	a->path = escape_bytes(slice_str(u->path));
 	a->prefix = slice_dup(&a->arena, slice_of(u->prefix, u->prefix_n));
 }
 
@@ -116,7 +116,7 @@ static const struct store_manifest *find_manifest(const struct store_peek *peek,
 
 static char *view_word(const char *path, struct slice tree, uint64_t revision)
 {
-	char *prefix = mark_escape(tree);
+	char *prefix = escape_bytes(tree);
 	char *view = tree.n == 0
 			 ? kv_asprintf("sqlite:%s?at=r%" PRIu64, path, revision)
 			 : kv_asprintf("sqlite:%s?prefix=%s&at=r%" PRIu64, path,

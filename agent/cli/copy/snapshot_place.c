@@ -2,8 +2,8 @@
  * snapshot_place.h. */
 #include "agent/cli/copy/snapshot_place.h"
 
+#include "agent/context/command_text.h"
 #include "agent/process/loop.h"
-#include "agent/write/command_text.h"
 #include "store/base/log.h"
 #include "store/internal/source.h"
 

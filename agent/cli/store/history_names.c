@@ -5,8 +5,8 @@
 
 #include "agent/cli/copy/history_advice.h"
 #include "agent/cli/out.h"
+#include "agent/context/command_text.h"
 #include "agent/rules/filter.h"
-#include "agent/write/command_text.h"
 
 /* Enough to name each key of a transaction within etcd's default limit. */
 #define PATTERNS_MAX 128

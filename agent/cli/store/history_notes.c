@@ -2,8 +2,8 @@
 #include "agent/cli/store/history_notes.h"
 
 #include "agent/cli/out.h"
-#include "agent/write/command_text.h"
-#include "agent/write/marks/mark_format.h"
+#include "agent/context/command_text.h"
+#include "agent/context/escape.h"
 
 /* Frees the command. cli_complain() would shorten a long one. */
 static void suggest(const char *text, char *command)
@@ -31,7 +31,7 @@ static char *with_tree(const struct uri *u, const char *option,
 	const char *options = strchr(text, '?');
 	size_t start = u->path != NULL ? 0 : strlen(u->scheme) + strlen("://");
 	size_t n = start + strcspn(text + start, u->path != NULL ? "?" : "/?");
-	char *value = mark_escape(tree);
+	char *value = escape_bytes(tree);
 	char *uri = kv_asprintf("%.*s%s%c%s=%s", (int)n, text,
 				options == NULL ? "" : options,
 				options == NULL ? '?' : '&', option, value);

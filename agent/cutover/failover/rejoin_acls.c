@@ -3,9 +3,9 @@
  * of the prefix. Likewise for Consul keys that are created without Flags. */
 #include <inttypes.h>
 
+#include "agent/context/command_text.h"
 #include "agent/context/dropped.h"
 #include "agent/cutover/cutover_int.h"
-#include "agent/write/command_text.h"
 #include "store/base/text/shown.h"
 
 /* Has the old store lost znodes that were protected? */

@@ -2,8 +2,8 @@
 #include <errno.h>
 #include <sys/stat.h>
 
+#include "agent/context/escape.h"
 #include "agent/cutover/cutover_int.h"
-#include "agent/write/marks/mark_format.h"
 #include "store/base/files/path.h"
 #include "store/base/point.h"
 
@@ -107,7 +107,7 @@ static int open_rescue(struct cutover *c, uint64_t failed_ms,
 	int status;
 
 	c->st.saved_file = path_absolute(path);
-	escaped = mark_escape(slice_str(c->st.saved_file));
+	escaped = escape_bytes(slice_str(c->st.saved_file));
 	uri = kv_asprintf("sqlite:%s", escaped);
 	status = check_unused(a, uri, path, err);
 	if (status == KV_OK && is_older(path, failed_ms / 1000)) {

@@ -2,11 +2,11 @@
  * before it compares them. */
 #include <stdlib.h>
 
+#include "agent/context/command_text.h"
 #include "agent/context/deletes.h"
 #include "agent/cutover/refill/refill_int.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/switch/doubt.h"
-#include "agent/write/command_text.h"
 #include "state/commit.h"
 #include "state/saved_files.h"
 

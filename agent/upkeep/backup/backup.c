@@ -1,9 +1,9 @@
 /* backup.c: saves what a restore needs beside the keys. */
 #include "agent/upkeep/backup/backup.h"
 
+#include "agent/context/command_text.h"
 #include "agent/rules/coverage.h"
 #include "agent/rules/filter.h"
-#include "agent/write/command_text.h"
 #include "store/base/log.h"
 #include "store/history.h"
 

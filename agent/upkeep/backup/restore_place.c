@@ -2,9 +2,9 @@
  * that it came from. */
 #include "agent/upkeep/backup/restore_place.h"
 
+#include "agent/context/command_text.h"
+#include "agent/context/escape.h"
 #include "agent/rules/coverage.h"
-#include "agent/write/command_text.h"
-#include "agent/write/marks/mark_format.h"
 
 static bool prefix_ends_in(const struct uri *u, struct slice end)
 {
@@ -39,7 +39,7 @@ static bool has_setting(const struct store_manifest *backup, const char *name,
 static int refuse(const struct store_manifest *backup, const struct uri *file,
 		  const struct uri *target, struct kv_err *err)
 {
-	char *tree = mark_escape(backup->tree);
+	char *tree = escape_bytes(backup->tree);
 	char *uri =
 	    kv_asprintf("%s%cprefix=%s", file->text,
 			strchr(file->text, '?') == NULL ? '?' : '&', tree);

@@ -1,9 +1,9 @@
 /* mark_format.c: writes primary marks and notices as JSON. */
 #include "agent/write/marks/mark_format.h"
 
-#include <ctype.h>
 #include <stdio.h>
 
+#include "agent/context/escape.h"
 #include "agent/rules/identity/identity.h"
 #include "agent/write/marks/mark_format_int.h"
 #include "store/base/files/path.h"
@@ -18,31 +18,11 @@ const char *way_back_state_name(enum way_back_state way)
 	return names[way];
 }
 
-char *mark_escape(struct slice bytes)
-{
-	char *text = kv_malloc(3 * bytes.n + 1);
-	size_t n = 0;
-
-	for (size_t i = 0; i < bytes.n; i++) {
-		int c = bytes.p[i];
-
-		if (c != 0 && c < 0x80 &&
-		    (isalnum(c) || strchr("/._-:", c) != NULL)) {
-			text[n++] = (char)c;
-		} else {
-			n += (size_t)snprintf(text + n, 4, "%%%02X",
-					      (unsigned)c);
-		}
-	}
-	text[n] = '\0';
-	return text;
-}
-
 char *mark_prefix(const struct store *tree)
 {
 	size_t n = 0;
 	char *bytes = store_tree_prefix(tree, &n);
-	char *text = mark_escape(slice_of(bytes, n));
+	char *text = escape_bytes(slice_of(bytes, n));
 
 	kv_free(bytes);
 	return text;
@@ -51,7 +31,7 @@ char *mark_prefix(const struct store *tree)
 /* Encodes the bytes, and frees them. */
 static json_t *take_escaped(char *bytes, size_t n)
 {
-	char *text = mark_escape(slice_of(bytes, n));
+	char *text = escape_bytes(slice_of(bytes, n));
 	json_t *string = json_string(text);
 
 	kv_free(bytes);

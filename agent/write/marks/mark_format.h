@@ -68,7 +68,5 @@ void mark_summarize(struct stored_mark *m, enum mark_kind kind,
 
 /* The "prefix" of a tree, for kv_free. */
 char *mark_prefix(const struct store *tree) KV_MUSTCHECK;
-/* Percent-encodes all but letters, digits and "/._-:". For kv_free. */
-char *mark_escape(struct slice bytes) KV_MUSTCHECK;
 
 #endif /* KV_MARK_FORMAT_H */

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/context/escape.h"
 #include "agent/rules/filter.h"
 #include "agent/write/marks/mark_format_int.h"
 #include "store/base/hash.h"
@@ -14,7 +15,7 @@
 
 /* ---- reading ---- */
 
-/* Undoes mark_escape in place, and returns the number of bytes. */
+/* Undoes escape_bytes in place, and returns the number of bytes. */
 static size_t unescape(char *text)
 {
 	size_t n = 0;

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "agent/context/escape.h"
 #include "agent/rules/filter.h"
 #include "agent/write/marks/mark_format.h"
 #include "store/internal/source.h"
@@ -21,7 +22,7 @@
 /* Appends `before` and the encoded bytes to a text, which it frees. */
 static char *append(char *text, const char *before, struct slice bytes)
 {
-	char *escaped = mark_escape(bytes);
+	char *escaped = escape_bytes(bytes);
 	char *longer = kv_asprintf("%s%s%s", text, before, escaped);
 
 	kv_free(escaped);

@@ -3,8 +3,8 @@
 
 #include <strings.h>
 
-#include "agent/write/command_text.h"
-#include "agent/write/marks/mark_format.h"
+#include "agent/context/command_text.h"
+#include "agent/context/escape.h"
 #include "state/saved_files.h"
 
 static bool has_scheme(const char *uri, const char *scheme)
@@ -72,7 +72,7 @@ char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 {
 	const char *store = way == BRING_BACK_TO_SOURCE ? b->source : b->target;
 	bool renames = b->escapes && has_znodes(store) != has_znodes(b->target);
-	char *escaped = mark_escape(slice_str(file));
+	char *escaped = escape_bytes(slice_str(file));
 	char *uris[] = {kv_asprintf("sqlite:%s", escaped),
 			command_uri_to_write(store)};
 	char *words[] = {command_word(uris[0]), command_word(uris[1])};

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/write/marks/mark_format.h"
+#include "agent/context/escape.h"
 #include "store/base/hash.h"
 #include "store/base/log.h"
 
@@ -15,7 +15,7 @@
 int saving_open(const struct store_registry *registry, struct sched *sched,
 		const char *path, struct store **file, struct kv_err *err)
 {
-	char *escaped = mark_escape(slice_str(path));
+	char *escaped = escape_bytes(slice_str(path));
 	char *uri = kv_asprintf("sqlite:%s", escaped);
 	int status = store_open(registry, sched, uri, STORE_CREATE, file, err);
 

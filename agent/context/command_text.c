@@ -1,10 +1,10 @@
 /* command_text.c: the arguments of a command that a person can paste. */
-#include "agent/write/command_text.h"
+#include "agent/context/command_text.h"
 
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "agent/write/marks/mark_format.h"
+#include "agent/context/escape.h"
 #include "store/base/text/shell_word.h"
 
 char *command_word(const char *text)
@@ -25,7 +25,7 @@ char *command_uri(const char *text)
 
 	if (cwd != NULL && uri_parse(text, &u, NULL) == KV_OK &&
 	    u->path != NULL && u->path[0] != '/') {
-		char *escaped = mark_escape(slice_str(cwd));
+		char *escaped = escape_bytes(slice_str(cwd));
 
 		whole = kv_asprintf("%s:%s/%s", u->scheme, escaped, colon + 1);
 		kv_free(escaped);
@@ -37,7 +37,7 @@ char *command_uri(const char *text)
 
 static char *option_of(const char *name, struct slice value)
 {
-	char *escaped = mark_escape(value);
+	char *escaped = escape_bytes(value);
 	char *option = kv_asprintf("%s=%s", name, escaped);
 
 	kv_free(escaped);
