@@ -1,7 +1,9 @@
 """Free ports, by the rules of free_ports in ../fixtures/lib.sh: they lie below
 the range of outgoing connections, so that a server that restarts finds its port
 free, and a lock keeps other tests away from them."""
+import contextlib
 import fcntl
+import os
 import random
 import socket
 
@@ -11,11 +13,15 @@ _locks = []
 
 def _block():
     for block in random.sample(range(240), 240):
-        lock = open(f"/tmp/kvtest-ports-{block}", "a", encoding="ascii")
+        path = f"/tmp/kvtest-port-block-{block}"
+        with contextlib.suppress(FileExistsError):
+            os.mkdir(path)
+            os.chmod(path, 0o755)
+        lock = os.open(path, os.O_RDONLY)
         try:
             fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError:
-            lock.close()
+            os.close(lock)
             continue
         _locks.append(lock)  # held until the process ends
         return list(range(20000 + block * 50, 20050 + block * 50))
