@@ -34,6 +34,10 @@ endif()
 
 # What tests leave behind lies in the build folder.
 set(KVTEST_TMPDIR ${CMAKE_BINARY_DIR}/test-tmp)
+if(KVTEST_TMPDIR MATCHES "[^-A-Za-z0-9_./]")
+  # Tests put their paths into URIs, settings and commands without quoting them.
+  set(KVTEST_TMPDIR /var/tmp)
+endif()
 file(MAKE_DIRECTORY ${KVTEST_TMPDIR})
 
 # What takes long to make, and outlives the build folder.

@@ -110,7 +110,7 @@ static void a_swapped_file_is_noticed(void **state)
 	}
 	file_watch_stop(&w->watch);
 	assert_null(w->timer);
-	(void)snprintf(text, sizeof text, "rm -r %s", w->dir);
+	(void)snprintf(text, sizeof text, "rm -r '%s'", w->dir);
 	assert_int_equal(system(text), 0); /* NOLINT(cert-env33-c) */
 	test_free(w);
 }
