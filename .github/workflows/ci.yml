@@ -1,4 +1,11 @@
-# Runs the whole test suite on Debian 12.
+# Runs the basic and the extended tests on Debian 12. The container has no micromamba,
+# so a hosted runner skips these, as tests/runner/allowed-skips permits:
+#   deploy/test_cluster, which also needs cgroup v1
+#   deploy/test_manifests, but only its checks of the overlays and the Helm chart
+#   deploy/test_release
+#   integration/test_etcd_snapshot_kubernetes
+#   integration/test_traefik
+# Any other skip fails the run.
 # This file passes actionlint, but it has not yet run on GitHub or any other host.
 name: CI
 
