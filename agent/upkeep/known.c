@@ -27,6 +27,16 @@ static int is_known(struct known *k, const struct state_row *row, bool *known)
 	return rv;
 }
 
+/* 0: not known. With `leases: skip` and `delete: never`, the row of a locked
+ * key has the index of the listing that left it out. The watch would find a
+ * lower one, and take that for a restore. */
+static uint64_t index_of_key(const struct known *k, const struct state_row *row)
+{
+	bool may_be_skipped = row->kind == STATE_ROW_STALE && k->skips_leases;
+
+	return may_be_skipped ? 0 : row->source_index;
+}
+
 /* The number of the temporary table that sorts the rows by their source keys.
  * It differs from the numbers of routes, which the tables of scans have. */
 static int64_t known_table(const struct known *k)
@@ -58,7 +68,7 @@ static int sort_page(struct known *k, struct arena *arena, struct slice *after,
 			return rv;
 		}
 		sorted[kept] =
-		    (struct state_sorted){.index = rows[i].source_index};
+		    (struct state_sorted){.index = index_of_key(k, &rows[i])};
 		if (known &&
 		    mapping_to_source(env->mapping, rows[i].key, arena,
 				      &sorted[kept].key, NULL) == KV_OK) {
@@ -135,7 +145,7 @@ static int read_rows(struct known *k, struct store_page *page)
 			if (known) {
 				page->pairs[page->n++] = (struct store_pair){
 				    .key = rows[i].key,
-				    .index = rows[i].source_index};
+				    .index = index_of_key(k, &rows[i])};
 			}
 		}
 		if (rv != KV_OK || page->n > 0 || !page->more) {
@@ -213,6 +223,7 @@ next_page(struct store_known *list, struct slice after,
 	arena_reset(&k->after_arena);
 	k->after = slice_dup(&k->after_arena, after);
 	k->any_held = k->u->env->lists.held > 0;
+	k->skips_leases = k->u->env->conf->leases == CONF_LEASES_SKIP;
 	k->page = kv_calloc(1, sizeof *k->page);
 	k->cb = cb;
 	k->ctx = ctx;

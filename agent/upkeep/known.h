@@ -16,6 +16,7 @@ struct known {
 	struct store_known list; /* what the watch gets */
 	struct scope_job job;
 	bool any_held;		  /* deletes were held when the job began */
+	bool skips_leases;	  /* a copy of the setting, for the job */
 	struct arena after_arena; /* holds `after` */
 	struct slice after;	  /* the page begins after this key */
 	struct store_page *page;

@@ -383,6 +383,20 @@ static void an_emptied_zookeeper_is_restored(void **state KV_UNUSED)
 	delete_and_restore(true);
 }
 
+static void a_locked_key_with_a_kept_copy_is_no_sign(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	east->kind.caps.leases = true;
+	begin_mirror(APP_WITH("leases: skip, delete: never"));
+	put(east, "/app/a", "locked^");
+	put(east, "/app/b", "later");
+	settle();
+	run(host_a, "ctl reconcile app", 0, "");
+	settle();
+	assert_true(has(west, "/app/a", "1"));
+	run(host_a, "status --json", 0, "\"reconciles\":2,");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -407,6 +421,7 @@ int main(int argc, char **argv)
 	    STORY(a_gap_may_end_at_the_checkpoint),
 	    STORY(a_routine_save_stops_nothing),
 	    STORY(a_restore_of_etcd_has_lost_only_deletes),
+	    STORY(a_locked_key_with_a_kept_copy_is_no_sign),
 	    STORY(an_emptied_etcd_is_restored),
 	    STORY(an_emptied_zookeeper_is_restored),
 	};
