@@ -90,7 +90,7 @@ static void test_pragmas(void **state)
 	    sqlite3_prepare_v2(db, "PRAGMA journal_mode", -1, &s, NULL),
 	    SQLITE_OK);
 	assert_int_equal(sqlite3_step(s), SQLITE_ROW);
-	assert_string_equal(sqlite3_column_text(s, 0), "wal");
+	assert_string_equal((const char *)sqlite3_column_text(s, 0), "wal");
 	(void)sqlite3_finalize(s);
 	(void)sqlite3_close(db);
 	world_tear_down(&w);
