@@ -108,7 +108,13 @@ foreach(source ${UNIT_TESTS})
   if(NOT name STREQUAL "test_state_lists") # it reads SQLite's memory statistics
     target_link_libraries(${name} PRIVATE sqlite_setup)
   endif()
-  kv_test(unit/${name} unit ${name})
+  if(name STREQUAL "test_dir_owner")
+    # It gives files to other users.
+    kv_test(unit/${name} unit
+      bash ${CMAKE_CURRENT_SOURCE_DIR}/runner/prefer-root.sh $<TARGET_FILE:${name}>)
+  else()
+    kv_test(unit/${name} unit ${name})
+  endif()
 endforeach()
 
 target_compile_definitions(test_route_scripts PRIVATE

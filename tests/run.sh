@@ -1,5 +1,5 @@
 #!/bin/bash
-# run.sh: installs what is missing on Debian 12, builds, and runs tests.
+# run.sh: installs what is missing on Debian 12 or 13, builds, and runs tests.
 set -eu
 set -o pipefail
 

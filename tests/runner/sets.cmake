@@ -13,7 +13,6 @@ set(BASIC_TESTS
   "integration/test_(migration|readme)")
 set(BASIC_EXCEPT
   "gates/tidy"
-  "unit/test_dir_owner" # needs root
   "unit/test_(state_crash|state_damage|sqlite_history)"
   "simulation/stories-ha_(cost|team|pause)")
 
