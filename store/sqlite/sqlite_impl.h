@@ -39,6 +39,23 @@ struct backend {
 	int shut_rc; /* its result */
 };
 
+/* A watch: w->impl. */
+struct watch {
+	struct kvfile_cursor
+	    cursor;	  /* only for the worker while its job runs */
+	uint8_t *bytes;	  /* the memory of the cursor's range */
+	bool counted;	  /* in n_watches */
+	struct list link; /* in backend->waiting */
+
+	struct worker_job job;
+	struct backend *backend;
+	struct store_next *req;
+	uint64_t want; /* the job's copy: req->want may be raised meanwhile */
+	atomic_bool canceled;
+	struct store_batch *batch;
+	struct kv_err err;
+};
+
 extern const struct option_row sqlite_options[];
 /* Sets the path and the options. Free b->path, even after an error. */
 int sqlite_read_uri(struct backend *b, const struct uri *u, uint64_t now_ms,
@@ -49,6 +66,19 @@ int sqlite_read_uri(struct backend *b, const struct uri *u, uint64_t now_ms,
 void sqlite_await_idle(struct backend *b);
 void sqlite_idle_cb(struct sched_timer *timer);
 
+/* On the worker: frees the page cache if many stores are open. */
+void sqlite_trim_cache(struct kvfile *f);
+/* Call it after a read has succeeded: from then on, the worker does not change
+ * the moment. */
+void sqlite_publish_view(struct backend *b);
+
+int sqlite_changes(struct store_watch *w, struct store_next *req);
+void sqlite_wanted(struct store_watch *w);
+bool sqlite_confirm(struct store_watch *w);
+void sqlite_watch_cancel(struct store_req *req);
+void sqlite_unwatch(struct store_watch *w);
+/* Checks whether another program has changed the file. */
+void sqlite_start_file_check(struct notice *n);
 /* The file has changed: all waiting watches read it again. */
 void sqlite_wake_all(struct backend *b);
 
