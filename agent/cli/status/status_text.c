@@ -213,6 +213,27 @@ static void print_pause(struct out *o, const json_t *r)
 	out_text(o, "\n");
 }
 
+static void print_verify_progress(struct out *o, const json_t *running)
+{
+	uint64_t compared = number(running, "keys");
+	uint64_t total = number(running, "total");
+	char keys[SUMMARY_MAX];
+
+	out_text(o, "%s, ",
+		 is_true(running, "awaits_turn") ? "waiting for its turn"
+						 : "running");
+	if (compared == 0) {
+		out_text(o, "no result yet");
+		return;
+	}
+	out_text(o, "%s",
+		 summary_count(keys, sizeof keys, compared, "key", "keys"));
+	if (total > 0) {
+		out_text(o, " of about %" PRIu64, total);
+	}
+	out_text(o, " compared so far");
+}
+
 /* What verify has found, and how far it is. Keys whose own value the target
  * keeps, because of `conflict` or `drift`, do not count as differences. */
 void status_print_verify(struct out *o, const json_t *r)
@@ -224,7 +245,6 @@ void status_print_verify(struct out *o, const json_t *r)
 	    number(v, "missing") + number(v, "extra") + number(v, "changed");
 	uint64_t left_out = number(r, "left_out");
 	uint64_t left_alone = number(r, "left_alone");
-	uint64_t total = number(running, "total");
 	char when[TIME_TEXT_MAX], keys[SUMMARY_MAX];
 	size_t i;
 
@@ -233,22 +253,7 @@ void status_print_verify(struct out *o, const json_t *r)
 	}
 	out_text(o, "  verify: ");
 	if (json_is_object(running)) {
-		bool waits =
-		    json_is_true(json_object_get(running, "awaits_turn"));
-
-		out_text(o, "%s, ", waits ? "waiting for its turn" : "running");
-		if (number(running, "keys") == 0) {
-			out_text(o, "no result yet");
-		} else {
-			out_text(o, "%s",
-				 summary_count(keys, sizeof keys,
-					       number(running, "keys"), "key",
-					       "keys"));
-			if (total > 0) {
-				out_text(o, " of about %" PRIu64, total);
-			}
-			out_text(o, " compared so far");
-		}
+		print_verify_progress(o, running);
 		if (differ == 0 && number(v, "ended_ms") == 0) {
 			out_text(o, "\n");
 			return;
