@@ -160,8 +160,7 @@ void ha_applied(struct fake_world *w, struct fake_key *key,
 	if (!fake_is_meta(key->key)) {
 		k = sim_key_of_target(sim, key->key);
 		if (k != NULL && op->kind == STORE_OP_DELETE && !k->shown &&
-		    k->held == source_revs(sim, k) &&
-		    !EXCUSED(sim->counts, ha_hold_lost, k->hold_lost)) {
+		    k->held == source_revs(sim, k)) {
 			run_fail("%.*s was held, and nobody released it",
 				 KEY(key->key));
 		}

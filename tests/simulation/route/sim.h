@@ -155,35 +155,25 @@ struct sim_plan {
 	X(excused_orphan_stays)          \
 	X(excused_resurrected)           \
 	X(excused_foreign_stays)         \
-	X(excused_once_uncarried)        \
-	X(excused_once_skipped)          \
 	X(excused_uncarried)             \
 	X(excused_clients_lease)         \
-	X(excused_held_delete)           \
 	X(excused_orphan_conflict)       \
 	X(excused_hold_conflict)         \
 	X(excused_hold_deletes)          \
 	X(excused_hold_earlier_deletes)  \
 	X(excused_hold_returned)         \
-	X(excused_late_put)              \
 	X(excused_maybe_adopted)         \
-	X(excused_unordered_target)      \
 	X(excused_fuse_released)         \
-	X(excused_fuse_hour_over)        \
 	X(excused_fuse_proven_deletes)   \
 	X(excused_fuse_new_filter)       \
 	X(excused_fuse_skipped_keys)     \
-	X(excused_fuse_delete_all)       \
-	X(excused_fuse_state_lost)       \
 	X(excused_late_in_dry_run)       \
 	X(excused_scope_new_filter)      \
-	X(excused_scope_delete_all)      \
 	X(excused_claim_uncarried)       \
 	X(excused_claim_delete_never)    \
 	X(excused_claim_deleted_later)   \
 	X(excused_claim_touched)         \
 	X(excused_claim_orphan)          \
-	X(excused_claim_filtered)        \
 	X(excused_claim_expired)         \
 	X(excused_claim_new_era)         \
 	X(excused_claim_state_lost)      \
@@ -192,13 +182,10 @@ struct sim_plan {
 	X(excused_claim_held)            \
 	X(excused_claim_beyond_source)   \
 	X(excused_claim_open_intent)     \
-	X(excused_drain_timeout)         \
 	X(excused_drain_fault)           \
 	X(excused_saved_new_era)         \
 	X(excused_saved_in_doubt)        \
-	X(excused_late_in_pause)         \
 	X(excused_ha_unfenced)           \
-	X(excused_ha_hold_lost)          \
 	X(excused_ha_pause_lost)
 
 struct sim_counts {
@@ -345,7 +332,8 @@ void check_step(struct sim *sim);
 /* Does the target equal the mapped source, as far as it should? False: why
  * not is in `why`. */
 bool check_mirror(struct sim *sim, bool strict, char *why, size_t cap);
-/* The same while waiting. It is no verdict, and so counts no excuses. */
+/* The same while waiting. It is no verdict, and so counts no excuses. It
+ * does not wait for held deletes, which check_held_ok() judges. */
 bool check_looks_equal(struct sim *sim, bool strict);
 bool check_is_held_key(struct sim *sim, const struct sim_key *k);
 /* At a crash: what the saved checkpoint claims is true. */

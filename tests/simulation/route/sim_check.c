@@ -60,18 +60,6 @@ static bool find_rev(const struct sim *sim, const struct fake_key *fk,
 	return false;
 }
 
-/* A put that nobody waits for any more lands where the key went with its lease,
- * or was deleted by somebody else. The agent could not hold it back, and may
- * take it for somebody's. */
-static bool is_nobodys_fault(const struct sim *sim, const struct sim_key *k)
-{
-	const struct fake_key *fk = fake_find(&sim->target, k->target);
-	const struct fake_rev *was = &fk->revs[fk->n - 2];
-
-	return sim->target.late && !was->present &&
-	       (was->writer == FAKE_LEASE || was->writer == FAKE_FOREIGN);
-}
-
 static void check_order(struct sim *sim, struct sim_key *k,
 			const struct fake_rev *r)
 {
@@ -87,10 +75,6 @@ static void check_order(struct sim *sim, struct sim_key *k,
 	}
 	if (find_rev(sim, fk, k->pos, r, &at)) {
 		k->pos = at;
-	} else if (find_rev(sim, fk, 0, r, &at) &&
-		   EXCUSED(sim->counts, late_put, is_nobodys_fault(sim, k))) {
-		k->pos = at;
-		k->touched = true;
 	} else if (find_rev(sim, fk, 0, r, &at)) {
 		run_fail("G2: %.*s %s%.*s goes back: revision %zu, was at %zu",
 			 KEY(k), r->present ? "= " : "deleted", VALUE(r->value),
@@ -267,9 +251,7 @@ static void check_tx(struct sim *sim, const struct fake_tx *tx,
 			 "is not",
 			 (unsigned long long)tx->index, KEY(shown),
 			 KEY(behind));
-	} else if (*later != NULL && behind != NULL &&
-		   !EXCUSED(sim->counts, unordered_target,
-			    sim->target.kind.goes_on)) {
+	} else if (*later != NULL && behind != NULL) {
 		run_fail("order: %.*s has overtaken %.*s of transaction %llu",
 			 KEY(*later), KEY(behind),
 			 (unsigned long long)tx->index);
@@ -300,24 +282,16 @@ static void check_transactions(struct sim *sim)
 
 /* ---- each operation ------------------------------------------------------ */
 
-/* Older deletes do not count. */
-#define FUSE_HOUR_MS (3600U * 1000U)
-
 /* May the agent have deleted more keys than max_delete allows? */
 static bool may_exceed_fuse(struct sim *sim)
 {
 	/* A filter that leaves a key out forgets that its delete got no answer.
 	 */
 	return EXCUSED(sim->counts, fuse_released, sim->person.released) ||
-	       EXCUSED(sim->counts, fuse_hour_over,
-		       sim->sched.now_ms >= FUSE_HOUR_MS) ||
 	       EXCUSED(sim->counts, fuse_proven_deletes,
 		       sim->source.kind.runs) ||
 	       EXCUSED(sim->counts, fuse_new_filter, sim->plan.new_filter) ||
-	       EXCUSED(sim->counts, fuse_skipped_keys, sim->plan.skip) ||
-	       EXCUSED(sim->counts, fuse_delete_all,
-		       sim->conf.delete_policy == CONF_DELETE_ALL) ||
-	       EXCUSED(sim->counts, fuse_state_lost, sim->state_lost);
+	       EXCUSED(sim->counts, fuse_skipped_keys, sim->plan.skip);
 }
 
 /* Deletes that only the empty start of an era explains. */
@@ -379,9 +353,7 @@ void check_applied(struct fake_world *w, struct fake_key *key,
 		run_fail("%.*s was written in a dry run", KEY(k));
 	}
 	if (!sim_in_scope(sim, k) &&
-	    !EXCUSED(sim->counts, scope_new_filter, sim->plan.new_filter) &&
-	    !EXCUSED(sim->counts, scope_delete_all,
-		     sim->conf.delete_policy == CONF_DELETE_ALL)) {
+	    !EXCUSED(sim->counts, scope_new_filter, sim->plan.new_filter)) {
 		run_fail("%.*s is out of scope and was written", KEY(k));
 	}
 	check_foreign(sim, k, &key->revs[key->n - 2],
@@ -555,7 +527,6 @@ static bool may_be_behind(struct sim *sim, const struct sim_key *k,
 		       is_deleted_later(sim, fk, index)) ||
 	       EXCUSED(sim->counts, claim_touched, k->touched) ||
 	       EXCUSED(sim->counts, claim_orphan, k->orphan) ||
-	       EXCUSED(sim->counts, claim_filtered, k->released) ||
 	       EXCUSED(sim->counts, claim_expired, k->expired) ||
 	       EXCUSED(sim->counts, claim_new_era, sim->era_dirty) ||
 	       EXCUSED(sim->counts, claim_state_lost, sim->state_lost) ||
@@ -648,8 +619,7 @@ void check_drained(struct sim *sim)
 	    n == 0) {
 		run_fail("state_summaries: %s", err.text);
 	} else if (routes[0].checkpoint.index < a->drain_seen) {
-		if (!EXCUSED(sim->counts, drain_timeout, timed_out) &&
-		    !EXCUSED(sim->counts, drain_fault, had_fault)) {
+		if (!EXCUSED(sim->counts, drain_fault, had_fault)) {
 			run_fail("drained to %llu, and had seen %llu",
 				 (unsigned long long)routes[0].checkpoint.index,
 				 (unsigned long long)a->drain_seen);

@@ -43,34 +43,6 @@ static bool may_differ(const struct sim *sim, const struct sim_key *k,
 		       k->orphan && (theirs || (!strict && sim->plan.leases)));
 }
 
-/* Had the source a value that the target cannot carry? A target's value that
- * was not the ledger's then counts as the target's own. */
-static bool was_uncarried(const struct sim *sim, const struct sim_key *k)
-{
-	const struct fake_key *fk = fake_find(&sim->source, k->source);
-
-	for (size_t i = 0; fk != NULL && i < fk->n; i++) {
-		if (fk->revs[i].present && !sim_fits(sim, &fk->revs[i])) {
-			return true;
-		}
-	}
-	return false;
-}
-
-/* Had the source a value that `leases: skip` leaves out? A target's value that
- * was not the ledger's is foreign from then on. */
-static bool was_skipped(const struct sim *sim, const struct sim_key *k)
-{
-	const struct fake_key *fk = fake_find(&sim->source, k->source);
-
-	for (size_t i = 0; fk != NULL && i < fk->n; i++) {
-		if (fk->revs[i].present && !sim_shows(sim, &fk->revs[i])) {
-			return true;
-		}
-	}
-	return false;
-}
-
 /* May the target have a key that the source lacks? */
 static bool may_stay(const struct sim *sim, const struct sim_key *k,
 		     const struct fake_rev *t, bool strict)
@@ -90,10 +62,7 @@ static bool may_stay(const struct sim *sim, const struct sim_key *k,
 
 		return EXCUSED(sim->counts, foreign_stays, !must_go);
 	}
-	return k->touched &&
-	       (may_differ(sim, k, strict) ||
-		EXCUSED(sim->counts, once_uncarried, was_uncarried(sim, k)) ||
-		EXCUSED(sim->counts, once_skipped, was_skipped(sim, k)));
+	return k->touched && may_differ(sim, k, strict);
 }
 
 /* With `leases: skip`, not even `delete: all` takes a client's leased key. */
@@ -128,10 +97,7 @@ static bool check_key(struct sim *sim, const struct sim_key *k, bool strict,
 	    EXCUSED(sim->counts, clients_lease, is_spared(sim, t))) {
 		return true;
 	}
-	if (may_stay(sim, k, t, strict) ||
-	    EXCUSED(sim->counts, held_delete,
-		    sim->agent.status.phase == ROUTE_HELD &&
-			check_is_held_key(sim, k))) {
+	if (may_stay(sim, k, t, strict)) {
 		return true;
 	}
 	(void)snprintf(why, cap, "%.*s: source lacks it, target has %.*s",
@@ -149,12 +115,25 @@ bool check_mirror(struct sim *sim, bool strict, char *why, size_t cap)
 	return true;
 }
 
+static bool waits_for_release(struct sim *sim, const struct sim_key *k)
+{
+	return sim->agent.status.phase == ROUTE_HELD &&
+	       !sim_shows(sim, now_at(&sim->source, k->source)) &&
+	       check_is_held_key(sim, k);
+}
+
 bool check_looks_equal(struct sim *sim, bool strict)
 {
 	struct sim_counts before = *sim->counts;
 	char why[256];
-	bool is_equal = check_mirror(sim, strict, why, sizeof why);
+	bool is_equal = true;
 
+	for (size_t i = 0; is_equal && i < sim->n_keys; i++) {
+		const struct sim_key *k = &sim->keys[i];
+
+		is_equal = check_key(sim, k, strict, why, sizeof why) ||
+			   waits_for_release(sim, k);
+	}
 	*sim->counts = before;
 	return is_equal;
 }

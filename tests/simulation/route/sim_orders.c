@@ -189,10 +189,8 @@ void orders_written(struct sim *sim, const struct sim_key *k)
 {
 	const struct sim_person *p = &sim->person;
 
-	if (p->rests &&
-	    (p->rests_until_ms == 0 ||
-	     sched_wall(&sim->sched.base) < p->rests_until_ms) &&
-	    !EXCUSED(sim->counts, late_in_pause, sim->target.late)) {
+	if (p->rests && (p->rests_until_ms == 0 ||
+			 sched_wall(&sim->sched.base) < p->rests_until_ms)) {
 		run_fail("%.*s was written by a paused route", (int)k->target.n,
 			 (const char *)k->target.p);
 	}
