@@ -254,7 +254,7 @@ static char *find_shared(const struct stores_of_conf *p)
 
 /* ---- ha ---- */
 
-#define WITHOUT_HA "move the route to a configuration without `ha`"
+#define MOVE_BOTH "move both routes to one configuration without `ha`"
 
 static int check_ha_route(struct pair_end *end, struct kv_err *err)
 {
@@ -266,14 +266,14 @@ static int check_ha_route(struct pair_end *end, struct kv_err *err)
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "`ha` keeps its lock and journal in the target, "
 			       "and agents on other machines cannot reach a "
-			       "SQLite file or a folder; " WITHOUT_HA);
+			       "SQLite file or a folder; move the route to a "
+			       "configuration without `ha`");
 	}
 	if (pair_find(end, NULL, &e, NULL) == KV_OK && e != NULL) {
 		return kv_fail(
 		    err, KV_BAD_ARGUMENT,
 		    "it is a pair with route '%s', and `ha` cannot "
-		    "save both directions in one transaction; move both routes "
-		    "to one configuration without `ha`",
+		    "save both directions in one transaction; " MOVE_BOTH,
 		    e->name);
 	}
 	while ((e = trees_next(&w)) != NULL) {
@@ -282,7 +282,7 @@ static int check_ha_route(struct pair_end *end, struct kv_err *err)
 			    err, KV_BAD_ARGUMENT,
 			    "it shares its target with route '%s', and with "
 			    "`ha` different agents could lead the two; give "
-			    "them separate prefixes, or " WITHOUT_HA,
+			    "them separate prefixes, or " MOVE_BOTH,
 			    e->name);
 		}
 	}

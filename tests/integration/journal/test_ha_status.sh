@@ -27,6 +27,7 @@ ha_conf_refused "\`ha\` keeps its lock" etcd://127.0.0.1:1/y sqlite:copy.db
 ha_conf_refused "it is a pair with route 'one'" etcd://127.0.0.1:2/x etcd://127.0.0.1:1/x
 said "move both routes to one configuration"
 ha_conf_refused "it shares its target with route 'one'" etcd://127.0.0.1:1/y etcd://127.0.0.1:2/x/y
+said "move both routes to one configuration"
 sed -i 's|:2/x/y|:2/xy|; s|etcd://127.0.0.1:1/y|sqlite:source.db|' bad.yaml
 check "a SQLite source, and a neighboring prefix" "$KVMIRROR" check bad.yaml
 
