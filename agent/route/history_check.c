@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "agent/rules/damage.h"
+#include "agent/rules/filter.h"
 #include "agent/rules/identity/identity.h"
 #include "agent/rules/newest.h"
 #include "agent/write/history.h"
@@ -193,8 +194,19 @@ static void doubt_source(struct history_check *c)
 	c->is_unproven = true;
 }
 
+/* Was the key deleted after the newest change that the ledger has? Then no
+ * other row can show that a restore has lost this part of the history. */
+static bool is_recent_delete(const struct history_check *c,
+			     const struct sample_key *k)
+{
+	return k->row.kind == STATE_ROW_GONE &&
+	       k->row.source_index > c->rows[0].source_index;
+}
+
 /* The keys are as of their rows' indexes. In the same history, each was written
- * at just that index. */
+ * at just that index. A deleted key is as of the index before, when it still
+ * existed. If it did not, that is no proof: the delete may belong to a history
+ * whose loss the route has dealt with. */
 static void own_indexes_cb(struct sample *s)
 {
 	struct history_check *c = s->data;
@@ -208,6 +220,9 @@ static void own_indexes_cb(struct sample *s)
 		if (k->finding == ROW_OLDER ||
 		    (k->finding == ROW_MISSING && k->view == SAMPLE_PAST)) {
 			c->source_history = HISTORY_REPLACED;
+		} else if (is_recent_delete(c, k) && k->view == SAMPLE_PAST &&
+			   (k->pair == NULL || k->pair->gone)) {
+			c->is_unproven = true;
 		}
 	}
 	finish(c);
@@ -277,9 +292,13 @@ static void checkpoint_cb(struct sample *s)
 		struct sample_key *k = &s->keys[i];
 
 		judge_at_checkpoint(c, k);
-		k->is_skipped = !has_unreported_change(k);
-		k->at = k->row.source_index;
 		k->with_value = false;
+		if (is_recent_delete(c, k)) {
+			k->at = k->row.source_index - 1;
+		} else {
+			k->is_skipped = !has_unreported_change(k);
+			k->at = k->row.source_index;
+		}
 	}
 	s->cb = own_indexes_cb;
 	sample_read(s);
@@ -360,6 +379,18 @@ static void older_work(struct worker_job *job)
 	c->n_older = newest_without_open(c->older, c->n_older, intents, n);
 }
 
+/* A delete of an earlier history may have a later index, or its key may have
+ * come back and been excluded since. */
+static bool can_check_delete(struct history_check *c,
+			     const struct state_row *row)
+{
+	struct slice name;
+
+	return row->source_index <= c->saved_to &&
+	       mapping_to_source(c->env->mapping, row->key, &c->arena, &name, NULL) == KV_OK &&
+	       filter_pass(c->env->conf, name);
+}
+
 static void older_done(struct worker_job *job)
 {
 	struct history_check *c =
@@ -371,8 +402,7 @@ static void older_done(struct worker_job *job)
 	}
 	sample_add(s, c->older, c->n_older);
 	for (size_t i = 0; i < c->n_deleted; i++) {
-		/* A later index may be one of an earlier history. */
-		if (c->deleted[i].source_index <= c->saved_to) {
+		if (can_check_delete(c, &c->deleted[i])) {
 			sample_add(s, &c->deleted[i], 1);
 		}
 	}

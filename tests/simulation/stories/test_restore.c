@@ -2,6 +2,7 @@
  * again and its newest keys are heartbeats. */
 #include <stdio.h>
 
+#include "store/base/log.h"
 #include "story.h"
 
 #define HOLDS APP_WITH("rollback: hold")
@@ -345,6 +346,18 @@ static void a_routine_save_stops_nothing(void **state KV_UNUSED)
 	run(host_a, "status --json", 0, "\"fine\"");
 }
 
+/* Only keys outside the route make the index pass the checkpoint again. */
+static void restore_quietly(uint64_t backup)
+{
+	uint64_t reached = east->index;
+
+	fake_restore(east, backup, false);
+	while (east->index < reached + 5) {
+		put(east, "/other", "1");
+	}
+	settle();
+}
+
 static void delete_and_restore(bool deletes_all)
 {
 	uint64_t backup;
@@ -358,17 +371,80 @@ static void delete_and_restore(bool deletes_all)
 	}
 	settle();
 	assert_true(has(west, "/app/a", NULL));
-	fake_restore(east, backup, false);
-	for (unsigned i = 0; i < 10; i++) {
-		put(east, "/other", "1");
-	}
-	settle();
+	restore_quietly(backup);
 	assert_int_equal(count_keys(west, "/app/", "1"), 3);
 }
 
 static void a_restore_of_etcd_has_lost_only_deletes(void **state KV_UNUSED)
 {
 	delete_and_restore(false);
+}
+
+static void use_locks(unsigned n)
+{
+	for (unsigned i = 0; i < n; i++) {
+		char key[32];
+
+		(void)snprintf(key, sizeof key, "/app/lock/%u", i);
+		put(east, key, "holder");
+		settle();
+		erase(east, key);
+		settle();
+	}
+}
+
+/* The sample has only the locks, which are gone in both histories. */
+static void later_locks_do_not_hide_a_lost_delete(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_mirror(HOLDS);
+	backup = east->index;
+	erase(east, "/app/a");
+	use_locks(4);
+	restore_quietly(backup);
+	assert_true(has(west, "/app/a", "1"));
+}
+
+static unsigned listings;
+
+static void count_listing(void *ctx, const char *line, size_t n)
+{
+	static const char text[] = "no key of the source went back";
+
+	listings += memmem(line, n, text, strlen(text)) != NULL;
+	trace_log(ctx, line, n);
+}
+
+static void restarts_without_a_listing(void)
+{
+	kill_agent(host_a);
+	listings = 0;
+	log_set_level(LOG_LEVEL_INFO);
+	log_set_sink(count_listing, NULL);
+	start_agent(host_a);
+	settle();
+	assert_int_equal(listings, 0);
+}
+
+static void a_restore_that_was_handled_is_no_sign(void **state KV_UNUSED)
+{
+	delete_and_restore(false);
+	restarts_without_a_listing();
+	reload(host_a, APP_WITH("rollback: hold, exclude: [/a]"));
+	settle();
+	restarts_without_a_listing();
+}
+
+static void ordinary_deletes_are_no_sign(void **state KV_UNUSED)
+{
+	east->kind.caps.leases = true;
+	begin_mirror(APP_WITH("rollback: hold, leases: skip"));
+	use_locks(3);
+	put(east, "/app/a", "leased^");
+	settle();
+	assert_true(has(west, "/app/a", NULL));
+	restarts_without_a_listing();
 }
 
 static void an_emptied_etcd_is_restored(void **state KV_UNUSED)
@@ -422,6 +498,9 @@ int main(int argc, char **argv)
 	    STORY(a_routine_save_stops_nothing),
 	    STORY(a_restore_of_etcd_has_lost_only_deletes),
 	    STORY(a_locked_key_with_a_kept_copy_is_no_sign),
+	    STORY(later_locks_do_not_hide_a_lost_delete),
+	    STORY(a_restore_that_was_handled_is_no_sign),
+	    STORY(ordinary_deletes_are_no_sign),
 	    STORY(an_emptied_etcd_is_restored),
 	    STORY(an_emptied_zookeeper_is_restored),
 	};
