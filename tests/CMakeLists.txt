@@ -32,7 +32,7 @@ else()
   target_link_libraries(kv_testlib INTERFACE kv_agent kv_client kv_sqlite kv_etcd kv_zookeeper kv_consul PkgConfig::CMOCKA)
 endif()
 
-# What tests leave behind lies in the build folder.
+# Temporary files go into the build folder, unless its path needs quoting.
 set(KVTEST_TMPDIR ${CMAKE_BINARY_DIR}/test-tmp)
 if(KVTEST_TMPDIR MATCHES "[^-A-Za-z0-9_./]")
   # Tests put their paths into URIs, settings and commands without quoting them.

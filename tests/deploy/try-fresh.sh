@@ -137,8 +137,11 @@ mkdir -p "$WORK"
 chmod 700 "$WORK" # the system has a sudo that asks for no password
 exec 9>"$WORK/lock"
 flock --nonblock 9 || stop_trial "another run is using $WORK"
+verdict="$1 passed"
+[ $# = 1 ] || verdict+=" with the options '${*:2}'"
+[ ! -e "$WORK/ready" ] || verdict+=", but in a system that was not fresh"
 KVFRESH_INSIDE=1 setpriv --pdeathsig KILL \
 	unshare --mount --pid --fork --kill-child --mount-proc bash "$0" "$@" 9>&- ||
 	stop_trial "$1 failed; its system is kept in $SYSTEM"
 [ -n "${KVTEST_KEEP:-}" ] || rm -rf --one-file-system "$WORK"
-tell_step "$1 passed"
+tell_step "$verdict"
