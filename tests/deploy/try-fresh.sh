@@ -42,8 +42,12 @@ choose_setup() {
 	SYSTEM=$WORK/root
 }
 
+# After a plain chroot, tests could not make user namespaces, as they can on a real
+# machine. So the system becomes the root of a mount namespace.
 in_system() {
-	env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin chroot "$SYSTEM" "$@" </dev/null
+	# shellcheck disable=SC2016
+	env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin unshare --mount --wd "$SYSTEM" \
+		sh -c 'mount --no-mtab --move . / && exec chroot . "$@"' sh "$@" </dev/null
 }
 
 # as_account SCRIPT [ARGUMENT...]: in a login shell.
