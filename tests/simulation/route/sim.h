@@ -163,6 +163,7 @@ struct sim_plan {
 	X(excused_hold_earlier_deletes)  \
 	X(excused_hold_returned)         \
 	X(excused_maybe_adopted)         \
+	X(excused_unordered_target)      \
 	X(excused_fuse_released)         \
 	X(excused_fuse_proven_deletes)   \
 	X(excused_fuse_new_filter)       \

@@ -251,7 +251,9 @@ static void check_tx(struct sim *sim, const struct fake_tx *tx,
 			 "is not",
 			 (unsigned long long)tx->index, KEY(shown),
 			 KEY(behind));
-	} else if (*later != NULL && behind != NULL) {
+	} else if (*later != NULL && behind != NULL &&
+		   !EXCUSED(sim->counts, unordered_target,
+			    sim->target.kind.goes_on)) {
 		run_fail("order: %.*s has overtaken %.*s of transaction %llu",
 			 KEY(*later), KEY(behind),
 			 (unsigned long long)tx->index);
