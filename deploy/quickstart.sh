@@ -34,6 +34,11 @@ show() {
 	"$@"
 }
 
+# Ignores ~/.sqliterc, which may change the output, and waits while kvmirror writes.
+sqlite3() {
+	command sqlite3 -batch -init /dev/null -cmd '.timeout 10000' "$@"
+}
+
 advise_without_apt() {
 	cat >&2 <<-END
 		quickstart: this system has no apt, so this script cannot install the build tools.
@@ -78,7 +83,8 @@ cleanup() {
 # Prints "KEY<tab>VALUE" lines. In the world-readable files of /etc, each line of the
 # form NAME=VALUE, NAME: VALUE or NAME VALUE becomes the key /etc/FILE/NAME.
 settings() {
-	find /etc -type f -perm -o=r -size -64k -print 2>/dev/null | sort |
+	# find fails at folders that only root may read, such as /etc/ssl/private.
+	{ find /etc -type f -perm -o=r -size -64k -print 2>/dev/null || true; } | sort |
 		grep -Ev '/(ssl|alternatives|ld\.so|ca-certificates)' |
 		while read -r file; do
 			grep -Iq . "$file" 2>/dev/null || continue

@@ -122,6 +122,9 @@ run_commands() {
 	if grep -a '^skipped: ' "$WORK/tests.log" | grep -vE "^skipped: [^:]*: .*($ALLOWED_SKIPS)"; then
 		stop_trial "these tests must not be skipped"
 	fi
+	# With the tests' packages, the system is more like one that people use.
+	as_account 'cd "$1"; deploy/quickstart.sh' "$CLONE" ||
+		stop_trial "deploy/quickstart.sh failed after the tests"
 }
 
 choose_setup "${1:-}"
