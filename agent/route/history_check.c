@@ -387,7 +387,8 @@ static bool can_check_delete(struct history_check *c,
 	struct slice name;
 
 	return row->source_index <= c->saved_to &&
-	       mapping_to_source(c->env->mapping, row->key, &c->arena, &name, NULL) == KV_OK &&
+	       mapping_to_source(c->env->mapping, row->key, &c->arena, &name,
+				 NULL) == KV_OK &&
 	       filter_pass(c->env->conf, name);
 }
 
