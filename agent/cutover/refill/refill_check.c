@@ -5,6 +5,32 @@
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
 
+static bool is_in_pair(const struct agent_route *r)
+{
+	return r->route != NULL && agent_has_reverse(r, r->source, r->target);
+}
+
+static int refuse_fed_source(const struct agent_route *r,
+			     const struct agent_route *feeder,
+			     struct kv_err *err)
+{
+	/* The status of the other pair would only point back at this one. */
+	if (is_in_pair(r) && is_in_pair(feeder)) {
+		return kv_fail(err, KV_REFUSED,
+			       "the source of route %s is the hub of several "
+			       "pairs. If it was wiped or restored, let each "
+			       "pair `prefer` its other store, and reload: "
+			       "they then refill the hub. Where those stores "
+			       "differ, one value wins and the other is saved",
+			       r->conf.name);
+	}
+	return kv_fail(err, KV_REFUSED,
+		       "route %s writes to the source of route %s, and has "
+		       "newer values for it; see kvmirror status %s%s",
+		       feeder->conf.name, r->conf.name,
+		       ROUTE_WORD(feeder->conf.name), suggest_options());
+}
+
 int refill_check_route(const struct agent_route *r, struct kv_err *err)
 {
 	const struct agent_route *back = agent_way_back(r);
@@ -34,13 +60,7 @@ int refill_check_route(const struct agent_route *r, struct kv_err *err)
 	}
 	while ((other = agent_next(r->agent, other)) != NULL) {
 		if (agent_feeds(other, r)) {
-			return kv_fail(
-			    err, KV_REFUSED,
-			    "route %s writes to the source of route %s, and "
-			    "has "
-			    "newer values for it; see kvmirror status %s%s",
-			    other->conf.name, name,
-			    ROUTE_WORD(other->conf.name), suggest_options());
+			return refuse_fed_source(r, other, err);
 		}
 	}
 	return KV_OK;

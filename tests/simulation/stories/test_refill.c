@@ -458,6 +458,28 @@ static void a_pair_keeps_the_changes_of_both_stores(void **state KV_UNUSED)
 	run(host_a, "wait back", 0, "");
 }
 
+#define HUB(settings)                                              \
+	HOLDS_WITH(settings)                                       \
+	"- {name: to-third, source: 'fake://east:1/app', "         \
+	"target: 'fake://west:1/third', rollback: hold, " settings \
+	"}\n" TO_HUB
+#define TO_HUB                                    \
+	OTHER("back", "west:1/app", "east:1/app") \
+	OTHER("from-third", "west:1/third", "east:1/app")
+
+static void a_hub_is_refilled_by_its_pairs(void **state KV_UNUSED)
+{
+	begin_mirror(HUB("prefer: source"));
+	(void)change_after_backup(east);
+	go_back(east, 0);
+	run(host_a, "refill app", 1, "`prefer` its other store");
+	reload(host_a, HUB("prefer: target"));
+	pass_time(NOTICE_MS);
+	expect_newest();
+	assert_true(has(west, "/third/a", "newer"));
+	run(host_a, "wait to-third", 0, "");
+}
+
 static void a_pair_keeps_a_key_that_was_recreated(void **state KV_UNUSED)
 {
 	uint64_t backup;
@@ -562,6 +584,7 @@ int main(int argc, char **argv)
 	    STORY(a_new_leader_knows_the_deletes),
 	    STORY(a_new_leader_waits_for_the_counters),
 	    STORY(a_pair_keeps_the_changes_of_both_stores),
+	    STORY(a_hub_is_refilled_by_its_pairs),
 	    STORY(a_pair_keeps_a_key_that_was_recreated),
 	    STORY(other_routes_follow_or_are_named),
 	    STORY(a_heartbeat_does_not_hide_the_refill),
