@@ -205,7 +205,7 @@ proc_kill follower
 sed -i '/rollback: hold/d' app.yaml
 wipe src
 put_app src /db default
-play "$PAGE" Prepare 1 console
+FREE="^kvmirror wait" play "$PAGE" Prepare 1 console # it also reports the held deletes
 await 30 conf_shows app '.held_keys == 2 and .advice.reason == "deletes_held"'
 await 30 keys_are dst "db=default heartbeat=3 local/x=1 lock=me theirs=1"
 await 30 reports ".*# Bring back"

@@ -69,11 +69,12 @@ lines_at_terminal() {
 	return "${PIPESTATUS[0]}"
 }
 
-# At a terminal, where sync says what it did. Elsewhere it logs.
+# The manual shows what a terminal shows, unless it redirects the output. sync
+# always gets a terminal, because it would log elsewhere.
 kvmirror() {
 	local code=0
 
-	if [[ $1 =~ ^(cutover|failover|refill|status)$ && /dev/stdout -ef $T/said ]]; then
+	if [[ $1 != sync && /dev/stdout -ef $T/said && /dev/stderr -ef $T/said ]]; then
 		lines_at_terminal "$@"
 		return
 	elif [ "$1" != sync ]; then
