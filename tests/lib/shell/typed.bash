@@ -62,10 +62,11 @@ screen() {
 		grep -Ev '^(Copying|Comparing|Planning|Waiting|\^C$)' | grep .
 }
 
-# A command at a terminal, line by line, without what only a slow switch prints.
+# A command at a terminal, line by line, without what only a slow one prints.
 lines_at_terminal() {
 	script -qefc "$(printf '%q ' "$KVMIRROR" "$@")" /dev/null </dev/null |
-		sed -uE 's/\r//; /^(Waiting for route|Reading both stores)/d; s/^.*\x1b\[K//'
+		sed -uE 's/\r//; /^(Waiting for route|Reading both stores)/d; s/^.*\x1b\[K//
+			/^Waiting: /d'
 	return "${PIPESTATUS[0]}"
 }
 
