@@ -194,19 +194,32 @@ static void doubt_source(struct history_check *c)
 	c->is_unproven = true;
 }
 
-/* Was the key deleted after the newest change that the ledger has? Then no
- * other row can show that a restore has lost this part of the history. */
-static bool is_recent_delete(const struct history_check *c,
-			     const struct sample_key *k)
+/* Is this delete the last change that the route knows of? Then no row of the
+ * ledger can show that a restore has lost the end of the history. */
+static bool is_final_delete(const struct history_check *c,
+			    const struct sample_key *k)
 {
 	return k->row.kind == STATE_ROW_GONE &&
-	       k->row.source_index > c->rows[0].source_index;
+	       k->row.source_index > c->rows[0].source_index &&
+	       slice_eq(k->row.key, c->deleted[0].key);
+}
+
+/* The key was read as of the index before its delete. etcd then has the key.
+ * SQLite answers with the present, but has the delete or a later change. */
+static bool lacks_delete(const struct sample_key *k)
+{
+	if (k->view == SAMPLE_COMPACTED) {
+		return false;
+	}
+	if (k->pair == NULL) {
+		return true;
+	}
+	return k->view == SAMPLE_PRESENT &&
+	       k->pair->index < k->row.source_index;
 }
 
 /* The keys are as of their rows' indexes. In the same history, each was written
- * at just that index. A deleted key is as of the index before, when it still
- * existed. If it did not, that is no proof: the delete may belong to a history
- * whose loss the route has dealt with. */
+ * at just that index. */
 static void own_indexes_cb(struct sample *s)
 {
 	struct history_check *c = s->data;
@@ -220,8 +233,8 @@ static void own_indexes_cb(struct sample *s)
 		if (k->finding == ROW_OLDER ||
 		    (k->finding == ROW_MISSING && k->view == SAMPLE_PAST)) {
 			c->source_history = HISTORY_REPLACED;
-		} else if (is_recent_delete(c, k) && k->view == SAMPLE_PAST &&
-			   (k->pair == NULL || k->pair->gone)) {
+		} else if (is_final_delete(c, k) && lacks_delete(k)) {
+			/* The route may have dealt with this loss already. */
 			c->is_unproven = true;
 		}
 	}
@@ -293,7 +306,7 @@ static void checkpoint_cb(struct sample *s)
 
 		judge_at_checkpoint(c, k);
 		k->with_value = false;
-		if (is_recent_delete(c, k)) {
+		if (is_final_delete(c, k)) {
 			k->at = k->row.source_index - 1;
 		} else {
 			k->is_skipped = !has_unreported_change(k);

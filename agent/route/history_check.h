@@ -18,8 +18,8 @@
  *
  *   ZooKeeper      a server has run without a break since before the gap
  *   etcd, SQLite   keys of all ages were, at the checkpoint, as the ledger has
- *                  them; deleted keys were gone, and the latest of them had
- *                  existed
+ *                  them; deleted keys were gone, and the source knows of
+ *                  the last delete
  *
  * Otherwise it `is_unproven`, and the route lists all keys (route_audit.c).
  *

@@ -393,19 +393,6 @@ static void use_locks(unsigned n)
 	}
 }
 
-/* The sample has only the locks, which are gone in both histories. */
-static void later_locks_do_not_hide_a_lost_delete(void **state KV_UNUSED)
-{
-	uint64_t backup;
-
-	begin_mirror(HOLDS);
-	backup = east->index;
-	erase(east, "/app/a");
-	use_locks(4);
-	restore_quietly(backup);
-	assert_true(has(west, "/app/a", "1"));
-}
-
 static unsigned listings;
 
 static void count_listing(void *ctx, const char *line, size_t n)
@@ -425,6 +412,21 @@ static void restarts_without_a_listing(void)
 	start_agent(host_a);
 	settle();
 	assert_int_equal(listings, 0);
+}
+
+/* The sample has only the locks, which are gone in both histories. */
+static void later_locks_do_not_hide_a_lost_delete(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_mirror(HOLDS);
+	backup = east->index;
+	erase(east, "/app/a");
+	use_locks(4);
+	restore_quietly(backup);
+	assert_true(has(west, "/app/a", "1"));
+	use_locks(1);
+	restarts_without_a_listing();
 }
 
 static void a_restore_that_was_handled_is_no_sign(void **state KV_UNUSED)
