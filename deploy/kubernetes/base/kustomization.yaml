@@ -17,4 +17,4 @@ generatorOptions:
 images:
   - name: kvmirror
     newName: localhost/kvmirror
-    newTag: 0.6.0
+    newTag: 0.7.0
