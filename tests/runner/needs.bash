@@ -130,6 +130,7 @@ needs_of() {
 		apt sqlite3 jq
 		[[ $name != *backend ]] || echo asan:kvstore
 		[[ $name != *etcd ]] || echo get:etcd apt:iproute2 apt:util-linux
+		[[ $name != *consul ]] || echo get:consul apt:curl apt:iproute2 apt:util-linux
 		;;
 	page/*)
 		echo asan:kvmirror
