@@ -6,47 +6,19 @@
  */
 #include "agent/cli/cli.h"
 #include "agent/cli/cli_int.h"
+#include "agent/cli/edits/slips.h"
+#include "agent/cli/edits/sync_file.h"
 #include "agent/cli/state_path.h"
 #include "agent/process/agent.h"
 #include "agent/process/check.h"
 #include "agent/read/prefix/slashes.h"
 #include "agent/route/login_hint.h"
 #include "agent/route/route_lease.h"
-#include "agent/rules/pattern_use.h"
 #include "conf/suggest.h"
 #include "store/base/files/input.h"
 #include "store/history.h"
 #include "store/internal/source.h"
 #include "store/uri.h"
-
-/* A prefix is not a pattern. %2A says that the star is meant. */
-static void warn_of_star(const struct conf_route *r, const char *side,
-			 const char *text)
-{
-	struct uri *u = NULL;
-
-	if (strchr(text, '*') != NULL && uri_parse(text, &u, NULL) == KV_OK &&
-	    memchr(u->prefix, '*', u->prefix_n) != NULL) {
-		LOG_WARN("a * in a prefix is not a wildcard; select keys with "
-			 "include, or write %2A for a literal *",
-			 LOG_S("route", r->name), LOG_S("side", side));
-	}
-	uri_free(u);
-}
-
-static void warn_of_includes(const struct conf_route *r)
-{
-	for (size_t i = 0; i < r->n_include; i++) {
-		struct pattern include = {.glob = r->include[i]};
-		char text[KV_ERR_TEXT_MAX];
-
-		if (pattern_flaw_of(&include) == PATTERN_NEVER_MATCHES) {
-			LOG_WARN(
-			    "check this pattern", LOG_S("route", r->name),
-			    LOG_S("reason", pattern_warning(&include, text)));
-		}
-	}
-}
 
 static void warn_of_slashes(const struct cli *cli, const struct conf_route *r)
 {
@@ -143,9 +115,9 @@ static int check_uris(const struct cli *cli, const char *path,
 	const enum cli_use uses[] = {CLI_FOLLOWS, CLI_WRITES};
 	int status = KV_OK;
 
-	warn_of_includes(r);
+	slips_in_patterns(r, NULL);
+	slips_in_prefixes(r, NULL);
 	for (size_t i = 0; i < KV_COUNT(sides) && status == KV_OK; i++) {
-		warn_of_star(r, sides[i], uris[i]);
 		status = check_uri(cli, uris[i], uses[i], NULL, err);
 		if (status != KV_OK) {
 			conf_hide(conf, err);
@@ -214,16 +186,13 @@ static int prepare_stores(const struct cli *cli, struct cli_args *args,
 	enum cli_use source = r->is_once ? CLI_READS_ONCE : CLI_FOLLOWS;
 	enum cli_use target = compares ? CLI_READS_ONCE : CLI_WRITES;
 
-	warn_of_star(r, "source", r->source);
 	if (check_uri(cli, r->source, source, r->is_once ? args : NULL, err) !=
 	    KV_OK) {
 		return kv_wrap(err, "source");
 	}
-	if (r->target != NULL) {
-		warn_of_star(r, "target", r->target);
-		if (check_uri(cli, r->target, target, NULL, err) != KV_OK) {
-			return kv_wrap(err, "target");
-		}
+	if (r->target != NULL &&
+	    check_uri(cli, r->target, target, NULL, err) != KV_OK) {
+		return kv_wrap(err, "target");
 	}
 	if (cli_prepare_store(cli, r->source, source, err) != KV_OK) {
 		return kv_wrap(err, "source");
@@ -257,8 +226,9 @@ int cli_route_of_args(const struct cli *cli, struct cli_args *args,
 		return status;
 	}
 	if (!has_findings) {
-		warn_of_includes(r);
+		slips_in_patterns(r, NULL);
 	}
+	slips_in_prefixes(r, NULL);
 	status = prepare_stores(cli, args, err);
 	if (status == KV_OK) {
 		warn_of_uris(cli, r, has_findings);
@@ -283,8 +253,7 @@ static int state_path(const struct cli *cli, const struct cli_args *args,
 		    args->conf, (args->command->bit & (STATUS | CONTROL)) != 0,
 		    out, err);
 	}
-	return state_path_of_pair(cli->registry, args->args[0], args->args[1],
-				  out, err);
+	return sync_file_choose(cli, args, out, err);
 }
 
 int cli_state_path(const struct cli *cli, const struct cli_args *args,

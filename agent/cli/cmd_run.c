@@ -47,6 +47,16 @@ static void unlisten_cb(void *ctx)
 	endpoint_close(run->endpoint);
 }
 
+static void warn_of_ledgers(struct run *run)
+{
+	json_t *warnings = json_array();
+
+	ledgers_load(&run->ledgers, run->cli->registry, run->state_path);
+	ledgers_check(&run->ledgers, run->conf, NULL, warnings);
+	ledgers_log(&run->ledgers, warnings);
+	json_decref(warnings);
+}
+
 static int start(struct run *run, struct kv_err *err)
 {
 	struct agent_params p = {
@@ -72,6 +82,7 @@ static int start(struct run *run, struct kv_err *err)
 		status = run_check_earlier_sync(run, run->conf, err);
 	}
 	if (status == KV_OK) {
+		warn_of_ledgers(run);
 		status = host_open(&run->host, &p, err);
 	}
 	if (status == KV_OK) {
@@ -199,6 +210,7 @@ int cmd_run(const struct cli *cli, struct cli_args *args)
 	host_close(&run.host);
 	conf_listen_clear(&run.admin);
 	conf_listen_clear(&run.health);
+	ledgers_free(&run.ledgers);
 	kv_free(run.steps);
 	conf_free(run.conf);
 	kv_free(run.state_path);

@@ -6,6 +6,7 @@
 #include "agent/admin/endpoint.h"
 #include "agent/cli/announce.h"
 #include "agent/cli/cli.h"
+#include "agent/cli/edits/ledgers.h"
 #include "agent/cli/service.h"
 #include "agent/process/host.h"
 #include "store/base/hash.h"
@@ -14,6 +15,7 @@ struct run {
 	const struct cli *cli;
 	struct cli_args *args;
 	char *state_path;
+	struct ledgers ledgers;
 	struct host host;
 	struct endpoint *endpoint;
 	struct conf_listen admin, health; /* at the start */

@@ -10,6 +10,7 @@
  * A route of which only its limits changed takes them over and goes on.
  */
 #include "agent/cli/copy/earlier_sync.h"
+#include "agent/cli/edits/slips.h"
 #include "agent/cli/out.h"
 #include "agent/cli/run.h"
 #include "agent/context/topic.h"
@@ -342,6 +343,28 @@ static int prepare_endpoint(struct run *run, const struct conf *conf,
 	return status;
 }
 
+/* Call this before the agent takes the routes of `conf`. */
+static json_t *find_warnings(struct run *run, const struct conf *conf)
+{
+	json_t *warnings = json_array();
+
+	for (size_t i = 0; i < conf->n_routes; i++) {
+		slips_in_prefixes(&conf->routes[i], warnings);
+		slips_in_patterns(&conf->routes[i], warnings);
+	}
+	ledgers_check(&run->ledgers, conf, run->host.agent, warnings);
+	return warnings;
+}
+
+/* Slips were logged when the file was loaded. */
+static void report_warnings(struct run *run, json_t *warnings)
+{
+	ledgers_log(&run->ledgers, warnings);
+	if (run->answer != NULL) {
+		(void)json_object_set(run->answer, "warnings", warnings);
+	}
+}
+
 /* Reads the file again. The error is logged, too. */
 static int reload(struct run *run, struct kv_err *err)
 {
@@ -349,6 +372,7 @@ static int reload(struct run *run, struct kv_err *err)
 	struct step *steps = NULL;
 	struct endpoint_change *listeners = NULL;
 	struct kv_hash file = run_hash_file(run->args->conf);
+	json_t *warnings = NULL;
 	struct cli_log log;
 	int status;
 
@@ -371,6 +395,7 @@ static int reload(struct run *run, struct kv_err *err)
 		status = run_check_earlier_sync(run, conf, err);
 	}
 	if (status == KV_OK) {
+		warnings = find_warnings(run, conf);
 		status = run_add_ways_back(run, conf, err);
 	}
 	if (status == KV_OK) {
@@ -381,6 +406,7 @@ static int reload(struct run *run, struct kv_err *err)
 		run->file = file;
 		cli_log_set(&log); /* not for a file that is refused */
 		run_warn_of_rollback(conf);
+		report_warnings(run, warnings);
 		endpoint_commit(run->endpoint, listeners);
 		apply_steps(run, steps, conf);
 		steps = NULL;
@@ -394,6 +420,7 @@ static int reload(struct run *run, struct kv_err *err)
 	}
 	endpoint_loaded(run->endpoint, status == KV_OK ? NULL : err);
 	service_reloaded(&run->service);
+	json_decref(warnings);
 	kv_free(steps);
 	conf_free(conf);
 	return status;

@@ -158,6 +158,11 @@ int state_path_of_pair(const struct store_registry *registry,
 	return status;
 }
 
+bool state_path_is_of_pair(const char *path)
+{
+	return strncmp(strrchr(path, '/'), "/sync-", 6) == 0;
+}
+
 char *state_path_of_restores(void)
 {
 	char *folder = NULL, *path = NULL;

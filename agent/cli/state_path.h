@@ -27,6 +27,8 @@ void state_files_free(struct state_files *f);
 int state_path_of_pair(const struct store_registry *registry,
 		       const char *source, const char *target, char **out,
 		       struct kv_err *err) KV_MUSTCHECK;
+/* Is this one of struct state_files such a path? */
+bool state_path_is_of_pair(const char *path);
 
 /* The path that `state:` of a configuration file names. A relative one counts
  * from the current folder. If there is no such file, but one beside the

@@ -9,7 +9,8 @@
 #include "store/internal/page_nodes.h"
 #include "store/internal/unreadable.h"
 
-void filter_log_begin(struct filter_log *l, const struct route_env *env)
+void filter_log_begin(struct filter_log *l, const struct route_env *env,
+		      bool has_new_filters)
 {
 	/* In such a restore, a pattern may name a directory. */
 	bool restores_znodes = env->disk.covered != NULL &&
@@ -18,7 +19,9 @@ void filter_log_begin(struct filter_log *l, const struct route_env *env)
 	if (env->adopt == NULL && !env->conf->way_back) {
 		pattern_use_init(&l->patterns, env->conf);
 		l->source = env->source;
-		l->names_unmatched = env->lists.keys == 0 && !restores_znodes;
+		l->names_unmatched =
+		    (env->lists.keys == 0 || has_new_filters) &&
+		    !restores_znodes;
 	}
 }
 
@@ -114,7 +117,7 @@ void filter_log_changes(struct filter_log *l, const struct store_batch *batch)
 	}
 }
 
-/* A pattern that can never match was named when the settings were read. */
+/* The other flaws were named when the settings were read. */
 void filter_log_end(struct filter_log *l)
 {
 	if (l->patterns.n > 0) {

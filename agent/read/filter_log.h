@@ -16,7 +16,10 @@ struct filter_log {
 	bool has_released;
 };
 
-void filter_log_begin(struct filter_log *l, const struct route_env *env);
+/* Patterns that match no key are named at a first copy, and with new filters.
+ */
+void filter_log_begin(struct filter_log *l, const struct route_env *env,
+		      bool has_new_filters);
 void filter_log_page(struct filter_log *l, const struct store_page *page);
 /* Warns at once of a key below an excluded name. */
 void filter_log_changes(struct filter_log *l, const struct store_batch *batch);

@@ -305,7 +305,7 @@ static void begin_findings(struct seed *s)
 		s->forecast = forecast_new(env->conf, env->source, env->target,
 					   FORECAST_COPY);
 	} else {
-		filter_log_begin(&s->filters, env);
+		filter_log_begin(&s->filters, env, s->has_new_filters);
 	}
 }
 

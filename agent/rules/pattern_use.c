@@ -47,6 +47,70 @@ static void add_patterns(struct pattern_use *u, char **globs, size_t n,
 	}
 }
 
+static const char *option_of(const struct uri *u, const char *name)
+{
+	for (size_t i = 0; i < u->n_options; i++) {
+		if (strcmp(u->options[i].name, name) == 0) {
+			return u->options[i].value;
+		}
+	}
+	return NULL;
+}
+
+/* Then an exclude may name a file by its whole path, prefix included. */
+static bool excludes_files(const struct uri *u)
+{
+	return strcmp(u->scheme, "dir") == 0 &&
+	       (option_of(u, "expand") != NULL ||
+		option_of(u, "strip") != NULL);
+}
+
+struct slice pattern_base(const struct uri *u)
+{
+	const char *raw = option_of(u, "raw_prefix");
+	const char *prefix = raw != NULL ? raw : u->prefix;
+	struct slice base = slice_str(prefix + strspn(prefix, "/"));
+
+	while (base.n > 0 && base.p[base.n - 1] == '/') {
+		base.n--;
+	}
+	return base;
+}
+
+/* NULL: the glob does not begin with the segments of `base`. */
+static const char *glob_after(const char *glob, struct slice base)
+{
+	const char *rest;
+
+	if (base.n == 0 || glob[0] != '/' ||
+	    strncmp(glob + 1, (const char *)base.p, base.n) != 0) {
+		return NULL;
+	}
+	rest = glob + 1 + base.n;
+	if (rest[0] == '\0' || strcmp(rest, "/") == 0) {
+		return "/**";
+	}
+	return rest[0] == '/' ? rest : NULL;
+}
+
+static void note_repeated_prefixes(struct pattern_use *u)
+{
+	struct uri *source = NULL;
+
+	if (u->conf->source == NULL ||
+	    uri_parse(u->conf->source, &source, NULL) != KV_OK) {
+		return;
+	}
+	for (size_t i = 0; i < u->n; i++) {
+		struct pattern *p = &u->patterns[i];
+
+		if (!p->excludes || !excludes_files(source)) {
+			p->relative = glob_after(p->glob, pattern_base(source));
+		}
+	}
+	uri_free(source);
+}
+
 void pattern_use_init(struct pattern_use *u, const struct conf_route *conf)
 {
 	size_t n = conf->n_include + conf->n_exclude;
@@ -56,6 +120,7 @@ void pattern_use_init(struct pattern_use *u, const struct conf_route *conf)
 		u->patterns = kv_calloc(n, sizeof *u->patterns);
 		add_patterns(u, conf->include, conf->n_include, false);
 		add_patterns(u, conf->exclude, conf->n_exclude, true);
+		note_repeated_prefixes(u);
 	}
 }
 
@@ -121,6 +186,9 @@ enum pattern_flaw pattern_flaw_of(const struct pattern *p)
 	if (!p->excludes && glob_is_name(p->glob)) {
 		return PATTERN_NEVER_MATCHES;
 	}
+	if (p->relative != NULL) {
+		return PATTERN_HAS_PREFIX;
+	}
 	return p->has_matched ? PATTERN_FINE : PATTERN_UNMATCHED;
 }
 
@@ -143,10 +211,17 @@ const char *pattern_warning(const struct pattern *p, char text[KV_ERR_TEXT_MAX])
 		    "include '%.180s' can match no key, because * does not "
 		    "match a /; '**/%.180s' matches at any depth",
 		    p->glob, p->glob);
+	} else if (flaw == PATTERN_HAS_PREFIX) {
+		(void)snprintf(
+		    text, KV_ERR_TEXT_MAX,
+		    "%s '%.180s' begins with the source's prefix, "
+		    "but patterns are relative to it; write '%.180s'",
+		    setting, p->glob, p->relative);
 	} else if (names_directory) {
 		(void)snprintf(text, KV_ERR_TEXT_MAX,
 			       "%s '%.180s' matches no key; '%.190s' matches "
-			       "the keys below it",
+			       "the keys below it, and patterns are relative "
+			       "to the source's prefix",
 			       setting, p->glob, p->below);
 	} else {
 		(void)snprintf(text, KV_ERR_TEXT_MAX,

@@ -6,16 +6,20 @@
 
 #include "conf/conf.h"
 #include "store/base/slice.h"
+#include "store/uri.h"
 
 enum pattern_flaw {
 	PATTERN_FINE,
 	PATTERN_UNMATCHED,
 	PATTERN_NEVER_MATCHES, /* an include without a slash */
+	PATTERN_HAS_PREFIX,    /* it repeats the source's prefix */
 	PATTERN_LEAKS	       /* an exclude, below which keys pass */
 };
 
 struct pattern {
 	char *glob;
+	const char
+	    *relative; /* what to write for PATTERN_HAS_PREFIX, or NULL */
 	bool excludes;
 	bool has_matched;
 	bool is_logged; /* for the owner */
@@ -30,6 +34,10 @@ struct pattern_use {
 	struct pattern *patterns;
 	size_t n;
 };
+
+/* What patterns are relative to: the URI's prefix or raw_prefix, without its
+ * outer slashes. Points into the URI. */
+struct slice pattern_base(const struct uri *u);
 
 void pattern_use_init(struct pattern_use *u, const struct conf_route *conf);
 void pattern_use_free(struct pattern_use *u);

@@ -130,7 +130,7 @@ static bool is_same_file(const char *a, const char *b)
 
 static bool is_sync_file(const struct search *s, const char *path)
 {
-	if (strncmp(strrchr(path, '/'), "/sync-", 6) != 0) {
+	if (!state_path_is_of_pair(path)) {
 		return false;
 	}
 	return access(path, R_OK) == 0 && !is_same_file(path, s->e->state_path);

@@ -2,6 +2,7 @@
 #include "agent/cli/ctl/ctl_reload.h"
 
 #include "agent/cli/clock.h"
+#include "agent/cli/edits/warnings.h"
 #include "agent/report/json.h"
 
 /* For all routes together. One that was following may first drain for 10 s. */
@@ -16,6 +17,12 @@ static bool has_side(const json_t *change, const char *word)
 {
 	return strcmp(json_text_of(change, "source"), word) == 0 ||
 	       strcmp(json_text_of(change, "target"), word) == 0;
+}
+
+static bool drops_ledger(const json_t *change)
+{
+	return has_side(change, "new") &&
+	       !json_is_true(json_object_get(change, "rebuilt"));
 }
 
 /* Is the route about to find out more? One that is paused, stands by or cannot
@@ -80,6 +87,7 @@ static bool ask_route(struct admin_client *c, const char *name, json_t *change)
 void reload_await_stores(struct admin_client *c, json_t *answer)
 {
 	uint64_t end_ms = cli_now_ms() + PATIENCE_MS;
+	json_t *warnings = json_object_get(answer, "warnings");
 	const char *name;
 	json_t *change;
 
@@ -88,6 +96,12 @@ void reload_await_stores(struct admin_client *c, json_t *answer)
 	{
 		while (ask_route(c, name, change) && cli_now_ms() < end_ms) {
 			cli_sleep_ms(POLL_MS);
+		}
+		/* An older agent sends no warnings. 404: the route has ended.
+		 */
+		if (warnings != NULL && drops_ledger(change) &&
+		    c->code != 404) {
+			warnings_add_ledger(warnings, name, NULL);
 		}
 	}
 }
@@ -98,8 +112,7 @@ static void show_store(struct out *o, const char *name, const json_t *change,
 		       const char *side)
 {
 	const char *word = json_text_of(change, side);
-	bool keeps_ledger = !has_side(change, "new") ||
-			    json_is_true(json_object_get(change, "rebuilt"));
+	bool keeps_ledger = !drops_ledger(change);
 
 	if (strcmp(word, "same") == 0) {
 		out_text(
@@ -113,6 +126,23 @@ static void show_store(struct out *o, const char *name, const json_t *change,
 			 "  %s: the %s has changed, and is not identified yet; "
 			 "the log will say which store it is\n",
 			 name, side);
+	}
+}
+
+static void show_warnings(struct out *o, const json_t *warnings)
+{
+	for (size_t i = 0; i < json_array_size(warnings); i++) {
+		const json_t *warning = json_array_get(warnings, i);
+		const char *command = json_text_of(warning, "command");
+
+		out_text(o, "  %s: warning: %s\n",
+			 json_text_of(warning, "route"),
+			 json_text_of(warning, "text"));
+		if (command[0] != '\0') {
+			out_text(o,
+				 "    Review them after the copy:\n      %s\n",
+				 command);
+		}
 	}
 }
 
@@ -143,4 +173,5 @@ void reload_show(struct out *o, const json_t *answer)
 			show_store(o, route, change, sides[i]);
 		}
 	}
+	show_warnings(o, json_object_get(answer, "warnings"));
 }

@@ -488,7 +488,7 @@ void follow_open(struct follow *f, enum follow_mode mode, uint64_t after,
 	f->env->watch.relists =
 	    !store_capabilities(f->env->source)->told_deletes;
 	filter_log_clear(&f->filters);
-	filter_log_begin(&f->filters, f->env);
+	filter_log_begin(&f->filters, f->env, false);
 	f->mode = mode;
 	f->paused = false;
 	f->no_pulls = false;

@@ -36,7 +36,7 @@ cp -r repo outer/in
 n=0
 for glob in secrets.yml 'secrets.*' /secrets.yml /in/secrets.yml '/i*/secrets.yml' '**/s*.y*ml'; do
 	check "$glob" "$KVMIRROR" sync 'dir:outer?expand=yaml&prefix=/in' sqlite:$((++n)).db --exclude "$glob"
-	! grep "matches no key" check.out || fail "$glob is called useless"
+	! grep "check this pattern" check.out || fail "$glob is called useless"
 	equal "$glob" "/app.json /app/a /app/b /tls.key" "$(names_in_file $n.db)"
 done
 check "two patterns" "$KVMIRROR" sync 'dir:outer?expand=yaml&prefix=/in' sqlite:two.db \

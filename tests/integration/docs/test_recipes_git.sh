@@ -55,8 +55,8 @@ check "load" load
 equal "the keys" "$OWN secret" "$(names_below traefik/)"
 
 note "a CI job without a state file, whose checkout lacks most keys"
-rm repo/http.yml
-XDG_STATE_HOME=$T/new-state load >load.log 2>&1 && fail "the load succeeded"
+rm repo/http.yml git.state*
+load >load.log 2>&1 && fail "the load succeeded"
 check "the reason" grep -q 'the deletes are held' load.log
 equal "the keys" "$OWN secret" "$(names_below traefik/)"
 

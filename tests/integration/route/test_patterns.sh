@@ -44,11 +44,13 @@ done
 copy_afresh --exclude /secrets --exclude '/secrets/**'
 equal "warnings about a whole tree" "" "$(grep 'this pattern' check.out)"
 
-note "each pattern that matches nothing is named, but only at first"
+note "each pattern that matches nothing is named, at first and after a change"
 warns "'/one/**' matches no key" --exclude '/one/**' --exclude /two
 said_once "'/two' matches no key"
 check "again" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude '/one/**' --exclude /two
 equal "warnings" 0 "$(grep -c 'matches no key' check.out)"
+check "other filters" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude '/three/**'
+said_once "'/three/**' matches no key"
 check "a new exclude" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude '*.key'
 said_once "stay at the target"
 
@@ -57,4 +59,47 @@ saved_as_name() { sqlite3 state/kvmirror/*.db "SELECT instr(filters, 'exclude_na
 equal "*.key" 1 "$(saved_as_name)"
 copy_afresh --exclude '**.key'
 equal "**.key" 0 "$(saved_as_name)"
+
+note "a pattern that repeats the source's prefix"
+WEB='sqlite:from.db?prefix=/web'
+for dry in --dry-run --quiet; do
+	check "sync" "$KVMIRROR" sync "$WEB" sqlite:web.db --exclude /web/tls.key $dry
+	said_once "'/web/tls.key'"
+	said "write '/tls.key'"
+done
+check "matching is unchanged" key_is sqlite:web.db /tls.key v
+
+# check_route_with SOURCE SETTING
+check_route_with() {
+	echo "routes: [{name: app, source: '$1', target: 'sqlite:app.db', $2}]" >run.yaml
+	check "check" "$KVMIRROR" check run.yaml
+}
+check_route_with "$WEB" 'include: [/web, "/web/a/**", /website, "/[w]eb/b"]'
+said "write '/**'"
+said "write '/a/**'"
+equal "warnings" 2 "$(grep -c 'this pattern' check.out)"
+echo '[]' >export.json
+check_route_with 'file:export.json?raw_prefix=web/' 'exclude: [/web/a]'
+said "write '/a'"
+check_route_with sqlite:from.db 'exclude: [/, //a, /web/a]'
+not_said "this pattern"
+
+note "a prefix that ends in white space"
+for source in "$WEB"$'\n  &history=off' 'file:export.json?raw_prefix=web/ '; do
+	check_route_with "$source" ''
+	said_once "ends in white space"
+done
+check "sync" "$KVMIRROR" sync "$WEB" 'sqlite:web.db?prefix=/web '
+said_once "ends in white space"
+check_route_with "$WEB%20" ''
+not_said "white space"
+
+note "ctl reload shows both"
+start_here
+await 30 kv_here ctl reload
+check_route_with "$WEB " 'exclude: ["/web /a"]'
+check "reload" kv_here ctl reload
+said_once "app: warning: source: the prefix ends in white space"
+said_once "write '/a'"
+stop_agent
 echo PASS

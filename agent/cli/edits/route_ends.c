@@ -1,0 +1,70 @@
+/* route_ends.c: names the stores of a route or of a saved ledger. */
+#include "agent/cli/edits/route_ends.h"
+
+#include "agent/route/fingerprint.h"
+
+bool route_ends_of_conf(struct route_ends *e,
+			const struct store_registry *registry,
+			const struct conf_route *conf)
+{
+	*e = (struct route_ends){0};
+	if (store_name(registry, conf->source, &e->source, NULL) != KV_OK ||
+	    store_name(registry, conf->target, &e->target, NULL) != KV_OK) {
+		route_ends_free(e);
+		return false;
+	}
+	route_fingerprint(conf, e->source, e->target, &e->stores, &e->filters);
+	return true;
+}
+
+static struct store *name_side(const struct store_registry *registry,
+			       const char *stores, const char *side)
+{
+	char *uri = fingerprint_uri(stores, side);
+	struct store *st = NULL;
+
+	if (uri != NULL && store_name(registry, uri, &st, NULL) != KV_OK) {
+		st = NULL;
+	}
+	kv_free(uri);
+	return st;
+}
+
+void route_ends_of_ledger(struct route_ends *e,
+			  const struct store_registry *registry,
+			  const char *stores, const char *filters)
+{
+	e->stores = kv_strdup(stores);
+	e->filters = kv_strdup(filters);
+	e->source = name_side(registry, stores, "source");
+	e->target = name_side(registry, stores, "target");
+}
+
+void route_ends_free(struct route_ends *e)
+{
+	store_forget(e->source);
+	store_forget(e->target);
+	kv_free(e->stores);
+	kv_free(e->filters);
+	*e = (struct route_ends){0};
+}
+
+static bool overlap(const struct store *a, const struct store *b)
+{
+	return a != NULL && b != NULL && store_overlap(a, b);
+}
+
+bool route_ends_take_over(const struct route_ends *now,
+			  const struct route_ends *earlier)
+{
+	struct slice ours = slice_str(now->stores);
+	struct slice theirs = slice_str(earlier->stores);
+
+	if (fingerprint_same_trees(theirs, ours) &&
+	    fingerprint_same_side(theirs, ours, "target")) {
+		return true; /* the source may have moved */
+	}
+	/* The prefixes may be spelled differently, as with raw_prefix. */
+	return overlap(now->source, earlier->source) &&
+	       overlap(now->target, earlier->target);
+}

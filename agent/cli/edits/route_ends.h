@@ -1,0 +1,27 @@
+/* route_ends.h: the two stores of a route or of a saved ledger, in a form that
+ * can be compared without contacting them. */
+#ifndef KV_ROUTE_ENDS_H
+#define KV_ROUTE_ENDS_H
+
+#include "conf/conf.h"
+#include "store/store.h"
+
+struct route_ends {
+	char *stores, *filters;	       /* see fingerprint.h */
+	struct store *source, *target; /* named, not opened; may be NULL */
+};
+
+/* False: a URI is invalid, and there is nothing to free. */
+bool route_ends_of_conf(struct route_ends *e,
+			const struct store_registry *registry,
+			const struct conf_route *conf) KV_MUSTCHECK;
+void route_ends_of_ledger(struct route_ends *e,
+			  const struct store_registry *registry,
+			  const char *stores, const char *filters);
+void route_ends_free(struct route_ends *e);
+
+/* Does the route `now` take over keys that `earlier` has copied? */
+bool route_ends_take_over(const struct route_ends *now,
+			  const struct route_ends *earlier);
+
+#endif /* KV_ROUTE_ENDS_H */
