@@ -175,6 +175,15 @@ static bool source_is_unchanged(const struct reconcile_in *in)
 	       in->source.present && in->source.index == in->row->source_index;
 }
 
+/* The same for `drift: keep`. A harmless stop can end in a doubt, which must
+ * not cost the applications their changes. Only a proven restore counts. */
+static bool source_seems_unchanged(const struct reconcile_in *in)
+{
+	PRE(in->row != NULL && in->source.present);
+	return in->source_history != HISTORY_REPLACED &&
+	       in->source.index == in->row->source_index;
+}
+
 /* Was the source read at an older index than the ledger already knows for this
  * key? Acting on it would bring back an old value. An old key in a recent read
  * is not stale: it is what the source has. */
@@ -363,7 +372,7 @@ static struct reconcile_out decide_yielded(const struct reconcile_in *in)
 		return write_verdict(in, RECONCILE_PUT);
 	}
 	if (in->conflict == CONF_TARGET_WINS ||
-	    (keeps_change && source_is_unchanged(in))) {
+	    (keeps_change && source_seems_unchanged(in))) {
 		return verdict(RECONCILE_NOTHING, STATE_ROW_YIELDED);
 	}
 	if (!in->target.present) {
@@ -381,7 +390,7 @@ static struct reconcile_out decide_drift(const struct reconcile_in *in)
 		return write_verdict(in, RECONCILE_PUT);
 	}
 	if (in->drift == CONF_DRIFT_KEEP && row_kind(in) == STATE_ROW_OWNED &&
-	    source_is_unchanged(in)) {
+	    source_seems_unchanged(in)) {
 		return verdict(RECONCILE_KEEP, STATE_ROW_YIELDED);
 	}
 	/* If the version is unchanged, the key only reads differently with the

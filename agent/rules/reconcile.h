@@ -122,7 +122,7 @@ struct reconcile_in {
 	/* The answer to one of the intended writes was lost, so it may have
 	 * been carried out. */
 	bool maybe_done;
-	/* The row's index means nothing if the source is doubted or replaced,
+	/* The row's index proves nothing if the source is doubted or replaced,
 	 * and its version if the target is replaced. Its hash always counts. */
 	enum history source_history;
 	enum history target_history;
