@@ -149,8 +149,11 @@ struct route_trouble {
 	struct kv_err logged; /* the last error that was logged as a warning */
 	bool both_answered;   /* both stores have answered at least once */
 	bool watch_lost;      /* the watch has to be opened again */
-	uint64_t history_lost_ms; /* when the source's history was lost */
-	bool history_lost;	  /* ... and no reconcile has ended since */
+	/* The watch has lost its history, and no reconcile has ended since. */
+	bool history_lost;
+	uint64_t recovered_ms; /* when the last such reconcile ended, or 0 */
+	/* Unlike `backoff`, this is not reset by a reconcile's progress. */
+	struct backoff loss_backoff;
 	/* When missing keys at the target last led to a reconcile. */
 	uint64_t target_doubted_ms;
 };
@@ -364,6 +367,9 @@ void route_restart(struct route *r, const char *why);
 /* The same after an error: waits before LOAD, longer each time. */
 void route_restart_later(struct route *r, const struct kv_err *err,
 			 const char *why);
+/* The same when the watch has lost its history. It waits only if that keeps
+ * happening. */
+void route_restart_after_loss(struct route *r, const struct kv_err *err);
 /* A store was replaced: restarts the other route of a pair, too. */
 void route_restart_reverse(struct route *r);
 /* Stops the route because of a conflict under `stop`, or a doubt. It restarts

@@ -415,7 +415,10 @@ static void end_reconcile(struct route *r)
 	r->restart.reconciles = false;
 	r->scan.has_begun_again = false;
 	r->restart.why = NULL;
-	r->trouble.history_lost = false;
+	if (r->trouble.history_lost) {
+		r->trouble.history_lost = false;
+		r->trouble.recovered_ms = sched_now(r->env.sched);
+	}
 	/* Deletes count as held until they are judged. */
 	r->held.why = r->env.lists.held > 0 ? wait_reason_of_deletes(&cp->hold)
 					    : WAIT_NONE;

@@ -219,31 +219,6 @@ static void on_asked(struct follow *f, uint64_t index, uint64_t asked_ms)
 	backup_step(&r->files.backup);
 }
 
-/* If the history is lost again so soon after a reconcile, the route waits
- * before the next one. */
-#define LOST_AGAIN_MS 10000
-
-static void restart_after_loss(struct route *r, const struct kv_err *err)
-{
-	static const char why[] =
-	    "the source no longer has the history needed to resume";
-	uint64_t now = sched_now(r->env.sched);
-	bool again = r->trouble.history_lost_ms != 0 &&
-		     now - r->trouble.history_lost_ms < LOST_AGAIN_MS;
-
-	r->trouble.history_lost_ms = now;
-	r->trouble.history_lost = true;
-	if (kv_err_has(err, KV_TAG_WENT_BACK)) {
-		r->check.lost_index = r->env.pos.cp.source_index;
-	}
-	if (again) {
-		route_restart_later(r, err, why);
-	} else {
-		count_error(&r->env.counts, err, sched_wall(r->env.sched));
-		route_restart(r, why);
-	}
-}
-
 static void on_lost(struct follow *f, const struct kv_err *err)
 {
 	struct route *r = f->ctx;
@@ -254,7 +229,7 @@ static void on_lost(struct follow *f, const struct kv_err *err)
 	if (err->status == KV_HISTORY_LOST) {
 		LOG_WARN("history lost", LOG_S("route", r->p.conf->name),
 			 LOG_S("reason", err->text));
-		restart_after_loss(r, err);
+		route_restart_after_loss(r, err);
 		return;
 	}
 	if (!route_reports_deletes(r) && r->stage != STAGE_FOLLOW) {

@@ -23,6 +23,9 @@
 #define ROUTE_ONE_TREE_MS 5000
 /* A route in trouble gives its turn to others after this time. */
 #define ROUTE_PATIENCE_MS 10000
+/* If the history is lost again so soon after a reconcile, the route waits
+ * before the next one. */
+#define ROUTE_LOST_AGAIN_MS 10000
 
 /* Could the source have been restored without the route's watch noticing? */
 static bool has_gap(const struct route *r)
@@ -367,11 +370,10 @@ void route_restart(struct route *r, const char *why)
 	}
 }
 
-void route_restart_later(struct route *r, const struct kv_err *err,
-			 const char *why)
+static void restart_with_backoff(struct route *r, struct backoff *backoff,
+				 const struct kv_err *err, const char *why)
 {
-	uint64_t delay =
-	    backoff_next(&r->trouble.backoff, sched_random(r->env.sched));
+	uint64_t delay = backoff_next(backoff, sched_random(r->env.sched));
 	bool fatal = kv_status_class(err->status) == KV_CLASS_FATAL;
 
 	if (may_restart(r)) {
@@ -381,6 +383,43 @@ void route_restart_later(struct route *r, const struct kv_err *err,
 		route_restart(r, why);
 		r->restart.delay_ms =
 		    fatal ? failed_delay(r, err, delay) : delay;
+	}
+}
+
+void route_restart_later(struct route *r, const struct kv_err *err,
+			 const char *why)
+{
+	restart_with_backoff(r, &r->trouble.backoff, err, why);
+}
+
+/* The time counts from the end of the reconcile, however long that took. */
+static bool is_lost_again(const struct route *r)
+{
+	const struct route_trouble *t = &r->trouble;
+
+	if (t->history_lost) {
+		return true;
+	}
+	return t->recovered_ms != 0 &&
+	       sched_now(r->env.sched) - t->recovered_ms < ROUTE_LOST_AGAIN_MS;
+}
+
+void route_restart_after_loss(struct route *r, const struct kv_err *err)
+{
+	static const char why[] =
+	    "the source no longer has the history needed to resume";
+	bool again = is_lost_again(r);
+
+	r->trouble.history_lost = true;
+	if (kv_err_has(err, KV_TAG_WENT_BACK)) {
+		r->check.lost_index = r->env.pos.cp.source_index;
+	}
+	if (again) {
+		restart_with_backoff(r, &r->trouble.loss_backoff, err, why);
+	} else {
+		backoff_reset(&r->trouble.loss_backoff);
+		count_error(&r->env.counts, err, sched_wall(r->env.sched));
+		route_restart(r, why);
 	}
 }
 
