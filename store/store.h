@@ -837,8 +837,9 @@ struct store_known {
 	 * again, and treat all others as new. */
 	bool complete;
 	/* 0, or the run (see store_origin) in which the store had every listed
-	 * key. If the server is still in that run, a missing key was certainly
-	 * deleted, and its delete is not marked as inferred. */
+	 * key whose index is known. If the server is still in that run, a
+	 * missing key was certainly deleted, and its delete is not marked as
+	 * inferred. */
 	uint64_t run;
 	/* About how many keys the list has; 0: unknown. A backend may use this
 	 * to choose the cheapest way to compare. */
@@ -851,7 +852,11 @@ struct store_known {
 	 * after `after`, in ascending order. Answer each call with exactly one
 	 * call of `page`, on a later turn of the loop. Each pair has a key and
 	 * an index, and `unreadable` if that is what was last reported of the
-	 * key; its value and version are empty. The receiver frees the page. */
+	 * key; its value and version are empty. The receiver frees the page.
+	 *
+	 * An index of 0 means that it is unknown. Such a key may have been gone
+	 * before the watch's `after`, so its absence is no sign of a different
+	 * history. */
 	void (*next)(struct store_known *known, struct slice after,
 		     void (*page)(void *ctx, int status,
 				  struct store_page *page),

@@ -12,6 +12,7 @@ const char *delete_why_text(enum delete_why why)
 	    [DELETE_SKIPPED] = "leased at the source, and leases: skip",
 	    [DELETE_GIVEN] = "given up by the route that owned it",
 	    [DELETE_ABSENT] = "absent at the source",
+	    [DELETE_RECOUNTED] = "absent at the source",
 	    [DELETE_RELEASED] = "absent at the source, released by an operator",
 	    [DELETE_DOUBTED] =
 		"absent at the source, along with too many others",
@@ -144,8 +145,9 @@ static bool is_every_key(const struct route_env *env, uint64_t missing)
 
 /* The list does not name deletes that already wait, so it is judged by itself:
  * a source without reported deletes goes on being mirrored during a hold. The
- * number may be too high, as it also counts keys that the route leaves out;
- * upkeep/held.c judges again those that the source has confirmed. */
+ * number may be too high, as it also counts excluded, quarantined and yielded
+ * keys. So it never begins a hold: upkeep/held.c first counts the copies that
+ * would really be deleted. */
 void delete_judge_list(struct route_env *env, uint64_t missing)
 {
 	struct delete_load load = {.ours = missing,
@@ -220,6 +222,7 @@ enum delete_verdict delete_judge(struct route_env *env, enum delete_why why,
 	case DELETE_SKIPPED:
 	case DELETE_GIVEN:
 	case DELETE_ABSENT:
+	case DELETE_RECOUNTED:
 	case DELETE_RELEASED:
 		return DELETE_GO;
 	case DELETE_DOUBTED:

@@ -37,6 +37,8 @@ enum delete_why {
 	DELETE_GIVEN,	 /* the route that had it gave it up, and the source of
 			    this one lacks it */
 	DELETE_ABSENT,	 /* a list lacks it, and the fuse allowed the delete */
+	/* The same, but only at the second count: see delete_judge_list(). */
+	DELETE_RECOUNTED,
 	DELETE_RELEASED, /* it has waited, and a person has released it */
 	DELETE_DOUBTED,	 /* a list lacks it and too many others: it waits */
 	DELETE_FOUND	 /* it was absent when it was read for another reason:

@@ -161,6 +161,18 @@ static bool is_parked(const struct held *h, struct slice key)
 	return it != NULL && it->relevance != ITEM_BLANK;
 }
 
+/* Why the deletes that wait may be carried out. */
+static enum delete_why why_allowed(const struct held *h)
+{
+	bool was_held = h->why != WAIT_NONE ||
+			h->u->env->pos.cp.hold.cause != STATE_HOLD_NONE;
+
+	if (h->released) {
+		return DELETE_RELEASED;
+	}
+	return was_held ? DELETE_ABSENT : DELETE_RECOUNTED;
+}
+
 /* Makes a batch of the first deletes that wait. */
 static struct batch *page_batch(const struct held *h)
 {
@@ -184,7 +196,7 @@ static struct batch *page_batch(const struct held *h)
 		}
 		it = batch_change(b, row->key, source_key, content_none(), true,
 				  row->source_index, &found);
-		it->why = h->released ? DELETE_RELEASED : DELETE_ABSENT;
+		it->why = why_allowed(h);
 		it->released = true;
 	}
 	return b;
@@ -230,8 +242,10 @@ static void apply_page(struct held *h)
 		judge_later(h);
 		return;
 	}
-	LOG_INFO("applying the held deletes", LOG_S("route", env->conf->name),
-		 LOG_U("keys", b->n));
+	if (why_allowed(h) != DELETE_RECOUNTED) {
+		LOG_INFO("applying the held deletes",
+			 LOG_S("route", env->conf->name), LOG_U("keys", b->n));
+	}
 	h->judged = UINT64_MAX; /* more may wait after this page */
 	delete_add_pending(env, h->released ? 0 : b->n);
 	if (env->follows) {
@@ -317,8 +331,8 @@ static void cancel_read(void *read)
 	named_cancel(read);
 }
 
-/* The ledger cannot say whether the source still has a yielded key, because a
- * watch that resumes is not given such keys (known.h). */
+/* The ledger cannot say whether the source still has a yielded key: under
+ * `target-wins`, its row outlasts the delete. */
 static void read_yielded(struct held *h)
 {
 	struct route_env *env = h->u->env;

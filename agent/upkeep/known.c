@@ -1,14 +1,13 @@
-/* known.c: the keys that the source had, read from the ledger. */
+/* known.c: the keys that the source had, read from the ledger and the
+ * quarantine. */
 #include "agent/upkeep/known.h"
 
 #include "agent/rules/filter.h"
-#include "agent/rules/reconcile.h"
 
 #define KNOWN_ROWS 1000
 
-/* Sets *known if the row's key belongs into the pages: a key that would be
- * deleted at the target if the source lacked it. The fuse compares the number
- * of missing keys with the number of these.
+/* Sets *known if the row's key belongs into the pages: if its delete would
+ * change the target or one of the route's lists.
  *
  * Two kinds of rows are left out. A key whose delete is held was missing at the
  * source already, so the watch must not report it as deleted once more. The
@@ -23,18 +22,17 @@ static int is_known(struct known *k, const struct state_row *row, bool *known)
 				    row->key, &held, &k->err);
 	}
 	*known = !held && !slice_eq(row->key, slice_str(STORE_PREFIX_KEY)) &&
-		 reconcile_row_is_at_both(row);
+		 row->kind != STATE_ROW_GONE;
 	return rv;
 }
 
-/* 0: not known. With `leases: skip` and `delete: never`, the row of a locked
- * key has the index of the listing that left it out. The watch would find a
- * lower one, and take that for a restore. */
-static uint64_t index_of_key(const struct known *k, const struct state_row *row)
+/* 0: not known, see store_known.next. Only an owned row says that the source
+ * had the key at its index. Any other may have the index of a listing that
+ * lacked the key or left it out, and the watch would take that for a restore.
+ */
+static uint64_t index_of_key(const struct state_row *row)
 {
-	bool may_be_skipped = row->kind == STATE_ROW_STALE && k->skips_leases;
-
-	return may_be_skipped ? 0 : row->source_index;
+	return row->kind == STATE_ROW_OWNED ? row->source_index : 0;
 }
 
 /* The number of the temporary table that sorts the rows by their source keys.
@@ -68,7 +66,7 @@ static int sort_page(struct known *k, struct arena *arena, struct slice *after,
 			return rv;
 		}
 		sorted[kept] =
-		    (struct state_sorted){.index = index_of_key(k, &rows[i])};
+		    (struct state_sorted){.index = index_of_key(&rows[i])};
 		if (known &&
 		    mapping_to_source(env->mapping, rows[i].key, arena,
 				      &sorted[kept].key, NULL) == KV_OK) {
@@ -97,10 +95,18 @@ static int sort_ledger(struct known *k)
 	return rv;
 }
 
-static void begin_page(struct store_page *page, size_t n)
+/* A full read has ended at this key, so the page must not go beyond it. */
+static void limit_page(struct known *k, struct slice last)
 {
-	page->pairs = arena_alloc(&page->arena, (n + 1) * sizeof *page->pairs);
-	page->more = n == KNOWN_ROWS;
+	if (!k->page->more || slice_cmp(last, k->last) < 0) {
+		k->last = last;
+	}
+	k->page->more = true;
+}
+
+static struct store_pair *new_pairs(struct store_page *page, size_t n)
+{
+	return arena_alloc(&page->arena, (n + 1) * sizeof *page->pairs);
 }
 
 /* Reads the page from the temporary table, which the first page fills. */
@@ -115,102 +121,144 @@ static int read_sorted(struct known *k, struct store_page *page)
 				     KNOWN_ROWS, SIZE_MAX, &page->arena,
 				     &sorted, &n, &k->err);
 	}
-	begin_page(page, n);
+	page->pairs = new_pairs(page, n);
 	for (size_t i = 0; rv == KV_OK && i < n; i++) {
 		page->pairs[page->n++] = (struct store_pair){
 		    .key = sorted[i].key, .index = sorted[i].index};
 	}
+	if (rv == KV_OK && n == KNOWN_ROWS) {
+		limit_page(k, sorted[n - 1].key);
+	}
 	return rv;
 }
 
-/* Reads the page from the ledger itself. It continues while no row qualifies,
- * because an empty page would end the list. */
+/* Reads the page from the ledger itself. */
 static int read_rows(struct known *k, struct store_page *page)
 {
 	const struct route_env *env = k->u->env;
-	struct slice after = k->after;
+	struct state_row *rows;
+	size_t n = 0;
+	int rv = state_ledger_page(env->state, env->route, k->after, KNOWN_ROWS,
+				   &page->arena, &rows, &n, &k->err);
 
-	for (;;) {
-		struct state_row *rows;
-		size_t n = 0;
-		int rv =
-		    state_ledger_page(env->state, env->route, after, KNOWN_ROWS,
-				      &page->arena, &rows, &n, &k->err);
+	page->pairs = new_pairs(page, n);
+	for (size_t i = 0; rv == KV_OK && i < n; i++) {
+		bool known;
 
-		begin_page(page, n);
-		for (size_t i = 0; rv == KV_OK && i < n; i++) {
-			bool known;
-
-			rv = is_known(k, &rows[i], &known);
-			if (known) {
-				page->pairs[page->n++] = (struct store_pair){
-				    .key = rows[i].key,
-				    .index = index_of_key(k, &rows[i])};
-			}
-		}
-		if (rv != KV_OK || page->n > 0 || !page->more) {
-			return rv;
-		}
-		after = slice_dup(&k->after_arena, rows[n - 1].key);
-		arena_reset(&page->arena);
-	}
-}
-
-/* Marks the keys that the quarantine lists as unreadable at the source. The
- * watch has reported them as such before, and must report them again only when
- * they can be read. Both lists are sorted. */
-static int flag_hidden(struct known *k, struct store_page *page)
-{
-	const struct route_env *env = k->u->env;
-	struct state_quarantined *listed;
-	struct arena pages[2] = {{0}};
-	struct slice after = k->after;
-	size_t n = KNOWN_ROWS, at = 0;
-	int rv = KV_OK;
-
-	for (int turn = 0; rv == KV_OK && n == KNOWN_ROWS && at < page->n;
-	     turn = 1 - turn) {
-		arena_reset(&pages[turn]); /* `after` is in the other arena */
-		rv = state_quarantine_page(env->state, env->route, after,
-					   KNOWN_ROWS, &pages[turn], &listed,
-					   &n, &k->err);
-		for (size_t i = 0; rv == KV_OK && i < n; i++) {
-			after = listed[i].key;
-			while (at < page->n &&
-			       slice_cmp(page->pairs[at].key, after) < 0) {
-				at++;
-			}
-			if (at < page->n &&
-			    slice_eq(page->pairs[at].key, after)) {
-				page->pairs[at].unreadable =
-				    listed[i].cause ==
-				    STATE_CAUSE_SOURCE_HIDDEN;
-			}
+		rv = is_known(k, &rows[i], &known);
+		if (known) {
+			page->pairs[page->n++] = (struct store_pair){
+			    .key = rows[i].key,
+			    .index = index_of_key(&rows[i])};
 		}
 	}
-	arena_free(&pages[0]);
-	arena_free(&pages[1]);
+	if (rv == KV_OK && n == KNOWN_ROWS) {
+		limit_page(k, rows[n - 1].key);
+	}
 	return rv;
 }
 
 static void page_work(void *ctx)
 {
 	struct known *k = ctx;
-	int rv = k->u->env->mapping != MAPPING_NONE ? read_sorted(k, k->page)
-						    : read_rows(k, k->page);
+	const struct route_env *env = k->u->env;
+	int rv = env->mapping != MAPPING_NONE ? read_sorted(k, k->page)
+					      : read_rows(k, k->page);
 
-	k->err.status = rv == KV_OK ? flag_hidden(k, k->page) : rv;
+	if (rv == KV_OK) {
+		rv = state_quarantine_page(env->state, env->route, k->after,
+					   KNOWN_ROWS, &k->page->arena,
+					   &k->quarantined, &k->n_quarantined,
+					   &k->err);
+	}
+	if (rv == KV_OK && k->n_quarantined == KNOWN_ROWS) {
+		limit_page(k, k->quarantined[KNOWN_ROWS - 1].key);
+	}
+	k->err.status = rv;
 }
+
+/* With `delete: all`, the quarantine may list a foreign key whose delete the
+ * target has refused. The source need not allow such a name. */
+static bool can_be_watched(const struct known *k,
+			   const struct state_quarantined *q)
+{
+	if (slice_eq(q->key, slice_str(STORE_PREFIX_KEY))) {
+		return false;
+	}
+	return q->cause == STATE_CAUSE_SOURCE_HIDDEN ||
+	       store_check(k->u->env->source, q->key, 0, NULL) !=
+		   KV_INVALID_KEY;
+}
+
+/* Merges the quarantined keys into the page. Both are sorted. */
+static void add_quarantined(const struct known *k, struct store_page *page)
+{
+	const struct store_pair *row = page->pairs, *end = row + page->n;
+
+	page->pairs = new_pairs(page, page->n + k->n_quarantined);
+	page->n = 0;
+	for (size_t i = 0; i < k->n_quarantined; i++) {
+		const struct state_quarantined *q = &k->quarantined[i];
+		struct store_pair pair = {.key = q->key};
+
+		while (row < end && slice_cmp(row->key, q->key) < 0) {
+			page->pairs[page->n++] = *row++;
+		}
+		if (row < end && slice_eq(row->key, q->key)) {
+			pair = *row++;
+		} else if (!can_be_watched(k, q)) {
+			continue;
+		}
+		/* The watch has reported such a key before, and must report it
+		 * again only when it can be read. */
+		pair.unreadable = q->cause == STATE_CAUSE_SOURCE_HIDDEN;
+		page->pairs[page->n++] = pair;
+	}
+	while (row < end) {
+		page->pairs[page->n++] = *row++;
+	}
+}
+
+/* Leaves the keys after k->last to the next page. */
+static void trim_page(const struct known *k, struct store_page *page)
+{
+	while (page->more && page->n > 0 &&
+	       slice_cmp(page->pairs[page->n - 1].key, k->last) > 0) {
+		page->n--;
+	}
+}
+
+static void read_page(struct known *k, struct slice after);
 
 static void page_done(void *ctx)
 {
 	struct known *k = ctx;
+	struct store_page *page = k->page;
 
 	if (k->err.status != KV_OK) {
-		store_page_free(k->page);
-		k->page = NULL;
+		store_page_free(page);
+		k->cb(k->ctx, k->err.status, NULL);
+		return;
 	}
-	k->cb(k->ctx, k->err.status, k->page);
+	add_quarantined(k, page);
+	trim_page(k, page);
+	if (page->n == 0 && page->more) {
+		read_page(k, k->last); /* an empty page would end the list */
+		store_page_free(page);
+	} else {
+		k->cb(k->ctx, KV_OK, page);
+	}
+}
+
+static void read_page(struct known *k, struct slice after)
+{
+	arena_reset(&k->after_arena);
+	k->after = slice_dup(&k->after_arena, after);
+	k->any_held = k->u->env->lists.held > 0;
+	k->page = kv_calloc(1, sizeof *k->page);
+	kv_err_clear(&k->err);
+	scope_submit(k->u->run, &k->job, k->u->env->worker, page_work,
+		     page_done, k);
 }
 
 /* See store_known.next. */
@@ -220,16 +268,9 @@ next_page(struct store_known *list, struct slice after,
 {
 	struct known *k = kv_container_of(list, struct known, list);
 
-	arena_reset(&k->after_arena);
-	k->after = slice_dup(&k->after_arena, after);
-	k->any_held = k->u->env->lists.held > 0;
-	k->skips_leases = k->u->env->conf->leases == CONF_LEASES_SKIP;
-	k->page = kv_calloc(1, sizeof *k->page);
 	k->cb = cb;
 	k->ctx = ctx;
-	kv_err_clear(&k->err);
-	scope_submit(k->u->run, &k->job, k->u->env->worker, page_work,
-		     page_done, k);
+	read_page(k, after);
 }
 
 /* See store_known.omits. The source may hold the journals of other routes. */
@@ -260,8 +301,8 @@ bool known_has_all_keys(const struct known *k)
 	/* The ledger lacks keys of the source in these cases:
 	 * - in a pair, or with a shared target, other routes change our rows
 	 *   without our checkpoint;
-	 * - keys are quarantined, yielded, or left alone by a cutover: the
-	 *   pages leave them out;
+	 * - keys are quarantined, yielded, or left alone by a cutover: their
+	 *   indexes are not known;
 	 * - filters, or `leases: skip`, leave keys out;
 	 * - a primary mark is never mirrored. */
 	return !has_mark_in_tree(k) && k->u->env->pair.reverse == NULL &&

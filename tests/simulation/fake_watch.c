@@ -122,7 +122,7 @@ static void open_watch(struct fake_req *fr, struct fake_watch *fw)
 	const struct store_caps *caps = &w->kind.caps;
 	struct store_batch *b;
 
-	if (fw->w->after > w->index ||
+	if (w->kind.loses_history || fw->w->after > w->index ||
 	    (caps->told_deletes && fw->w->after != 0 &&
 	     fw->w->after < w->compacted) ||
 	    (!caps->told_deletes && fw->w->after != 0 &&
@@ -442,7 +442,7 @@ static void check_run(const struct fake_watch *fw)
 			was = was ||
 			      (k->revs[n].era == w->era && k->revs[n].present);
 		}
-		if (!was) {
+		if (!was && fw->known->pairs[i].index != 0) {
 			FAKE_TRACE(w, "%s: %.*s was never there in this run",
 				   w->name, (int)key.n, (const char *)key.p);
 			abort();
@@ -639,6 +639,23 @@ static bool is_of_other_history(const struct fake_watch *fw,
 	return known->index != 0 && known->index != index;
 }
 
+/* Is a key of known index gone, although the store's index has not moved? */
+static bool has_lost_key_silently(const struct fake_watch *fw)
+{
+	if (fw->known == NULL || fw->fs->w->index != fw->cursor) {
+		return false;
+	}
+	for (size_t i = 0; i < fw->known->n; i++) {
+		const struct store_pair *p = &fw->known->pairs[i];
+		const struct fake_key *k = fake_find_for(fw->fs, p->key);
+
+		if (p->index != 0 && (k == NULL || !fake_now(k)->present)) {
+			return true;
+		}
+	}
+	return false;
+}
+
 static bool finds_other_history(const struct fake_watch *fw)
 {
 	const struct fake_world *w = fw->fs->w;
@@ -651,7 +668,7 @@ static bool finds_other_history(const struct fake_watch *fw)
 			return true;
 		}
 	}
-	return false;
+	return !w->kind.runs && has_lost_key_silently(fw);
 }
 
 static bool fill_inferred(struct fake_req *fr, struct fake_watch *fw)

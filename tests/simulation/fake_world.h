@@ -86,6 +86,7 @@ struct fake_kind {
 	bool mute;	    /* ... nor any that somebody wants */
 	bool unsettled;	    /* watches never say that they know all */
 	bool runs;	    /* it tells its run, which ends with the era */
+	bool loses_history; /* every watch does, at once */
 	/* As Consul: a write that puts what is there changes nothing, and is
 	 * answered with the key's old index. */
 	bool keeps_equal;

@@ -86,17 +86,26 @@ static void keep_for_now(const struct apply *a, struct batch_item *it,
 	done_or_wait(a, it, target);
 }
 
-/* A put that the target has refused does not make an equal value ours. At a
- * shared target, another route may have left that value behind. */
 static enum save_need save_need_of(const struct route_env *env,
 				   const struct batch_item *it,
 				   const struct reconcile_out *out,
 				   struct reconcile_in in)
 {
+	enum save_need need;
+
+	/* A put that the target has refused does not make an equal value ours.
+	 * At a shared target, another route may have left that value behind. */
 	if (shared_is(env) && it->tries.earlier == WRITES_ANSWERED) {
 		in.n_intents = 0;
 	}
-	return decide_save_need(env, &in, out, it->across_gap);
+	need = decide_save_need(env, &in, out, it->across_gap);
+	/* Its row is stale like that of a held delete, but there was no hold.
+	 */
+	if (need == SAVE_REQUIRED && it->why == DELETE_RECOUNTED &&
+	    row_is_ours(in.row) && !out->conflict) {
+		return SAVE_ROUTINE;
+	}
+	return need;
 }
 
 static void set_write(struct apply *a, struct batch_item *it,

@@ -233,11 +233,23 @@ bool watch_keep_known(struct consul_watch *cw, struct slice key, uint64_t index)
 	return names_add(&cw->kept, key, index);
 }
 
+/* The caller has listed this missing key without an index, and nothing has
+ * changed since the index to resume after. So there is no delete to report. */
+static bool was_gone_before(const struct consul_watch *cw,
+			    const struct consul_item *it)
+{
+	return cw->has_indexes && cw->gone.names[it->pos].index == 0 &&
+	       cw->round_index == cw->found_to;
+}
+
 static bool take_gone(struct consul_watch *cw, const struct consul_item *it)
 {
 	bool reported = cw->gone.names[it->pos].index == NAME_HIDDEN;
 	bool ok;
 
+	if (it->state == ITEM_MISSING && was_gone_before(cw, it)) {
+		return true;
+	}
 	if (it->state == ITEM_MISSING) {
 		cw->gone_n++;
 		ok = add_row(cw, cw->round_index, it->pos, ROW_GONE);

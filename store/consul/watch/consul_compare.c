@@ -168,7 +168,7 @@ static bool note_missing(struct consul_watch *cw,
 	if (hidden && !cw->check_hidden && !has_bad_name) {
 		return watch_keep_known(cw, name, NAME_HIDDEN);
 	}
-	return names_add(&cw->gone, name, hidden ? NAME_HIDDEN : 0);
+	return names_add(&cw->gone, name, old->names[i].index);
 }
 
 /* Compares the known names with those of the list, and marks created ones.

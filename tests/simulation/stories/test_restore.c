@@ -346,6 +346,27 @@ static void a_routine_save_stops_nothing(void **state KV_UNUSED)
 	run(host_a, "status --json", 0, "\"fine\"");
 }
 
+/* A held delete would wait until its value can be saved. */
+static void quarantined_keys_hold_no_delete(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	west->kind.caps.max_value = 4;
+	put(east, "/app/big1", "too large");
+	put(east, "/app/big2", "too large");
+	begin_mirror(APP_WITH("max_delete: 1"));
+	run(host_a, "status --json", 0, "\"quarantine\":2,");
+	kill_agent(host_a);
+	erase(east, "/app/big1");
+	erase(east, "/app/big2");
+	erase(east, "/app/a");
+	refuse(disk, FAKE_WRITES, "", KV_BROKEN);
+	start_agent(host_a);
+	AWAIT(has(west, "/app/a", NULL));
+	assert_true(refusals(disk) > 0);
+	settle();
+	run(host_a, "status --json", 0, "\"fine\"");
+}
+
 /* Only keys outside the route make the index pass the checkpoint again. */
 static void restore_quietly(uint64_t backup)
 {
@@ -498,6 +519,7 @@ int main(int argc, char **argv)
 	    STORY(only_a_delete_in_a_gap_is_saved),
 	    STORY(a_gap_may_end_at_the_checkpoint),
 	    STORY(a_routine_save_stops_nothing),
+	    STORY(quarantined_keys_hold_no_delete),
 	    STORY(a_restore_of_etcd_has_lost_only_deletes),
 	    STORY(a_locked_key_with_a_kept_copy_is_no_sign),
 	    STORY(later_locks_do_not_hide_a_lost_delete),

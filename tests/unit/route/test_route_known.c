@@ -354,6 +354,47 @@ static void a_key_left_alone_goes_too(void **state)
 	world_finish(w);
 }
 
+/* Puts or deletes every `stride`th of these keys. The target refuses a "!". */
+static void change_series(struct world *w, const char *folder,
+			  const char *suffix, unsigned stride,
+			  const char *value)
+{
+	char key[32];
+
+	for (unsigned i = 0; i < 1200; i += stride) {
+		(void)snprintf(key, sizeof key, "%s/%04u%s", folder, i, suffix);
+		if (value != NULL) {
+			put(&w->source, key, value, FAKE_OWNER);
+		} else {
+			del(&w->source, key, FAKE_OWNER);
+		}
+	}
+}
+
+/* Either list may reach the end of its page first. */
+static void long_lists_are_merged(void **state)
+{
+	struct world *w = relisting_world();
+
+	(void)state;
+	change_series(w, "/c", "!", 1, "1");
+	change_series(w, "/d", "", 1, "1");
+	change_series(w, "/d", "!", 4, "1");
+	start(w);
+	settle(w);
+	assert_int_equal(status_of(w).quarantine, 1500);
+	stop(w);
+	change_series(w, "/c", "!", 2, NULL);
+	change_series(w, "/d", "", 100, NULL);
+	change_series(w, "/d", "!", 4, NULL);
+	start(w);
+	settle(w);
+	assert_int_equal(w->reconciles, 0);
+	assert_int_equal(status_of(w).quarantine, 600);
+	assert_int_equal(status_of(w).counters.deletes, 12);
+	world_finish(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -370,6 +411,7 @@ int main(void)
 	    cmocka_unit_test(the_rest_of_a_transaction_comes),
 	    cmocka_unit_test(a_delete_is_as_of_the_answer),
 	    cmocka_unit_test(a_key_left_alone_goes_too),
+	    cmocka_unit_test(long_lists_are_merged),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
