@@ -5,6 +5,7 @@
  *   sim_agent.c  the agent under test: start, crash, close, its state
  *   sim_orders.c a person who pauses and resumes the route, and releases
  *   sim_check.c  the guarantees, during the run and after it
+ *   sim_day.c    an ordinary day, once the route has converged
  *   sim_run.c    a run from its seed to its end
  *   ha.h         --ha: several agents take turns to run the route
  *
@@ -125,6 +126,8 @@ struct sim_plan {
 	X(obeyed)               \
 	X(refused_orders)       \
 	X(let_through)          \
+	X(edits_kept)           \
+	X(rested)               \
 	X(converged)
 
 /* Likewise, with --ha. */
@@ -339,6 +342,8 @@ bool check_looks_equal(struct sim *sim, bool strict);
 bool check_is_held_key(struct sim *sim, const struct sim_key *k);
 /* At a crash: what the saved checkpoint claims is true. */
 void check_checkpoint(struct sim *sim);
+/* Are just those keys quarantined that cannot be copied? False: see `why`. */
+bool check_quarantine(struct sim *sim, char *why, size_t cap);
 /* After convergence and a reconcile: lists, ledger, conflicts. */
 void check_lists(struct sim *sim);
 /* What a one-shot says it stands for is true. */
@@ -354,6 +359,9 @@ void check_drained(struct sim *sim);
 uint64_t check_faults(const struct sim *sim);
 /* What changed that ends `in_sync`. */
 void check_disturb(struct sim *sim);
+
+/* sim_day.c */
+void day_pass(struct sim *sim);
 
 /* sim_orders.c */
 void orders_init(struct sim *sim);

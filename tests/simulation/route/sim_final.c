@@ -218,18 +218,37 @@ static const struct state_row *in_ledger(const struct lists *l,
 	return NULL;
 }
 
-static void check_quarantine(struct sim *sim, const struct lists *l,
-			     const struct sim_key *k)
+static const struct sim_key *first_misquarantined(struct sim *sim,
+						  const struct lists *l)
 {
-	const struct fake_rev *s = now_at(&sim->source, k->source);
-	bool should =
-	    sim_shows(sim, s) && sim_in_scope(sim, k) && !is_carried(sim, k, s);
+	for (size_t i = 0; i < sim->n_keys; i++) {
+		const struct sim_key *k = &sim->keys[i];
+		const struct fake_rev *s = now_at(&sim->source, k->source);
+		bool should = sim_shows(sim, s) && sim_in_scope(sim, k) &&
+			      !is_carried(sim, k, s);
 
-	if (should != in_quarantine(l, k)) {
-		run_fail("G6: %.*s %s quarantined", (int)k->source.n,
-			 (const char *)k->source.p,
-			 should ? "is not" : "should not be");
+		if (should != in_quarantine(l, k)) {
+			return k;
+		}
 	}
+	return NULL;
+}
+
+bool check_quarantine(struct sim *sim, char *why, size_t cap)
+{
+	const struct sim_key *k = NULL;
+	struct lists l = {.route = 0};
+	struct kv_err err = {0};
+
+	if (load(sim, &l, &err) != KV_OK) {
+		run_fail("lists: %s", err.text);
+	} else if ((k = first_misquarantined(sim, &l)) != NULL) {
+		(void)snprintf(
+		    why, cap, "%.*s %s quarantined", VALUE(k->source),
+		    in_quarantine(&l, k) ? "should not be" : "is not");
+	}
+	arena_free(&l.arena);
+	return k == NULL;
 }
 
 /* Has the target a key on somebody's lease? Then it stays theirs, also where
@@ -324,7 +343,11 @@ void check_lists(struct sim *sim)
 {
 	struct lists l = {.route = 0};
 	struct kv_err err = {0};
+	char why[256];
 
+	if (!check_quarantine(sim, why, sizeof why)) {
+		run_fail("G6: %s", why);
+	}
 	arena_init(&l.arena);
 	if (load(sim, &l, &err) != KV_OK) {
 		run_fail("lists: %s", err.text);
@@ -333,7 +356,6 @@ void check_lists(struct sim *sim)
 	for (size_t i = 0; i < sim->n_keys; i++) {
 		const struct sim_key *k = &sim->keys[i];
 
-		check_quarantine(sim, &l, k);
 		check_foreign_list(sim, &l, k);
 		check_row(sim, &l, k);
 	}

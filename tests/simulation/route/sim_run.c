@@ -3,7 +3,9 @@
  *   fill --> storm: steps of the agent, actions of the world, crashes
  *        --> rest: faults end, the source rests, the agent gets time
  *        --> equal (G1) --> late writes are dead --> still equal
+ *        --> the quarantine is right
  *        --> a reconcile --> equal, foreign keys and drift as the policies say
+ *        --> an ordinary day (sim_day.c)
  *        --> close: nothing leaks --> the state's lists are right (G6)
  */
 #include "../ha/ha.h"
@@ -13,6 +15,8 @@
 #define REST_STEPS 40000
 #define REST_MS (UINT64_C(2) * 3600 * 1000)
 #define HELD_MS 90000
+/* Enough to retry keys that found no room, but not for the hourly reconcile. */
+#define RETRIES_MS (UINT64_C(15) * 60 * 1000)
 
 /* ---- steps --------------------------------------------------------------- */
 
@@ -214,6 +218,20 @@ static void expect_equal(struct sim *sim, bool strict, const char *when)
 	}
 }
 
+static void await_right_quarantine(struct sim *sim)
+{
+	uint64_t end = sim->sched.now_ms + RETRIES_MS;
+	char why[256];
+
+	while (!run_failed() && !is_held(sim) &&
+	       !check_quarantine(sim, why, sizeof why)) {
+		if (sim->sched.now_ms > end) {
+			run_fail("G6: without a reconcile, %s", why);
+		}
+		sim_run_for(sim, 5000);
+	}
+}
+
 /* Held: judged anew by a reconcile; then there must be a reason. */
 static bool held_to_the_end(struct sim *sim)
 {
@@ -275,6 +293,7 @@ static void rest_following(struct sim *sim)
 		return;
 	}
 	expect_equal(sim, false, "when late writes are dead");
+	await_right_quarantine(sim);
 	sim->reconciles_before = sim->agent.status.counters.reconciles;
 	route_reconcile(sim->agent.route);
 	/* A route that a conflict holds tries again now and then, and is not in
@@ -297,6 +316,9 @@ static void rest_following(struct sim *sim)
 	/* It may have begun another one by itself, which empties the lists. */
 	if (!sim_run_until(sim, is_reconciled, HELD_MS)) {
 		fail_converge(sim, true, "after the last reconcile");
+	}
+	if (!run_failed()) {
+		day_pass(sim);
 	}
 	sim->converged = !run_failed();
 }

@@ -1,0 +1,183 @@
+/* sim_day.c: an ordinary day of a route that has converged.
+ *
+ *   drift: keep   a client edits a copy --> a harmless gap --> a reconcile
+ *                 --> the edit is still there
+ *   any route     a gap in which nothing happens --> the route rests
+ */
+#include "sim.h"
+
+#define SETTLE_MS 90000
+#define RESTS_MS 15000
+
+static bool is_down(struct sim *sim)
+{
+	return sim->agent.life == LIFE_DOWN;
+}
+
+static bool has_caught_up(struct sim *sim)
+{
+	const struct route_status *st = &sim->agent.status;
+
+	return st->phase == ROUTE_FOLLOWING && st->applied >= sim->source.index;
+}
+
+static bool has_reconciled(struct sim *sim)
+{
+	return has_caught_up(sim) &&
+	       sim->agent.status.counters.reconciles > sim->reconciles_before;
+}
+
+static void await(struct sim *sim, until_fn until, const char *what)
+{
+	if (!sim_run_until(sim, until, SETTLE_MS)) {
+		run_fail("ordinary day: the route does not %s; phase %s", what,
+			 route_phase_name(sim->agent.status.phase));
+	}
+}
+
+/* With --ha, the leader only loses its connection. */
+static void begin_gap(struct sim *sim)
+{
+	if (sim->ha != NULL) {
+		fake_cut(&sim->source);
+	} else {
+		sim_agent_close(sim);
+		await(sim, is_down, "close");
+	}
+}
+
+static void end_gap(struct sim *sim)
+{
+	if (sim->ha == NULL && !run_failed()) {
+		sim_agent_start(sim);
+	}
+	sim_run_for(sim, 2000);
+	await(sim, has_caught_up, "follow");
+}
+
+static void put(struct fake_world *w, struct slice key, const char *value,
+		enum fake_writer writer)
+{
+	fake_begin(w);
+	fake_put(w, key, slice_str(value), writer);
+	fake_end(w);
+}
+
+/* ---- drift: keep --------------------------------------------------------- */
+
+/* The source's revision of a key whose copy the agent has written, or NULL. */
+static const struct fake_rev *copied_rev(const struct sim *sim,
+					 const struct sim_key *k)
+{
+	const struct fake_key *s = fake_find(&sim->source, k->source);
+	const struct fake_key *t = fake_find(&sim->target, k->target);
+
+	if (s == NULL || t == NULL || !sim_in_scope(sim, k)) {
+		return NULL;
+	}
+	if (!sim_shows(sim, fake_now(s)) || !sim_fits(sim, fake_now(s))) {
+		return NULL;
+	}
+	if (!fake_now(t)->present || fake_now(t)->writer != FAKE_AGENT ||
+	    !slice_eq(fake_now(s)->value, fake_now(t)->value)) {
+		return NULL;
+	}
+	return fake_now(s);
+}
+
+/* The most recently changed of the copied keys, apart from `except`. */
+static struct sim_key *newest_copy(struct sim *sim,
+				   const struct sim_key *except)
+{
+	struct sim_key *newest = NULL;
+	uint64_t index = 0;
+
+	for (size_t i = 0; i < sim->n_keys; i++) {
+		struct sim_key *k = &sim->keys[i];
+		const struct fake_rev *r = copied_rev(sim, k);
+
+		if (k != except && r != NULL && r->index > index) {
+			newest = k;
+			index = r->index;
+		}
+	}
+	return newest;
+}
+
+/* A heartbeat and a compaction during the gap leave the route without proof
+ * that the source is unchanged. */
+static void check_edit_survives(struct sim *sim)
+{
+	struct sim_key *heartbeat = newest_copy(sim, NULL);
+	struct sim_key *edited = newest_copy(sim, heartbeat);
+
+	if (edited == NULL) {
+		return;
+	}
+	put(&sim->target, edited->target, "edit", FAKE_FOREIGN);
+	edited->touched = true;
+	check_disturb(sim);
+	begin_gap(sim);
+	put(&sim->source, heartbeat->source, "beat1", FAKE_OWNER);
+	put(&sim->source, heartbeat->source, "beat2", FAKE_OWNER);
+	fake_compact(&sim->source, sim->source.index);
+	end_gap(sim);
+	if (run_failed()) {
+		return;
+	}
+	sim->reconciles_before = sim->agent.status.counters.reconciles;
+	route_reconcile(sim->agent.route);
+	await(sim, has_reconciled, "reconcile");
+	if (fake_now(fake_find(&sim->target, edited->target))->writer !=
+	    FAKE_FOREIGN) {
+		run_fail("drift: keep has undone the edit of %.*s",
+			 (int)edited->target.n, (const char *)edited->target.p);
+	}
+	sim->counts->edits_kept++;
+}
+
+/* ---- rest ---------------------------------------------------------------- */
+
+static size_t count_writes(const struct sim *sim)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < sim->n_keys; i++) {
+		const struct fake_key *t =
+		    fake_find(&sim->target, sim->keys[i].target);
+
+		n += t == NULL ? 0 : t->n;
+	}
+	return n;
+}
+
+static void check_rest(struct sim *sim)
+{
+	uint64_t reconciles;
+	size_t writes;
+
+	begin_gap(sim);
+	end_gap(sim);
+	reconciles = sim->agent.status.counters.reconciles;
+	writes = count_writes(sim);
+	sim_run_for(sim, RESTS_MS);
+	reconciles = sim->agent.status.counters.reconciles - reconciles;
+	writes = count_writes(sim) - writes;
+	if (reconciles > 0 || writes > 0 || !has_caught_up(sim)) {
+		run_fail("no rest: %llu reconciles, %zu writes, phase %s",
+			 (unsigned long long)reconciles, writes,
+			 route_phase_name(sim->agent.status.phase));
+	}
+	sim->counts->rested++;
+}
+
+void day_pass(struct sim *sim)
+{
+	trace("---- an ordinary day");
+	if (sim->conf.drift == CONF_DRIFT_KEEP) {
+		check_edit_survives(sim);
+	}
+	if (!run_failed()) {
+		check_rest(sim);
+	}
+}
