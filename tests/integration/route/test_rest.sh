@@ -214,13 +214,14 @@ has_compared() {
 }
 
 expect_rest() {
-	local work='[.name, .phase, .counters, .replaced]'
+	local filter='[.name, .phase, .counters, .replaced]'
 
 	on_each_route wait
-	of_each_route "$work" >work
+	of_each_route "$filter" >work
+	# shellcheck disable=SC2034 # has_passed reads it
 	UNTIL=$((SECONDS + 1))
 	await 10 has_passed
-	check "the routes rest" diff work <(of_each_route "$work")
+	check "the routes rest" diff work <(of_each_route "$filter")
 	check "one comparison at most" has_compared 'n <= 1'
 	count_comparisons >comparisons
 }
