@@ -198,50 +198,61 @@ static bool take_field(struct slice *text, struct field *f)
 	       take_counted(text, &f->value) && take_byte(text, '\n');
 }
 
+static bool is_named(const struct field *f, const char *name)
+{
+	return slice_eq(f->name, slice_str(name));
+}
+
 static bool is_endpoint(const struct field *f)
 {
-	return slice_eq(f->name, slice_str("endpoint"));
+	return is_named(f, "endpoint");
 }
 
-/* Returns the text after the endpoints that it begins with. */
-static struct slice skip_endpoints(struct slice text)
+/* Finds the first field with this name. */
+static bool find_field(struct slice text, struct slice name, struct field *f)
 {
-	struct slice rest = text;
-	struct field f;
-
-	while (take_field(&rest, &f) && is_endpoint(&f)) {
-		text = rest;
-	}
-	return text;
-}
-
-/* Is `endpoint` among the endpoints that the text begins with? */
-static bool names_endpoint(struct slice text, struct slice endpoint)
-{
-	struct field f;
-
-	while (take_field(&text, &f) && is_endpoint(&f)) {
-		if (slice_eq(f.value, endpoint)) {
+	while (take_field(&text, f)) {
+		if (slice_eq(f->name, name)) {
 			return true;
 		}
 	}
 	return false;
 }
 
-/* Do both texts begin with endpoints of which one is the same, or both with
- * none?
- */
+/* Returns the value of that field; empty: there is none. */
+static struct slice value_of(struct slice text, const char *name)
+{
+	struct field f;
+
+	return find_field(text, slice_str(name), &f) ? f.value : slice_str("");
+}
+
+static bool names_endpoint(struct slice store, struct slice endpoint)
+{
+	struct field f;
+
+	while (take_field(&store, &f)) {
+		if (is_endpoint(&f) && slice_eq(f.value, endpoint)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Do two stores have an endpoint in common, or does neither have any? */
 static bool share_endpoint(struct slice saved, struct slice now)
 {
-	struct slice rest = now;
 	struct field f;
-	bool any = skip_endpoints(saved).n != saved.n;
+	bool any = find_field(saved, slice_str("endpoint"), &f);
 
-	while (take_field(&rest, &f) && is_endpoint(&f)) {
-		any = true;
+	while (take_field(&now, &f)) {
+		if (!is_endpoint(&f)) {
+			continue;
+		}
 		if (names_endpoint(saved, f.value)) {
 			return true;
 		}
+		any = true;
 	}
 	return !any;
 }
@@ -260,35 +271,29 @@ static bool same_path(struct slice saved, struct slice now)
 	return same;
 }
 
-static bool same_field(const struct field *saved, const struct field *now)
+static struct slice without_tls(struct slice scheme)
 {
-	return slice_eq(saved->name, now->name) &&
-	       (slice_eq(saved->value, now->value) ||
-		(slice_eq(now->name, slice_str("path")) &&
-		 same_path(saved->value, now->value)));
-}
+	static const char *const with_tls[] = {"etcds", "zks", "consuls"};
 
-bool fingerprint_same(struct slice saved, struct slice now)
-{
-	struct field a, b;
-
-	while (saved.n > 0 && now.n > 0) {
-		if (!share_endpoint(saved, now)) {
-			return false;
-		}
-		saved = skip_endpoints(saved);
-		now = skip_endpoints(now);
-		if (!take_field(&saved, &a) || !take_field(&now, &b) ||
-		    !same_field(&a, &b)) {
-			return false;
+	for (size_t i = 0; i < KV_COUNT(with_tls); i++) {
+		if (slice_eq(scheme, slice_str(with_tls[i]))) {
+			return slice_of(scheme.p, scheme.n - 1);
 		}
 	}
-	return saved.n == 0 && now.n == 0;
+	return scheme;
 }
 
-static bool is_named(const struct field *f, const char *name)
+static bool same_field(const struct field *saved, const struct field *now)
 {
-	return slice_eq(f->name, slice_str(name));
+	if (!slice_eq(saved->name, now->name)) {
+		return false;
+	}
+	if (is_named(now, "source") || is_named(now, "target")) {
+		return slice_eq(without_tls(saved->value),
+				without_tls(now->value));
+	}
+	return slice_eq(saved->value, now->value) ||
+	       (is_named(now, "path") && same_path(saved->value, now->value));
 }
 
 /* The fields of one store; empty: the text does not have that side. */
@@ -308,40 +313,83 @@ static struct slice side_of(struct slice text, const char *side)
 	return slice_of(begin.p, begin.n - end.n);
 }
 
+static enum fingerprint_change change_of_value(const struct field *f)
+{
+	return is_named(f, "path") || is_named(f, "base_path")
+		   ? FINGERPRINT_ADDRESS
+		   : FINGERPRINT_TREE;
+}
+
+/* Of a field that was added or removed. */
+static enum fingerprint_change change_of_presence(const struct field *f)
+{
+	if (is_named(f, "dc") || is_named(f, "namespace") ||
+	    is_named(f, "partition")) {
+		return FINGERPRINT_SELECTOR;
+	}
+	return change_of_value(f);
+}
+
+enum fingerprint_change
+fingerprint_change_of(struct slice saved, struct slice now, const char *side)
+{
+	struct slice was = side_of(saved, side), is = side_of(now, side);
+	enum fingerprint_change change =
+	    share_endpoint(was, is) ? FINGERPRINT_SAME : FINGERPRINT_ADDRESS;
+	struct field a, b;
+
+	for (struct slice rest = was; take_field(&rest, &a);) {
+		if (is_endpoint(&a)) {
+			continue;
+		}
+		if (!find_field(is, a.name, &b)) {
+			change = KV_MAX(change, change_of_presence(&a));
+		} else if (!same_field(&a, &b)) {
+			change = KV_MAX(change, change_of_value(&a));
+		}
+	}
+	for (struct slice rest = is; take_field(&rest, &b);) {
+		if (!is_endpoint(&b) && !find_field(was, b.name, &a)) {
+			change = KV_MAX(change, change_of_presence(&b));
+		}
+	}
+	return change;
+}
+
+/* Returns what comes after the two stores: `escape`, and any damage. */
+static struct slice after_stores(struct slice text)
+{
+	struct slice rest = text;
+	struct field f;
+
+	while (take_field(&rest, &f) && !is_named(&f, "escape")) {
+		text = rest;
+	}
+	return text;
+}
+
+static bool changes_at_most(struct slice saved, struct slice now,
+			    enum fingerprint_change most)
+{
+	return fingerprint_change_of(saved, now, "source") <= most &&
+	       fingerprint_change_of(saved, now, "target") <= most &&
+	       slice_eq(after_stores(saved), after_stores(now));
+}
+
+bool fingerprint_same(struct slice saved, struct slice now)
+{
+	return changes_at_most(saved, now, FINGERPRINT_SAME);
+}
+
 bool fingerprint_same_side(struct slice saved, struct slice now,
 			   const char *side)
 {
-	return fingerprint_same(side_of(saved, side), side_of(now, side));
-}
-
-/* Takes the next field that is no part of an address. */
-static bool take_unless_address(struct slice *text, struct field *f)
-{
-	while (take_field(text, f)) {
-		if (!is_endpoint(f) && !is_named(f, "path")) {
-			return true;
-		}
-	}
-	return false;
-}
-
-/* Compares the fields that `take` selects. */
-static bool same_fields(struct slice saved, struct slice now,
-			bool (*take)(struct slice *text, struct field *f))
-{
-	struct field a, b;
-
-	while (take(&saved, &a)) {
-		if (!take(&now, &b) || !same_field(&a, &b)) {
-			return false;
-		}
-	}
-	return !take(&now, &b);
+	return fingerprint_change_of(saved, now, side) == FINGERPRINT_SAME;
 }
 
 bool fingerprint_same_trees(struct slice saved, struct slice now)
 {
-	return same_fields(saved, now, take_unless_address);
+	return changes_at_most(saved, now, FINGERPRINT_SELECTOR);
 }
 
 bool fingerprint_one_has_moved(struct slice saved, struct slice now)
@@ -349,19 +397,6 @@ bool fingerprint_one_has_moved(struct slice saved, struct slice now)
 	return fingerprint_same_trees(saved, now) &&
 	       fingerprint_same_side(saved, now, "source") !=
 		   fingerprint_same_side(saved, now, "target");
-}
-
-/* Returns the value of the first field with this name; empty: there is none. */
-static struct slice value_of(struct slice text, const char *name)
-{
-	struct field f;
-
-	while (take_field(&text, &f)) {
-		if (slice_eq(f.name, slice_str(name))) {
-			return f.value;
-		}
-	}
-	return slice_str("");
 }
 
 char *fingerprint_saved_path(const char *stores, const char *side)
@@ -421,6 +456,18 @@ static bool take_filter(struct slice *text, struct field *f)
 	return false;
 }
 
+static bool same_filters(struct slice saved, struct slice now)
+{
+	struct field a, b;
+
+	while (take_filter(&saved, &a)) {
+		if (!take_filter(&now, &b) || !same_field(&a, &b)) {
+			return false;
+		}
+	}
+	return !take_filter(&now, &b);
+}
+
 bool fingerprint_has_filters_of(const char *saved,
 				const struct conf_route *conf)
 {
@@ -428,7 +475,7 @@ bool fingerprint_has_filters_of(const char *saved,
 	bool is_same;
 
 	append_filters(&now, conf);
-	is_same = same_fields(slice_str(saved), slice_str(now), take_filter);
+	is_same = same_filters(slice_str(saved), slice_str(now));
 	kv_free(now);
 	return is_same;
 }
@@ -524,6 +571,16 @@ enum state_stores fingerprint_compare_ledgers(const struct state_summary *a,
 
 	if (!fingerprint_same_trees(ours, theirs)) {
 		return STATE_STORES_OTHER;
+	}
+	/* A selector needs proof, and the caller compares only the source's
+	 * versions. */
+	if (fingerprint_change_of(ours, theirs, "target") ==
+	    FINGERPRINT_SELECTOR) {
+		return STATE_STORES_OTHER;
+	}
+	if (fingerprint_change_of(ours, theirs, "source") ==
+	    FINGERPRINT_SELECTOR) {
+		return STATE_STORES_UNSURE;
 	}
 	if (is_known(one) && is_known(other)) {
 		return strcmp(one, other) == 0 ? STATE_STORES_SAME

@@ -49,14 +49,34 @@ char *fingerprint_saved_path(const char *stores, const char *side) KV_MUSTCHECK;
 char *fingerprint_plain_uri(const struct store_registry *registry,
 			    const char *uri) KV_MUSTCHECK;
 
+/* What has changed in a store's URI. A greater value overrides a smaller one.
+ */
+enum fingerprint_change {
+	/* At most TLS, some of the servers, or the order of servers or options.
+	 */
+	FINGERPRINT_SAME,
+	/* All servers, the path, or `base_path`. */
+	FINGERPRINT_ADDRESS,
+	/* `dc`, `namespace` or `partition` was added or removed. That may spell
+	 * out the default, or select another store at the same servers. */
+	FINGERPRINT_SELECTOR,
+	/* The backend, the prefix, or the value of a selector. */
+	FINGERPRINT_TREE
+};
+
+/* Compares one store of two `stores` texts. `side` is "source" or "target". */
+enum fingerprint_change
+fingerprint_change_of(struct slice saved, struct slice now, const char *side);
+
 /* Do two `stores` texts, the saved one first, name the same stores? */
 bool fingerprint_same(struct slice saved, struct slice now);
 
-/* The same for one of their stores. `side` is "source" or "target". */
+/* The same for one of their stores. */
 bool fingerprint_same_side(struct slice saved, struct slice now,
 			   const char *side);
 
-/* Do the two texts differ at most in the stores' servers or paths? */
+/* Do the two texts differ at most in addresses and selectors? Only the stores
+ * can then show whether they are the same (recognize.h). */
 bool fingerprint_same_trees(struct slice saved, struct slice now);
 
 /* Does a saved `filters` text have the route's `include` and `exclude`? */
@@ -67,7 +87,8 @@ bool fingerprint_has_filters_of(const char *saved,
 enum state_stores fingerprint_compare_ledgers(const struct state_summary *a,
 					      const struct state_summary *b);
 
-/* Is one store the same, and has only the address of the other one changed? */
+/* Is one store the same, and has only the address or a selector of the other
+ * one changed? */
 bool fingerprint_one_has_moved(struct slice saved, struct slice now);
 
 /* Do two `filters` texts have the same rules for keys that were changed at the

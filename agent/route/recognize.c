@@ -112,7 +112,7 @@ static void note_origin(struct recognize *x, const struct store_origin *origin)
 		saved = "";
 	}
 	x->evidence = (struct sameness_evidence){
-	    .identity = identity_judge(saved, origin->identity),
+	    .identity = identity_judge_across_uris(saved, origin->identity),
 	    .identity_is_unique = has_own_identity && saved[0] != '\0',
 	    .went_back = origin->index <
 			 (is_source ? cp->source_index : cp->target_index),

@@ -8,8 +8,10 @@
 #include "agent/rules/identity/identity.h"
 #include "agent/write/history.h"
 #include "agent/write/reverse.h"
+#include "conf/suggest.h"
 #include "state/commit.h"
 #include "store/base/log.h"
+#include "store/base/text/shell_word.h"
 
 /* An agent whose last saved lag was below this has kept up. */
 #define KEPT_UP_MS 10000
@@ -139,6 +141,54 @@ static bool is_recognized(struct slice saved KV_UNUSED,
 	return true;
 }
 
+/* Some identities come from the URI: the path of a folder or a document, and
+ * Consul's `dc`. A store that was recognized must not count as replaced because
+ * of that. True: there is such a store, and `cp` has its new identity. */
+static bool follow_identities(const struct route *r, const struct route_load *l,
+			      struct state_checkpoint *cp)
+{
+	const struct store *stores[] = {r->env.source, r->env.target};
+	char *saved[] = {cp->source_identity, cp->target_identity};
+	bool has_followed = false;
+
+	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
+		bool is_from_uri =
+		    l->needs_proof[s] ||
+		    fingerprint_is_known_by_path(store_uri(stores[s]));
+
+		if (is_from_uri && l->sameness[s] == SAMENESS_SAME &&
+		    l->identity[s][0] != '\0') {
+			identity_update(saved[s], l->identity[s]);
+			has_followed = true;
+		}
+	}
+	return has_followed;
+}
+
+/* Saves the new addresses and their identities in one transaction. With only
+ * one of the two, the next start would find the store replaced. */
+static int move_ledger(struct route *r, struct route_load *l,
+		       struct state_fingerprint *fp)
+{
+	struct state *st = r->env.state;
+	int status, ended;
+
+	fp->same_stores = is_recognized;
+	state_group_begin(st);
+	status = state_route_open(st, fp, &l->route, &l->match, &l->err);
+	if (status == KV_OK) {
+		status = state_checkpoint_load(st, l->route, &l->cp, &l->err);
+	}
+	if (status == KV_OK && follow_identities(r, l, &l->cp)) {
+		struct state_commit c = {.route = l->route,
+					 .checkpoint = &l->cp};
+
+		status = state_commit(st, &c, &l->err);
+	}
+	ended = state_group_end(st, status == KV_OK ? &l->err : NULL);
+	return status == KV_OK ? ended : status;
+}
+
 /* Finds the row of the route in the state, or makes it. */
 static int load_route_row(struct route *r, struct route_load *l)
 {
@@ -195,25 +245,9 @@ static int load_route_row(struct route *r, struct route_load *l)
 		note_other_source(l);
 	}
 	if (!is_other && moves_ledger(l)) {
-		fp.same_stores = is_recognized;
+		return move_ledger(r, l, &fp);
 	}
 	return state_route_open(st, &fp, &l->route, &l->match, &l->err);
-}
-
-/* The identity of a folder or a document is its path. */
-static void follow_folders(const struct route *r, struct route_load *l)
-{
-	const struct store *stores[] = {r->env.source, r->env.target};
-	char *saved[] = {l->cp.source_identity, l->cp.target_identity};
-
-	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
-		if (l->identity[s][0] != '\0' &&
-		    l->sameness[s] == SAMENESS_SAME &&
-		    fingerprint_is_known_by_path(store_uri(stores[s])) &&
-		    identity_history(saved[s]) == HISTORY_SAME) {
-			memcpy(saved[s], l->identity[s], STORE_IDENTITY_MAX);
-		}
-	}
 }
 
 /* Reads the writes that were left open, with the ledger's rows of their keys.
@@ -321,7 +355,9 @@ static void load_work(void *ctx)
 	     find_reverse(r, l, &reverse) != KV_OK)) {
 		return;
 	}
-	follow_folders(r, l);
+	if (r->p.dry_run) { /* else move_ledger() has saved them */
+		(void)follow_identities(r, l, &l->cp);
+	}
 	if (reverse != NULL &&
 	    (l->match == STATE_ROUTE_SAME || l->match == STATE_ROUTE_FILTERS)) {
 		join_target_identity(r->env.target, &l->cp,
@@ -357,6 +393,18 @@ static void load_work(void *ctx)
 
 /* ---- on the loop ---- */
 
+static void warn_of_new_ledger(const char *route)
+{
+	char *command = kv_asprintf("kvmirror status %s%s --list foreign",
+				    LONG_ROUTE_WORD(route), suggest_options());
+
+	LOG_WARN(
+	    "the stores are not the same as before: starting a new ledger; "
+	    "keys that were deleted at the source meanwhile stay at the target",
+	    LOG_S("route", route), LOG_S("review", command));
+	kv_free(command);
+}
+
 static void take_over(struct route *r, struct route_load *l)
 {
 	env_loaded(&r->env, &l->cp, &l->counts);
@@ -368,9 +416,7 @@ static void take_over(struct route *r, struct route_load *l)
 	route_steer_loaded(r);
 	route_recall_doubt(r);
 	if (l->match == STATE_ROUTE_STORES) {
-		LOG_WARN("the stores are not the same as before: starting a "
-			 "new ledger",
-			 LOG_S("route", r->p.conf->name));
+		warn_of_new_ledger(r->p.conf->name);
 		l->match = STATE_ROUTE_NEW;
 	}
 	if (l->has_other_source) {

@@ -9,7 +9,10 @@
  *
  * With `rollback: hold`, a source that was rebuilt on other servers also keeps
  * the ledger, and counts as replaced. Without the ledger, an empty source would
- * seem to threaten no key, and the route would not wait. */
+ * seem to threaten no key, and the route would not wait.
+ *
+ * If `dc` or another selector was added or removed, the ledger stays only with
+ * proof. Without it, the URI names another tree, and no rebuilt source. */
 #include "agent/route/fingerprint.h"
 #include "agent/route/route_int.h"
 #include "agent/write/new_mark.h"
@@ -39,7 +42,8 @@ static enum sameness first_impression(const struct route_load *l,
 		return SAMENESS_NEW;
 	}
 	/* The ledger has come from that very store. */
-	if (side == MARK_TARGET && l->is_from_journal) {
+	if (side == MARK_TARGET && l->is_from_journal &&
+	    !l->needs_proof[side]) {
 		return SAMENESS_SAME;
 	}
 	return SAMENESS_UNKNOWN;
@@ -49,11 +53,15 @@ int route_compare_addresses(struct state *st, struct route_load *l,
 			    const struct state_summary *saved)
 {
 	struct slice text = slice_str(saved->stores);
+	struct slice ours = slice_str(l->stores);
 
-	if (fingerprint_same(text, slice_str(l->stores))) {
+	if (fingerprint_same(text, ours)) {
 		return KV_OK;
 	}
 	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
+		l->needs_proof[s] =
+		    fingerprint_change_of(text, ours, side_names[s]) ==
+		    FINGERPRINT_SELECTOR;
 		if (l->sameness[s] == SAMENESS_UNCHANGED) {
 			l->sameness[s] = first_impression(l, text, s);
 		}
@@ -164,8 +172,11 @@ static void recognized_cb(struct recognize *x)
 		return;
 	}
 	memcpy(r->load.identity[x->side], x->identity, STORE_IDENTITY_MAX);
-	if (waits_for_rebuilt_source(reader) &&
-	    sameness_is_disproven(&x->evidence)) {
+	if (r->load.needs_proof[x->side]) {
+		conclude(r, sameness_is_proven(&x->evidence) ? SAMENESS_SAME
+							     : SAMENESS_NEW);
+	} else if (waits_for_rebuilt_source(reader) &&
+		   sameness_is_disproven(&x->evidence)) {
 		check_marks(r);
 	} else {
 		conclude(r, sameness_judge(&x->evidence));

@@ -242,7 +242,8 @@ void reference_judge(const struct reference *ref, const struct store_scan *scan,
 		answer->traits[TRAIT_KEY] =
 		    trait_of_key(page->n > 0 ? &page->pairs[0] : NULL);
 	}
-	if (identity_judge(ref->identity, origin->identity) != HISTORY_SAME ||
+	if (identity_judge_across_uris(ref->identity, origin->identity) !=
+		HISTORY_SAME ||
 	    (knows_store(ref) && origin->index < ref->index)) {
 		answer->fit = FIT_OTHER;
 	}

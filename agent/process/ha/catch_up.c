@@ -291,7 +291,7 @@ static void compare(struct catch_up *c, const struct store_origin *source)
 	}
 	if (source->index < cp->index ||
 	    identity_history(cp->source_identity) != HISTORY_SAME ||
-	    identity_judge(cp->source_identity, source->identity) ==
+	    identity_judge_across_uris(cp->source_identity, source->identity) ==
 		HISTORY_REPLACED) {
 		end_round(c, went_back);
 		return;

@@ -37,6 +37,21 @@ enum history identity_judge(const char *saved, const char *reported)
 	return reported[0] == '\0' ? HISTORY_DOUBTED : HISTORY_REPLACED;
 }
 
+static bool adds_datacenter(const char *without, const char *with)
+{
+	return strcmp(without, "consul") == 0 &&
+	       slice_starts(slice_str(with), slice_str("consul "));
+}
+
+enum history identity_judge_across_uris(const char *saved, const char *reported)
+{
+	if (adds_datacenter(saved, reported) ||
+	    adds_datacenter(reported, saved)) {
+		return HISTORY_SAME;
+	}
+	return identity_judge(saved, reported);
+}
+
 bool identity_learn(char saved[STORE_IDENTITY_MAX], const char *reported)
 {
 	if (saved[0] != '\0' || reported[0] == '\0') {

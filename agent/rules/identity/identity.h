@@ -36,6 +36,12 @@ void identity_set_history(char saved[STORE_IDENTITY_MAX], enum history history);
 /* The table above. */
 enum history identity_judge(const char *saved, const char *reported);
 
+/* The same for a store that is recognized by its keys, and whose URI may differ
+ * from the ledger's. Consul's identity names the datacenter only if the URI
+ * does, so "consul" does not contradict "consul dc1". */
+enum history identity_judge_across_uris(const char *saved,
+					const char *reported);
+
 /* Copies the reported identity to `saved` if none was known. True: it did. */
 bool identity_learn(char saved[STORE_IDENTITY_MAX], const char *reported);
 

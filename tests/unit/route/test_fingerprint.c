@@ -235,6 +235,97 @@ static void test_other_addresses(void **state)
 	kv_free(saved);
 }
 
+static const struct {
+	const char *one, *other;
+	enum fingerprint_change change;
+} edits[] = {
+    {"etcd://a:1/x", "etcds://a:1/x", FINGERPRINT_SAME},
+    {"zk://a:1,b:1/x", "zks://b:1,a:1/x", FINGERPRINT_SAME},
+    {"consul://a:1?dc=d&namespace=n&base_path=/c",
+     "consuls://a:1?base_path=/c&namespace=n&dc=d", FINGERPRINT_SAME},
+    {"consul://a:1", "consuls://a:2", FINGERPRINT_ADDRESS},
+    {"consul://a:1", "consul://a:1?base_path=/c", FINGERPRINT_ADDRESS},
+    {"consul://a:1?base_path=/b", "consul://a:1?base_path=/c",
+     FINGERPRINT_ADDRESS},
+    {"consul://a:1", "consul://a:1?dc=d", FINGERPRINT_SELECTOR},
+    {"consul://a:1", "consuls://b:2?namespace=n", FINGERPRINT_SELECTOR},
+    {"consul://a:1?dc=d", "consul://a:1?partition=p", FINGERPRINT_SELECTOR},
+    {"consul://a:1?dc=d", "consul://a:1?dc=e", FINGERPRINT_TREE},
+    {"consul://a:1?namespace=m", "consul://a:1?dc=d&namespace=n",
+     FINGERPRINT_TREE},
+    {"consul://a:1/x", "consul://a:1/y?dc=d", FINGERPRINT_TREE},
+    {"etcd://a:1", "etcd://a:1?raw_prefix=", FINGERPRINT_TREE},
+    {"etcds://a:1/x", "zks://a:1/x", FINGERPRINT_TREE},
+};
+
+static void expect_change(const char *from, const char *to, const char *side,
+			  enum fingerprint_change change)
+{
+	struct slice saved = slice_str(from), now = slice_str(to);
+
+	if (fingerprint_change_of(saved, now, side) != change) {
+		fail_msg("%s and\n%s", from, to);
+	}
+	assert_int_equal(fingerprint_same(saved, now),
+			 change == FINGERPRINT_SAME);
+	assert_int_equal(fingerprint_same_trees(saved, now),
+			 change != FINGERPRINT_TREE);
+}
+
+/* Each edit at the source and at the target, and in both directions. */
+static void test_edits(void **state)
+{
+	for (size_t i = 0; i < KV_COUNT(edits); i++) {
+		char *texts[] = {
+		    stores_text(*state, edits[i].one, "etcd://z:1"),
+		    stores_text(*state, edits[i].other, "etcd://z:1"),
+		    stores_text(*state, "etcd://z:1", edits[i].one),
+		    stores_text(*state, "etcd://z:1", edits[i].other)};
+
+		expect_change(texts[0], texts[1], "source", edits[i].change);
+		expect_change(texts[1], texts[0], "source", edits[i].change);
+		expect_change(texts[2], texts[3], "target", edits[i].change);
+		expect_change(texts[3], texts[2], "target", edits[i].change);
+		for (size_t k = 0; k < KV_COUNT(texts); k++) {
+			kv_free(texts[k]);
+		}
+	}
+}
+
+/* 0.6 compares field by field, so it needs the scheme and the order as typed.
+ */
+static void test_stored_text(void **state)
+{
+	char *text = stores_text(*state, "consuls://a:1/x?namespace=n&dc=d",
+				 "zks://b:1");
+
+	assert_string_equal(text, "6:source=7:consuls\n8:endpoint=3:a:1\n"
+				  "6:prefix=2:/x\n9:namespace=1:n\n2:dc=1:d\n"
+				  "6:target=3:zks\n8:endpoint=3:b:1\n"
+				  "6:prefix=0:\n6:escape=4:none\n");
+	kv_free(text);
+}
+
+/* Two namespaces have one identity, so it must not decide. */
+static void test_ledgers_with_selector(void **state)
+{
+	struct state_summary plain = {.checkpoint.source_identity = "consul"};
+	struct state_summary source = plain, target = plain;
+
+	plain.stores = stores_text(*state, "consul://a:1", "consul://b:1");
+	source.stores =
+	    stores_text(*state, "consul://a:1?namespace=n", "consul://b:1");
+	target.stores =
+	    stores_text(*state, "consul://a:1", "consul://b:1?namespace=n");
+	assert_int_equal(fingerprint_compare_ledgers(&plain, &source),
+			 STATE_STORES_UNSURE);
+	assert_int_equal(fingerprint_compare_ledgers(&plain, &target),
+			 STATE_STORES_OTHER);
+	kv_free(plain.stores);
+	kv_free(source.stores);
+	kv_free(target.stores);
+}
+
 /* Text that is cut or damaged is another route's, whatever stands there. */
 static void test_damaged(void **state)
 {
@@ -287,6 +378,11 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(test_views, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_typed_path, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_other_addresses, set_up,
+					    tear_down),
+	    cmocka_unit_test_setup_teardown(test_edits, set_up, tear_down),
+	    cmocka_unit_test_setup_teardown(test_stored_text, set_up,
+					    tear_down),
+	    cmocka_unit_test_setup_teardown(test_ledgers_with_selector, set_up,
 					    tear_down),
 	    cmocka_unit_test_setup_teardown(test_damaged, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_uris, set_up, tear_down),
