@@ -181,8 +181,10 @@ void keeper_refuse_journal(struct keeper *k);
  * never a switch. */
 void keeper_plan_switch(struct keeper *k, enum mark_side side,
 			const struct mark *mark);
-/* If the route's stores are no longer those of its cut row, sets k->next to
- * what becomes of the cut row, and returns true. */
+/* Does the route name its stores differently than its cut row, and is it known
+ * whether they are the same? */
+bool keeper_has_new_stores(const struct keeper *k);
+/* If so, sets k->next to what becomes of the cut row, and returns true. */
 bool keeper_plan_new_stores(struct keeper *k);
 void keeper_begin_prepare(struct keeper *k);
 void keeper_begin_drop_back(struct keeper *k);

@@ -139,15 +139,21 @@ static enum sameness proof_of_stores(const struct keeper *k)
 	return back->at.marks.proof;
 }
 
+bool keeper_has_new_stores(const struct keeper *k)
+{
+	const char *saved = k->cut->row.stores, *now = k->stores.fingerprint;
+
+	return saved != NULL && now != NULL && strcmp(saved, now) != 0 &&
+	       proof_of_stores(k) != SAMENESS_UNKNOWN;
+}
+
 bool keeper_plan_new_stores(struct keeper *k)
 {
-	enum sameness proof = proof_of_stores(k);
 	const struct state_cut *row = &k->cut->row;
 	const char *stores = k->stores.fingerprint;
 	struct keeper_switch *next = &k->next;
 
-	if (row->stores == NULL || strcmp(row->stores, stores) == 0 ||
-	    proof == SAMENESS_UNKNOWN) {
+	if (!keeper_has_new_stores(k)) {
 		return false;
 	}
 	*next = (struct keeper_switch){.cut_row = *row, .marked = true};
@@ -156,7 +162,7 @@ bool keeper_plan_new_stores(struct keeper *k)
 	if (fingerprint_same(slice_str(row->stores), slice_str(stores))) {
 		return true; /* members of a cluster come and go */
 	}
-	if (proof == SAMENESS_SAME) {
+	if (proof_of_stores(k) == SAMENESS_SAME) {
 		return true;
 	}
 	if (keeps_primary(k)) {

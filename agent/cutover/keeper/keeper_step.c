@@ -648,7 +648,8 @@ static enum keeper_stage after_answer(struct keeper *k)
 	if (r == NULL) {
 		return KEEPER_IDLE;
 	}
-	if (k->again) {
+	/* The way back may have recognized a store during this round. */
+	if (k->again || keeper_has_new_stores(k)) {
 		return rest(k, 0);
 	}
 	if (!has_work(k, r)) {

@@ -1,6 +1,8 @@
 /* test_address.c: a store is known by what it is, not by its address. */
 #include "story.h"
 
+#include "state/orders.h"
+
 #define BETWEEN(source, target, settings)                          \
 	"routes:\n- {name: app, source: 'fake://" source "/app', " \
 	"target: 'fake://" target "/app'" settings "}\n"
@@ -208,6 +210,39 @@ static void the_way_back_follows_a_moved_old_store(void **state KV_UNUSED)
 	expect_way_back();
 }
 
+static void expect_in_cut_row(const char *address)
+{
+	struct state *st = agent_on(host_a)->held;
+	struct arena arena = {0};
+	struct state_cut *rows;
+	size_t n;
+
+	assert_int_equal(state_cuts_load(st, &arena, &rows, &n, NULL), KV_OK);
+	assert_int_equal(n, 1);
+	assert_non_null(strstr(rows[0].stores, address));
+	arena_free(&arena);
+}
+
+static void restart_briefly(const char *conf)
+{
+	kill_agent(host_a);
+	machine_write_conf(host_a, conf);
+	start_agent(host_a);
+	pass_time(3 * SECONDS);
+}
+
+/* The proof comes while the keeper is still reading the slow old store. Its
+ * periodic round could record one of the two moves in time, but not both. */
+static void a_proof_is_recorded_at_once(void **state KV_UNUSED)
+{
+	cut_over(APP);
+	east->kind.latency = 200;
+	restart_briefly(TARGET_MOVED);
+	expect_in_cut_row("west:2");
+	restart_briefly(APP);
+	expect_in_cut_row("west:1");
+}
+
 static void it_does_so_with_ha(void **state KV_UNUSED)
 {
 	cut_over(HA APP);
@@ -384,6 +419,7 @@ int main(int argc, char **argv)
 	    STORY(another_prefix_is_a_new_store),
 	    STORY(the_way_back_follows_a_moved_primary),
 	    STORY(the_way_back_follows_a_moved_old_store),
+	    STORY(a_proof_is_recorded_at_once),
 	    STORY(it_does_so_with_ha),
 	    STORY(a_new_old_store_waits_for_a_rejoin),
 	    STORY(an_unproven_primary_gets_no_mark),
