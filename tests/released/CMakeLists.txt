@@ -14,5 +14,6 @@ foreach(script ${RELEASED_TESTS})
   get_filename_component(name ${script} NAME_WE)
   kv_test(released/${name} integration ${BASH_PROGRAM} ${script})
   set_property(TEST released/${name} APPEND PROPERTY ENVIRONMENT
-    "KVMIRROR=$<TARGET_FILE:kvmirror>" "REHOME=$<TARGET_FILE:rehome>")
+    "KVMIRROR=$<TARGET_FILE:kvmirror>" "REHOME=$<TARGET_FILE:rehome>"
+    "KVTEST_CONSUL=${CMAKE_BINARY_DIR}/consul-bin/consul")
 endforeach()
