@@ -14,8 +14,8 @@ consul_ready near
 consul_ready far
 NEAR=$(consul_uri near)
 
-# put_in_dc DC KEY [VALUE]
-put_in_dc() { [ "$(consul_call near PUT "/v1/kv/$2?dc=$1" "${3:-v}")" = true ]; }
+# put_through_agent DC KEY [VALUE]
+put_through_agent() { [ "$(consul_call near PUT "/v1/kv/$2?dc=$1" "${3:-v}")" = true ]; }
 names_in_dc() { consul_call near GET "/v1/kv/$2/?keys&dc=$1" | jq -r 'map(sub(".*/"; "")) | join(" ")'; }
 # sync_in_consul STATE SOURCE TARGET [OPTION...]
 sync_in_consul() { "$KVMIRROR" sync "$NEAR/$2" "$NEAR/$3" --state "$1.state" --rollback hold "${@:4}"; }
@@ -24,14 +24,14 @@ expect_other_tree() {
 	said "belongs to a different"
 }
 
-await 60 put_in_dc dc2 ready
+await 60 put_through_agent dc2 ready
 # The indexes of dc2 get far ahead, so that nothing there seems to have gone back.
 curl -sS -X PUT -d v "http://$(consul_host far)/v1/kv/filler[1-200]" >/dev/null
 for key in app/{a,b,gone} busy/beat; do
-	check "put" put_in_dc dc1 "$key"
+	check "put" put_through_agent dc1 "$key"
 done
 for key in {app,copy}/{a,b}; do
-	check "put" put_in_dc dc2 "$key"
+	check "put" put_through_agent dc2 "$key"
 done
 
 note "sync --state refuses the other datacenter"
@@ -46,7 +46,7 @@ note "and the same one, without proof"
 check "first copy" sync_in_consul empty nothing third
 expect_other_tree "an empty ledger" empty "nothing?dc=dc1" third
 check "first copy" sync_in_consul busy busy fourth
-check "put" put_in_dc dc1 busy/beat 2
+check "put" put_through_agent dc1 busy/beat 2
 expect_other_tree "every key has changed" busy "busy?dc=dc1" fourth
 
 note "run does not take the other datacenter for a rebuilt source"
