@@ -2,6 +2,7 @@
  *
  *   drift: keep   a client edits a copy --> a harmless gap --> a reconcile
  *                 --> the edit is still there
+ *   quarantine    a key is deleted during a gap --> it leaves the list
  *   any route     a gap in which nothing happens --> the route rests
  */
 #include "sim.h"
@@ -136,6 +137,47 @@ static void check_edit_survives(struct sim *sim)
 	sim->counts->edits_kept++;
 }
 
+/* ---- quarantine ---------------------------------------------------------- */
+
+static bool has_key(const struct fake_world *w, struct slice key)
+{
+	const struct fake_key *k = fake_find(w, key);
+
+	return k != NULL && fake_now(k)->present;
+}
+
+/* A key without a copy, whose delete therefore cannot be held; or NULL. */
+static const struct sim_key *find_uncopied(const struct sim *sim)
+{
+	for (size_t i = 0; i < sim->n_keys; i++) {
+		const struct sim_key *k = &sim->keys[i];
+
+		if (sim_in_scope(sim, k) && has_key(&sim->source, k->source) &&
+		    !has_key(&sim->target, k->target)) {
+			return k;
+		}
+	}
+	return NULL;
+}
+
+static void check_quarantine_ends(struct sim *sim)
+{
+	const struct sim_key *k = find_uncopied(sim);
+	char why[256];
+
+	if (k == NULL) {
+		return;
+	}
+	begin_gap(sim);
+	fake_begin(&sim->source);
+	fake_delete(&sim->source, k->source, FAKE_OWNER);
+	fake_end(&sim->source);
+	end_gap(sim);
+	if (!run_failed() && !check_quarantine(sim, why, sizeof why)) {
+		run_fail("G6: after a gap, %s", why);
+	}
+}
+
 /* ---- rest ---------------------------------------------------------------- */
 
 static size_t count_writes(const struct sim *sim)
@@ -176,6 +218,9 @@ void day_pass(struct sim *sim)
 	trace("---- an ordinary day");
 	if (sim->conf.drift == CONF_DRIFT_KEEP) {
 		check_edit_survives(sim);
+	}
+	if (!run_failed()) {
+		check_quarantine_ends(sim);
 	}
 	if (!run_failed()) {
 		check_rest(sim);
