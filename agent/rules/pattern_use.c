@@ -192,6 +192,24 @@ enum pattern_flaw pattern_flaw_of(const struct pattern *p)
 	return p->has_matched ? PATTERN_FINE : PATTERN_UNMATCHED;
 }
 
+/* The advice must also cover the keys below, or an exclude would still leak. */
+static void explain_prefix(const struct pattern *p, const char *setting,
+			   char text[KV_ERR_TEXT_MAX])
+{
+	char *below = glob_below(p->relative);
+	char also[170] = "";
+
+	if (below != NULL) {
+		(void)snprintf(also, sizeof also,
+			       ", and '%.130s' for the keys below it", below);
+	}
+	(void)snprintf(text, KV_ERR_TEXT_MAX,
+		       "%s '%.120s' begins with the source's prefix, but "
+		       "patterns are relative to it; write '%.120s'%s",
+		       setting, p->glob, p->relative, also);
+	kv_free(below);
+}
+
 const char *pattern_warning(const struct pattern *p, char text[KV_ERR_TEXT_MAX])
 {
 	enum pattern_flaw flaw = pattern_flaw_of(p);
@@ -212,11 +230,7 @@ const char *pattern_warning(const struct pattern *p, char text[KV_ERR_TEXT_MAX])
 		    "match a /; '**/%.180s' matches at any depth",
 		    p->glob, p->glob);
 	} else if (flaw == PATTERN_HAS_PREFIX) {
-		(void)snprintf(
-		    text, KV_ERR_TEXT_MAX,
-		    "%s '%.180s' begins with the source's prefix, "
-		    "but patterns are relative to it; write '%.180s'",
-		    setting, p->glob, p->relative);
+		explain_prefix(p, setting, text);
 	} else if (names_directory) {
 		(void)snprintf(text, KV_ERR_TEXT_MAX,
 			       "%s '%.180s' matches no key; '%.190s' matches "

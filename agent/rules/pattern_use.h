@@ -18,8 +18,8 @@ enum pattern_flaw {
 
 struct pattern {
 	char *glob;
-	const char
-	    *relative; /* what to write for PATTERN_HAS_PREFIX, or NULL */
+	/* What to write for PATTERN_HAS_PREFIX, or NULL. */
+	const char *relative;
 	bool excludes;
 	bool has_matched;
 	bool is_logged; /* for the owner */

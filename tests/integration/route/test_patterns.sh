@@ -68,6 +68,11 @@ for dry in --dry-run --quiet; do
 	said "write '/tls.key'"
 done
 check "matching is unchanged" key_is sqlite:web.db /tls.key v
+put_key "$WEB" /secrets/password v
+check "sync" "$KVMIRROR" sync "$WEB" sqlite:leak.db --exclude /web/secrets
+mapfile -t advised < <(grep -o 'write .*' check.out | grep -o "'/[^']*'" | tr -d "'")
+check "the advice" "$KVMIRROR" sync "$WEB" sqlite:tight.db "${advised[@]/#/--exclude=}"
+refuse "the secret" 1 key_is sqlite:tight.db /secrets/password v
 
 # check_route_with SOURCE SETTING
 check_route_with() {
