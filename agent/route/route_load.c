@@ -401,7 +401,7 @@ static void warn_of_new_ledger(const char *route)
 	LOG_WARN(
 	    "the stores are not the same as before: starting a new ledger; "
 	    "keys that were deleted at the source meanwhile stay at the target",
-	    LOG_S("route", route), LOG_S("review", command));
+	    LOG_S("route", route), LOG_S("command", command));
 	kv_free(command);
 }
 

@@ -54,15 +54,53 @@ static bool overlap(const struct store *a, const struct store *b)
 	return a != NULL && b != NULL && store_overlap(a, b);
 }
 
-bool route_ends_take_over(const struct route_ends *now,
-			  const struct route_ends *earlier)
+/* Do two stores of one backend list the same server first? TLS often has a port
+ * of its own, so if that was turned on or off, the host is enough. */
+static bool share_server(const struct store *a, const struct store *b)
+{
+	const char *one, *other, *port;
+
+	if (a == NULL || b == NULL || store_uri(a)->path != NULL) {
+		return false;
+	}
+	one = store_uri(a)->endpoints[0];
+	other = store_uri(b)->endpoints[0];
+	port = strrchr(one, ':');
+	if (port == NULL ||
+	    strcmp(store_uri(a)->scheme, store_uri(b)->scheme) == 0) {
+		return strcmp(one, other) == 0;
+	}
+	return strncmp(one, other, (size_t)(port + 1 - one)) == 0;
+}
+
+/* Are these the same trees, of which at most one has moved? */
+static bool may_have_moved(const struct route_ends *now,
+			   const struct route_ends *earlier)
 {
 	struct slice ours = slice_str(now->stores);
 	struct slice theirs = slice_str(earlier->stores);
 
-	if (fingerprint_same_trees(theirs, ours) &&
-	    fingerprint_same_side(theirs, ours, "target")) {
-		return true; /* the source may have moved */
+	if (!fingerprint_same_trees(theirs, ours)) {
+		return false;
+	}
+	if (fingerprint_same_side(theirs, ours, "target") ||
+	    share_server(now->target, earlier->target)) {
+		return true;
+	}
+	/* Other servers may be the same store. Another path is another backup.
+	 */
+	if (store_uri(now->target)->path != NULL) {
+		return false;
+	}
+	return fingerprint_same_side(theirs, ours, "source") ||
+	       share_server(now->source, earlier->source);
+}
+
+bool route_ends_take_over(const struct route_ends *now,
+			  const struct route_ends *earlier)
+{
+	if (may_have_moved(now, earlier)) {
+		return true;
 	}
 	/* The prefixes may be spelled differently, as with raw_prefix. */
 	return overlap(now->source, earlier->source) &&

@@ -24,8 +24,8 @@ struct search {
 	struct route_ends ends;
 	bool has_settings; /* `status` takes no filters and no --escape */
 	bool copies;	   /* or predicts a copy; otherwise it only reads */
-	uint64_t
-	    own_ns; /* when the default file was written; 0: it is missing */
+	/* When the default file was written; 0: it is missing. */
+	uint64_t own_ns;
 
 	enum fit fit; /* the best so far */
 	size_t n_fitting;
@@ -72,34 +72,20 @@ static bool is_same_job(const struct search *s,
 static enum fit fit_of(const struct search *s, const char *path,
 		       const struct state_summary *sync)
 {
-	bool is_spelled_alike = strcmp(sync->stores, s->ends.stores) == 0;
-
+	/* Such a file stands for the default one. So it outlasts a change of
+	 * filters, and a job that overlaps its previous run fails at the lock.
+	 */
+	if (strcmp(sync->stores, s->ends.stores) == 0) {
+		return FIT_SPELLING;
+	}
 	if (!has_same_side(s, sync->stores, "source") ||
 	    !has_same_side(s, sync->stores, "target")) {
 		return FIT_NONE;
 	}
-	/* As with the default file, a reader need not repeat the filters. */
-	if (is_spelled_alike && !s->copies) {
-		return FIT_SPELLING;
-	}
 	if (s->has_settings && !is_same_job(s, sync)) {
 		return FIT_NONE;
 	}
-	/* Even if it is in use: a job that overlaps its own previous run must
-	 * fail at the lock, and not start a second ledger. */
-	if (is_spelled_alike) {
-		return FIT_SPELLING;
-	}
 	return s->copies && is_in_use(path) ? FIT_NONE : FIT_STORES;
-}
-
-/* Other servers may be the same store. Another path is another backup. */
-static bool target_may_have_moved(const struct search *s, const char *stores)
-{
-	return store_uri(s->ends.target)->path == NULL &&
-	       fingerprint_same_trees(slice_str(stores),
-				      slice_str(s->ends.stores)) &&
-	       has_same_side(s, stores, "source");
 }
 
 /* May the file list keys of the target that the default file does not? */
@@ -120,7 +106,7 @@ static bool is_left_behind(const struct search *s,
 			     sync->filters);
 	takes_over = route_ends_take_over(&s->ends, &earlier);
 	route_ends_free(&earlier);
-	return takes_over || target_may_have_moved(s, sync->stores);
+	return takes_over;
 }
 
 static void note_fit(struct search *s, const char *path, enum fit fit)

@@ -296,8 +296,6 @@ def names_in_table():
 
 def combinations(edit):
     for backend, mode, side in itertools.product(edit.backends.split(), edit.modes.split(), edit.sides.split()):
-        if (mode, side, edit.ledger) == ("nightly", "both", RECOGNIZED):
-            continue  # with two new addresses, nothing links it to the earlier sync
         for undoes in False, True:
             yield Case(edit, backend, mode, side, undoes)
 

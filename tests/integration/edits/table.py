@@ -88,6 +88,8 @@ EDITS = [
 
     # Settings of a route.
     *setting("name", "renamed", ledger=ANEW, modes=RUN),
+    uri(SERVERS, "", TLS, settings=({}, {"name": "renamed"}), ledger=ANEW, modes=RUN, sides="source target both"),
+    uri("etcd", "", FRONT, settings=({}, {"name": "renamed"}), ledger=ANEW, modes=RUN, sides="target"),
     *setting("escape", "percent", ledger=ANEW, backends="zookeeper", sides="target"),
     *setting("conflict", "target-wins", "stop"),
     *setting("delete", "never", "all"),

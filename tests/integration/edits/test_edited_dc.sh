@@ -72,7 +72,7 @@ for route in alike empty; do
 	check "it follows" kv_here wait "$route" --timeout 60s
 done
 equal "nothing is deleted" "a b gone" "$(names_in_dc dc1 alike)"
-read -r -a review < <(grep 'meanwhile stay at the target' agent.log | jq -r 'select(.route == "alike").review')
+read -r -a review < <(grep 'meanwhile stay at the target' agent.log | jq -r 'select(.route == "alike").command')
 check "the warning's command" "$KVMIRROR" "${review[@]:1}"
 said /gone
 stop_agent

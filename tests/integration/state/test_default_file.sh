@@ -42,6 +42,12 @@ by_servers diff "$A,$B" --repair --exclude /9
 refuse "the deleted key" 1 key_is sqlite:copy.db /5 x
 expect_state_files 1
 
+note "it outlasts a change of filters, as the default file does"
+check "delete" ectl e del /users/7
+by_servers sync "$A,$B" --exclude /9 --exclude /other
+refuse "the deleted key" 1 key_is sqlite:copy.db /7 x
+expect_state_files 1
+
 note "a file that is in use"
 agent_start agent sync "etcd://$A,$B/users" sqlite:copy.db --exclude /9 --follow
 await 30 "$KVMIRROR" wait --state "$FIRST"
