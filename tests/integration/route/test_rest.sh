@@ -116,7 +116,7 @@ configure_rows() {
 			name=$kind-$row
 			ROW[$name]="$settings $options"
 			printf '  - {name: %s, source: "%s", target: "%s",%s}\n' "$name" \
-				"$(tree_uri "$kind" "$name")${options# }" "$target/$name" "$settings"
+				"$(trees_uri "$kind" "$name")${options# }" "$target/$name" "$settings"
 		done
 	done <<<"$TABLE" >>run.yaml
 }
@@ -140,8 +140,8 @@ keys_where() {
 # as_writes VALUE: turns keys into puts, or into deletes if the value is "-".
 as_writes() { sed "s/.*/put & $1/; s/^put \(.*\) -$/del \1/"; }
 
-# write_sources VALUE NAME...
-write_sources() {
+# write_each_source VALUE NAME...
+write_each_source() {
 	local kind
 
 	for kind in $SOURCES; do
@@ -246,8 +246,8 @@ delete_keys_of_event() {
 	COMING=("${COMING[@]:1}")
 	BEAT=$event
 	write_target yields_edits - "edited-$event"
-	write_sources - {gone,big,edited}-"$event"
-	write_sources "$BEAT" beat
+	write_each_source - {gone,big,edited}-"$event"
+	write_each_source "$BEAT" beat
 }
 
 reconcile_each_route() {
@@ -297,12 +297,12 @@ printf -v TOO_LARGE '%09000d' 0
 configure_rows
 
 note "${#ROW[@]} routes get a past"
-write_sources old beat deleted lock grown private edited "${EVENTS[@]/#/gone-}" "${EVENTS[@]/#/edited-}"
-write_sources "$TOO_LARGE" big "${EVENTS[@]/#/big-}"
+write_each_source old beat deleted lock grown private edited "${EVENTS[@]/#/gone-}" "${EVENTS[@]/#/edited-}"
+write_each_source "$TOO_LARGE" big "${EVENTS[@]/#/big-}"
 start_here
 on_each_route wait
-write_sources - deleted
-write_sources "$TOO_LARGE" grown
+write_each_source - deleted
+write_each_source "$TOO_LARGE" grown
 for kind in $SERVERS; do
 	mapfile -t locks < <(keys_where "reads_kind $kind" lock)
 	trees_lock "$kind" "${locks[@]}" || fail "no locks at $kind"

@@ -1,7 +1,7 @@
 # trees.bash: changes many small trees at once, in every kind of source. Source it
 # after lib.sh. The servers are named etcd, zk and consul, and a key is /TREE/NAME.
 #
-#   trees_start ; echo 'put /one/a 1' | trees_write consul ; tree_uri consul one
+#   trees_start ; echo 'put /one/a 1' | trees_write consul ; trees_uri consul one
 #
 # The kind zk_general is the server zk with the general reader.
 
@@ -26,8 +26,8 @@ trees_restart_servers() {
 	etcd_healthy etcd
 }
 
-# tree_uri KIND TREE: it has a query, so that options can be appended with "&".
-tree_uri() {
+# trees_uri KIND TREE: it has a query, so that options can be appended with "&".
+trees_uri() {
 	case $1 in
 	etcd) etcd_uri etcd "?prefix=/$2" ;;
 	zk) zk_uri zk "/$2?reader=fast" ;;

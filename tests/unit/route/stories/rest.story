@@ -16,11 +16,19 @@ listing_source; source put /bad!1..2 1; start; settle; expect quarantine = 2
 stop; source delete /bad!1
 start; settle; expect quarantine = 1 and reconciled = 0
 
-== so does a yielded key
+== so does a key that the target has won, once both sides are equal
 listing_source; set conflict target-wins; target put /a theirs
 start; settle; expect conflicts_open = 1
-stop; source delete /a; target delete /a
+stop; source delete /a
+start; settle; expect conflicts_open = 1 and /a = theirs
+stop; target delete /a; source put /b 2
 start; settle; expect conflicts_open = 0 and reconciled = 0
+
+== a kept edit becomes foreign
+listing_source; set drift keep; start; settle
+target put /a theirs; reconcile; until conflicts_open = 1; settle
+stop; source delete /a
+start; settle; expect conflicts_open = 0 and foreign = 1 and /a = theirs
 
 == a watch that keeps losing its history waits longer each time
 listing_source; start; settle
