@@ -47,6 +47,10 @@
 #include "store/history.h"
 #include "store/store.h"
 
+/* What it means if a route does not continue an earlier ledger. */
+#define DELETED_KEYS_STAY \
+	"keys that the source has deleted meanwhile stay at the target"
+
 struct roster_verdict;
 struct route;
 

@@ -68,8 +68,8 @@ struct route_load {
 	/* Stores with a new address, by mark_side; see route_recognize.c. */
 	enum sameness sameness[2];
 	bool has_left_old_path[2];
-	bool needs_proof[2];   /* see FINGERPRINT_SELECTOR */
-	bool has_moved_source; /* until LOAD has noted it */
+	bool needs_proof[2]; /* see FINGERPRINT_SELECTOR */
+	bool has_moved[2];   /* until LOAD has noted it */
 	char identity[2][STORE_IDENTITY_MAX];
 	struct recognize_sample sample;
 
@@ -395,6 +395,8 @@ void route_maybe_drop_changes(struct route *r);
 /* ---- route_load.c ---- */
 
 void route_begin_load(struct route *r);
+/* Logs what it means that a ledger is left behind, and how to list the keys. */
+void route_warn_of_leftovers(const struct route *r, const char *message);
 
 /* ---- route_recognize.c ---- */
 

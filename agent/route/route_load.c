@@ -393,16 +393,29 @@ static void load_work(void *ctx)
 
 /* ---- on the loop ---- */
 
-static void warn_of_new_ledger(const char *route)
+void route_warn_of_leftovers(const struct route *r, const char *message)
 {
+	const char *name = r->p.conf->name;
 	char *command = kv_asprintf("kvmirror status %s%s --list foreign",
-				    LONG_ROUTE_WORD(route), suggest_options());
+				    LONG_ROUTE_WORD(name), suggest_options());
 
-	LOG_WARN(
-	    "the stores are not the same as before: starting a new ledger; "
-	    "keys that were deleted at the source meanwhile stay at the target",
-	    LOG_S("route", route), LOG_S("command", command));
+	LOG_WARN(message, LOG_S("route", name),
+		 LOG_S("reason", DELETED_KEYS_STAY), LOG_S("command", command));
 	kv_free(command);
+}
+
+/* No sample can rule out that the store at a new address was made from a
+ * backup. The source's indexes are not trusted until the reconcile has ended.
+ */
+static void compare_moved_stores(struct route *r, struct route_load *l)
+{
+	if (l->has_moved[MARK_SOURCE]) {
+		history_note(&r->env, HISTORY_DOUBTED, HISTORY_SAME);
+	} else if (l->has_moved[MARK_TARGET] && !r->restart.reconciles) {
+		r->restart.reconciles = true;
+		r->restart.why = "the target has a new address";
+	}
+	memset(l->has_moved, 0, sizeof l->has_moved);
 }
 
 static void take_over(struct route *r, struct route_load *l)
@@ -416,7 +429,8 @@ static void take_over(struct route *r, struct route_load *l)
 	route_steer_loaded(r);
 	route_recall_doubt(r);
 	if (l->match == STATE_ROUTE_STORES) {
-		warn_of_new_ledger(r->p.conf->name);
+		route_warn_of_leftovers(r, "the stores are not the same as "
+					   "before: starting a new ledger");
 		l->match = STATE_ROUTE_NEW;
 	}
 	if (l->has_other_source) {
@@ -428,12 +442,8 @@ static void take_over(struct route *r, struct route_load *l)
 			 LOG_S("route", r->p.conf->name));
 		history_note(&r->env, l->history.source, l->history.target);
 	}
-	/* No sample can rule out a restore, so the ledger's indexes are not
-	 * trusted until a reconcile has ended. */
-	if (l->has_moved_source &&
-	    !sameness_of_either(l->sameness, SAMENESS_UNKNOWN)) {
-		history_note(&r->env, HISTORY_DOUBTED, HISTORY_SAME);
-		l->has_moved_source = false;
+	if (!sameness_of_either(l->sameness, SAMENESS_UNKNOWN)) {
+		compare_moved_stores(r, l);
 	}
 	if (l->found_replaced) {
 		route_restart_reverse(r);
@@ -495,7 +505,7 @@ void route_begin_load(struct route *r)
 				 .match = l->match};
 	memcpy(l->sameness, last.sameness, sizeof l->sameness);
 	memcpy(l->identity, last.identity, sizeof l->identity);
-	l->has_moved_source = last.has_moved_source;
+	memcpy(l->has_moved, last.has_moved, sizeof l->has_moved);
 	l->is_from_journal = journal_was_loaded(r->env.journal);
 	l->doubts_rollback = r->p.conf->rollback == CONF_ROLLBACK_HOLD &&
 			     r->p.adopt == NULL &&

@@ -101,8 +101,7 @@ static void conclude(struct route *r, enum sameness verdict)
 
 	l->sameness[side] = verdict;
 	if (verdict == SAMENESS_SAME) {
-		l->has_moved_source =
-		    l->has_moved_source || side == MARK_SOURCE;
+		l->has_moved[side] = true;
 		LOG_INFO("the same store has a new address",
 			 LOG_S("route", r->p.conf->name),
 			 LOG_S("side", side_names[side]));

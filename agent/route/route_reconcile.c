@@ -390,6 +390,18 @@ static void finish_done(void *ctx)
 	route_end_work(r, &r->scan.err);
 }
 
+/* With `ha`, a new agent may have no state file that shows a rename. The target
+ * does: the first copy finds equal keys there, and some that the source lacks.
+ */
+static bool may_be_renamed(const struct route *r)
+{
+	if (r->env.journal == NULL || r->p.adopt != NULL ||
+	    r->restart.why_class != COUNT_WHY_FIRST_COPY) {
+		return false;
+	}
+	return r->env.pos.cp.counters.adopted > 0 && r->env.lists.foreign > 0;
+}
+
 /* The reconcile is over: the target has every change up to the watch's
  * position, or, without a watch, up to the index of the scan. */
 static void end_reconcile(struct route *r)
@@ -428,6 +440,10 @@ static void end_reconcile(struct route *r)
 		 LOG_U("written", r->env.counts.written - r->copy.written),
 		 LOG_U("quarantine", r->env.lists.quarantine),
 		 LOG_U("foreign", r->env.lists.foreign));
+	if (may_be_renamed(r)) {
+		route_warn_of_leftovers(r, "the target was filled before, "
+					   "perhaps under another route name");
+	}
 }
 
 void route_begin_finish(struct route *r)

@@ -7,9 +7,7 @@
 #define KV_WARNINGS_H
 
 #include "agent/report/json.h"
-
-#define DELETED_KEYS_STAY \
-	"keys that the source has deleted meanwhile stay at the target"
+#include "agent/route/route.h"
 
 /* Returns the new element, which the array owns. */
 json_t *warnings_add(json_t *warnings, const char *route, const char *text);

@@ -98,4 +98,32 @@ check "removed" sync_in_consul one app copy
 equal "the copy" a "$(names_in_dc dc1 copy)"
 expect_saved_texts 0 consul
 
+note "a datacenter that was made from a snapshot of the target is compared"
+copy_to_dc() { echo "{state: clone.state, routes: [{name: app, source: 'sqlite:a.db', target: '$NEAR/clone$1'}]}" >run.yaml; }
+put_key sqlite:a.db /old 1
+copy_to_dc ""
+start_here
+check "first copy" kv_here wait
+consul_call near GET /v1/snapshot >snapshot
+put_key sqlite:a.db /new 1
+check "wait" kv_here wait
+check "restore" curl -fsS -T snapshot "http://$(consul_host far)/v1/snapshot"
+await 30 put_through_agent dc2 ready
+copy_to_dc "?dc=dc2"
+check "reload" kv_here ctl reload
+said "the ledger is kept"
+check "wait" kv_here wait
+equal "the clone" "new old" "$(names_in_dc dc2 clone)"
+stop_agent
+
+note "with ha, an agent without a state file warns after a rename"
+for name in before after; do
+	echo "{state: $name.state, ha: {ttl: 10s}, routes: [{name: $name, source: 'sqlite:a.db', target: '$NEAR/ha'}]}" >run.yaml
+	start_here
+	check "wait" kv_here wait
+	stop_agent
+	file_sql a.db "DELETE FROM kv WHERE key = '/old'"
+done
+equal "warnings" after "$(grep 'another route name.*--list foreign' agent.log | jq -r .route)"
+
 echo PASS
