@@ -173,6 +173,8 @@ static void present_cb(struct sample *read)
 		return;
 	}
 	note_origin(x, &read->origin);
+	x->lacks_newest_key =
+	    read->n > 0 && read->keys[0].finding == ROW_MISSING;
 	note_keys(x);
 	if (sameness_lacks_only_a_match(&x->evidence)) {
 		read_past(x);

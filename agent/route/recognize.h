@@ -39,6 +39,7 @@ struct recognize {
 	/* Results. */
 	struct kv_err err;
 	struct sameness_evidence evidence;
+	bool lacks_newest_key;
 	char identity[STORE_IDENTITY_MAX];
 
 	/* private */

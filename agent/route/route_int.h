@@ -68,8 +68,8 @@ struct route_load {
 	/* Stores with a new address, by mark_side; see route_recognize.c. */
 	enum sameness sameness[2];
 	bool has_left_old_path[2];
-	bool needs_proof[2]; /* see FINGERPRINT_SELECTOR */
-	bool has_moved[2];   /* until LOAD has noted it */
+	bool needs_proof[2];	 /* see FINGERPRINT_SELECTOR */
+	bool may_be_snapshot[2]; /* until LOAD has noted it */
 	char identity[2][STORE_IDENTITY_MAX];
 	struct recognize_sample sample;
 

@@ -404,18 +404,16 @@ void route_warn_of_leftovers(const struct route *r, const char *message)
 	kv_free(command);
 }
 
-/* No sample can rule out that the store at a new address was made from a
- * backup. The source's indexes are not trusted until the reconcile has ended.
- */
+/* The source's indexes are not trusted until the reconcile has ended. */
 static void compare_moved_stores(struct route *r, struct route_load *l)
 {
-	if (l->has_moved[MARK_SOURCE]) {
+	if (l->may_be_snapshot[MARK_SOURCE]) {
 		history_note(&r->env, HISTORY_DOUBTED, HISTORY_SAME);
-	} else if (l->has_moved[MARK_TARGET] && !r->restart.reconciles) {
+	} else if (l->may_be_snapshot[MARK_TARGET] && !r->restart.reconciles) {
 		r->restart.reconciles = true;
 		r->restart.why = "the target has a new address";
 	}
-	memset(l->has_moved, 0, sizeof l->has_moved);
+	memset(l->may_be_snapshot, 0, sizeof l->may_be_snapshot);
 }
 
 static void take_over(struct route *r, struct route_load *l)
@@ -505,7 +503,8 @@ void route_begin_load(struct route *r)
 				 .match = l->match};
 	memcpy(l->sameness, last.sameness, sizeof l->sameness);
 	memcpy(l->identity, last.identity, sizeof l->identity);
-	memcpy(l->has_moved, last.has_moved, sizeof l->has_moved);
+	memcpy(l->may_be_snapshot, last.may_be_snapshot,
+	       sizeof l->may_be_snapshot);
 	l->is_from_journal = journal_was_loaded(r->env.journal);
 	l->doubts_rollback = r->p.conf->rollback == CONF_ROLLBACK_HOLD &&
 			     r->p.adopt == NULL &&

@@ -94,6 +94,15 @@ static bool is_another_store(enum sameness s)
 	return s == SAMENESS_NEW || s == SAMENESS_REBUILT;
 }
 
+/* May the store that was recognized have been made from a snapshot? A
+ * comparison acts on what clients have changed at the target, so a target gets
+ * one only if something suggests that. */
+static bool may_be_snapshot(const struct route *r, enum mark_side side)
+{
+	return side == MARK_SOURCE || r->load.needs_proof[side] ||
+	       r->recognition.store.lacks_newest_key;
+}
+
 static void conclude(struct route *r, enum sameness verdict)
 {
 	enum mark_side side = r->recognition.store.side;
@@ -101,7 +110,7 @@ static void conclude(struct route *r, enum sameness verdict)
 
 	l->sameness[side] = verdict;
 	if (verdict == SAMENESS_SAME) {
-		l->has_moved[side] = true;
+		l->may_be_snapshot[side] = may_be_snapshot(r, side);
 		LOG_INFO("the same store has a new address",
 			 LOG_S("route", r->p.conf->name),
 			 LOG_S("side", side_names[side]));
