@@ -47,14 +47,18 @@ static void unlisten_cb(void *ctx)
 	endpoint_close(run->endpoint);
 }
 
-static void warn_of_ledgers(struct run *run)
+static int check_ledgers(struct run *run, struct kv_err *err)
 {
 	json_t *warnings = json_array();
+	int status;
 
 	ledgers_load(&run->ledgers, run->cli->registry, run->state_path);
-	ledgers_check(&run->ledgers, run->conf, NULL, warnings);
-	ledgers_log(&run->ledgers, warnings);
+	status = ledgers_check(&run->ledgers, run->conf, NULL, warnings, err);
+	if (status == KV_OK) {
+		ledgers_log(&run->ledgers, warnings);
+	}
 	json_decref(warnings);
+	return status;
 }
 
 static int start(struct run *run, struct kv_err *err)
@@ -82,7 +86,9 @@ static int start(struct run *run, struct kv_err *err)
 		status = run_check_earlier_sync(run, run->conf, err);
 	}
 	if (status == KV_OK) {
-		warn_of_ledgers(run);
+		status = check_ledgers(run, err);
+	}
+	if (status == KV_OK) {
 		status = host_open(&run->host, &p, err);
 	}
 	if (status == KV_OK) {

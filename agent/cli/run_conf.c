@@ -344,16 +344,15 @@ static int prepare_endpoint(struct run *run, const struct conf *conf,
 }
 
 /* Call this before the agent takes the routes of `conf`. */
-static json_t *find_warnings(struct run *run, const struct conf *conf)
+static int check_edits(struct run *run, const struct conf *conf,
+		       json_t *warnings, struct kv_err *err)
 {
-	json_t *warnings = json_array();
-
 	for (size_t i = 0; i < conf->n_routes; i++) {
 		slips_in_prefixes(&conf->routes[i], warnings);
 		slips_in_patterns(&conf->routes[i], warnings);
 	}
-	ledgers_check(&run->ledgers, conf, run->host.agent, warnings);
-	return warnings;
+	return ledgers_check(&run->ledgers, conf, run->host.agent, warnings,
+			     err);
 }
 
 /* Slips were logged when the file was loaded. */
@@ -372,7 +371,7 @@ static int reload(struct run *run, struct kv_err *err)
 	struct step *steps = NULL;
 	struct endpoint_change *listeners = NULL;
 	struct kv_hash file = run_hash_file(run->args->conf);
-	json_t *warnings = NULL;
+	json_t *warnings = json_array();
 	struct cli_log log;
 	int status;
 
@@ -395,7 +394,9 @@ static int reload(struct run *run, struct kv_err *err)
 		status = run_check_earlier_sync(run, conf, err);
 	}
 	if (status == KV_OK) {
-		warnings = find_warnings(run, conf);
+		status = check_edits(run, conf, warnings, err);
+	}
+	if (status == KV_OK) {
 		status = run_add_ways_back(run, conf, err);
 	}
 	if (status == KV_OK) {

@@ -211,8 +211,93 @@ static void check_route(const struct ledgers *l, const struct conf_route *conf,
 	route_ends_free(&ends);
 }
 
-void ledgers_check(struct ledgers *l, const struct conf *conf,
-		   struct agent *agent, json_t *warnings)
+/* ---- related routes, of which an edit moves only one ---- */
+
+/* Were the routes related, and is `other` left at the old address? */
+static bool is_parted_from(const struct ledgers *l, const struct conf *conf,
+			   const struct known_ledger *own,
+			   const struct route_ends *ends,
+			   const struct known_ledger *other)
+{
+	struct route_ends theirs;
+	bool is_parted;
+
+	if (other == own || !other->is_configured || other->is_cut ||
+	    !route_ends_are_related(&own->ends, &other->ends)) {
+		return false;
+	}
+	if (!route_ends_of_conf(&theirs, l->registry,
+				conf_find_route(conf, other->route))) {
+		return false;
+	}
+	is_parted = route_ends_are_related(&own->ends, &theirs) &&
+		    !route_ends_are_related(ends, &theirs);
+	route_ends_free(&theirs);
+	return is_parted;
+}
+
+static const struct known_ledger *find_parted(const struct ledgers *l,
+					      const struct conf *conf,
+					      const struct known_ledger *own,
+					      const struct route_ends *ends)
+{
+	struct slice saved = slice_str(own->ends.stores);
+
+	if (fingerprint_same(saved, slice_str(ends->stores)) ||
+	    !fingerprint_same_trees(saved, slice_str(ends->stores))) {
+		return NULL;
+	}
+	for (size_t i = 0; i < l->n; i++) {
+		if (is_parted_from(l, conf, own, ends, &l->all[i])) {
+			return &l->all[i];
+		}
+	}
+	return NULL;
+}
+
+/* Routes are related by their addresses. If those part while the store stays
+ * the same, each route overwrites the other's values. With TLS on the same
+ * host, it is the same store; any other address may be an intended move. */
+static int check_relatives(const struct ledgers *l, const struct conf *conf,
+			   const struct conf_route *route, json_t *warnings,
+			   struct kv_err *err)
+{
+	const struct known_ledger *own = find(l, route->name), *other;
+	struct route_ends ends;
+	int status = KV_OK;
+
+	if (own == NULL || own->ends.stores == NULL || own->is_cut ||
+	    !route_ends_of_conf(&ends, l->registry, route)) {
+		return KV_OK;
+	}
+	other = find_parted(l, conf, own, &ends);
+	if (other != NULL && route_ends_differ_in_tls(&ends, &own->ends)) {
+		status = kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "route '%s': TLS was turned on or off, but not in route "
+		    "'%s', so they would overwrite each other's values; give "
+		    "their common store the same address in both",
+		    route->name, other->route);
+	} else if (other != NULL) {
+		char *text =
+		    kv_asprintf("it has a new address, but route '%s' has not; "
+				"if that is the same store, edit both routes, "
+				"or they overwrite each other's values",
+				other->route);
+
+		LOG_WARN("a pair or a shared target is split",
+			 LOG_S("route", route->name), LOG_S("reason", text));
+		(void)warnings_add(warnings, route->name, text);
+		kv_free(text);
+	}
+	route_ends_free(&ends);
+	return status;
+}
+
+/* ---- all routes ---- */
+
+int ledgers_check(struct ledgers *l, const struct conf *conf,
+		  struct agent *agent, json_t *warnings, struct kv_err *err)
 {
 	uint64_t wall_ms = agent == NULL ? 0 : sched_wall(agent_sched(agent));
 	struct agent_route *r = NULL;
@@ -228,10 +313,15 @@ void ledgers_check(struct ledgers *l, const struct conf *conf,
 		const struct conf_route *route = &conf->routes[i];
 
 		r = agent == NULL ? NULL : agent_find(agent, route->name);
-		if (r == NULL || !conf_route_eq(route, agent_conf(r))) {
-			check_route(l, route, r != NULL, warnings);
+		if (r != NULL && conf_route_eq(route, agent_conf(r))) {
+			continue;
 		}
+		if (check_relatives(l, conf, route, warnings, err) != KV_OK) {
+			return err->status;
+		}
+		check_route(l, route, r != NULL, warnings);
 	}
+	return KV_OK;
 }
 
 void ledgers_log(const struct ledgers *l, const json_t *warnings)

@@ -23,9 +23,11 @@ void ledgers_load(struct ledgers *l, const struct store_registry *registry,
 void ledgers_free(struct ledgers *l);
 
 /* Adds a warning (warnings.h) for each route of `conf` that is certain to leave
- * a ledger behind. `agent` has the previous routes, or is NULL at the start. */
-void ledgers_check(struct ledgers *l, const struct conf *conf,
-		   struct agent *agent, json_t *warnings);
+ * a ledger behind. `agent` has the previous routes, or is NULL at the start.
+ * Also warns or fails if only one of two related routes gets a new address. */
+int ledgers_check(struct ledgers *l, const struct conf *conf,
+		  struct agent *agent, json_t *warnings,
+		  struct kv_err *err) KV_MUSTCHECK;
 /* Logs those about another route's ledger. A route that drops its own ledger
  * logs that itself. */
 void ledgers_log(const struct ledgers *l, const json_t *warnings);

@@ -54,23 +54,31 @@ static bool overlap(const struct store *a, const struct store *b)
 	return a != NULL && b != NULL && store_overlap(a, b);
 }
 
-/* Do two stores of one backend list the same server first? TLS often has a port
- * of its own, so if that was turned on or off, the host is enough. */
+/* TLS often has a port of its own, so this compares only the first hosts. The
+ * stores are of one backend, or NULL. */
+static bool has_switched_tls(const struct store *a, const struct store *b)
+{
+	const char *server, *port;
+
+	if (a == NULL || b == NULL ||
+	    strcmp(store_uri(a)->scheme, store_uri(b)->scheme) == 0) {
+		return false;
+	}
+	server = store_uri(a)->endpoints[0];
+	port = strrchr(server, ':');
+	return port != NULL && strncmp(server, store_uri(b)->endpoints[0],
+				       (size_t)(port + 1 - server)) == 0;
+}
+
+/* Do they list the same server first, whatever their options? */
 static bool share_server(const struct store *a, const struct store *b)
 {
-	const char *one, *other, *port;
-
 	if (a == NULL || b == NULL || store_uri(a)->path != NULL) {
 		return false;
 	}
-	one = store_uri(a)->endpoints[0];
-	other = store_uri(b)->endpoints[0];
-	port = strrchr(one, ':');
-	if (port == NULL ||
-	    strcmp(store_uri(a)->scheme, store_uri(b)->scheme) == 0) {
-		return strcmp(one, other) == 0;
-	}
-	return strncmp(one, other, (size_t)(port + 1 - one)) == 0;
+	return has_switched_tls(a, b) ||
+	       strcmp(store_uri(a)->endpoints[0], store_uri(b)->endpoints[0]) ==
+		   0;
 }
 
 /* Are these the same trees, of which at most one has moved? */
@@ -105,4 +113,23 @@ bool route_ends_take_over(const struct route_ends *now,
 	/* The prefixes may be spelled differently, as with raw_prefix. */
 	return overlap(now->source, earlier->source) &&
 	       overlap(now->target, earlier->target);
+}
+
+bool route_ends_are_related(const struct route_ends *a,
+			    const struct route_ends *b)
+{
+	return overlap(a->target, b->target) ||
+	       (overlap(a->source, b->target) && overlap(a->target, b->source));
+}
+
+bool route_ends_differ_in_tls(const struct route_ends *now,
+			      const struct route_ends *earlier)
+{
+	bool at_source = has_switched_tls(now->source, earlier->source);
+	bool at_target = has_switched_tls(now->target, earlier->target);
+
+	if (at_source) {
+		return at_target || overlap(now->target, earlier->target);
+	}
+	return at_target && overlap(now->source, earlier->source);
 }

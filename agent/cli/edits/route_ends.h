@@ -23,5 +23,11 @@ void route_ends_free(struct route_ends *e);
 /* Does the route `now` take over keys that `earlier` has copied? */
 bool route_ends_take_over(const struct route_ends *now,
 			  const struct route_ends *earlier);
+/* Are the two routes a pair, or do they share a target? */
+bool route_ends_are_related(const struct route_ends *a,
+			    const struct route_ends *b);
+/* For a route with the same trees: has only TLS changed, with its port? */
+bool route_ends_differ_in_tls(const struct route_ends *now,
+			      const struct route_ends *earlier);
 
 #endif /* KV_ROUTE_ENDS_H */
