@@ -19,7 +19,7 @@ static bool has_caught_up(struct sim *sim)
 {
 	const struct route_status *st = &sim->agent.status;
 
-	return st->phase == ROUTE_FOLLOWING && st->applied >= sim->source.index;
+	return st->phase == ROUTE_FOLLOWING && st->saved >= sim->source.index;
 }
 
 static bool has_reconciled(struct sim *sim)
