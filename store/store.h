@@ -779,6 +779,9 @@ struct store_change {
 	/* The key is bound to a lease or session, whoever owns it. Unlike
 	 * `leased`, this is set regardless of the flags of store_open. */
 	bool any_lease;
+	/* With an inferred DELETE, from a store that can be restored while the
+	 * watch runs: no other key shows that the history went on. */
+	bool unwitnessed;
 };
 
 /* The changes that one call of store_watch_next() returns. They are in the
@@ -804,6 +807,10 @@ struct store_batch {
 	 * This batch comes before the first delete that was inferred from it.
 	 * It says how many deletes will come, and how many keys were known. */
 	bool relisted;
+	/* Only from such a store that can be restored while the watch runs:
+	 * this batch begins a comparison in which all of at least ten known
+	 * keys have changed or gone, and most have changed. */
+	bool rewritten;
 	uint64_t inferred_deletes;
 	uint64_t known_keys;
 	struct store_origin origin;

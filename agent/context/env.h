@@ -124,6 +124,11 @@ struct env_history {
 	 * changes its rows: a key whose version is unchanged has its old value,
 	 * so a scan need not read the value. */
 	bool versions_are_enough;
+	/* Until then, a source that was replaced may still get its snapshot;
+	 * see history_judge_rewrite(). */
+	uint64_t snapshot_until_ms;
+	bool
+	    has_found_snapshot; /* until the reconcile that follows has ended */
 	/* The surest sign found since history_take_sign() was last called. */
 	enum env_sign target_sign;
 	struct recent_writes

@@ -127,11 +127,11 @@ static bool is_ended_lease(const struct reconcile_in *in)
 enum save_need superseded_save_need(struct superseded_route route,
 				    const struct reconcile_in *in,
 				    const struct reconcile_out *out,
-				    bool across_gap)
+				    bool may_be_lost)
 {
 	if (superseded(route, in, out)) {
-		return across_gap && !in->source.present ? SAVE_ROUTINE
-							 : SAVE_NOT;
+		return may_be_lost && !in->source.present ? SAVE_ROUTINE
+							  : SAVE_NOT;
 	}
 	if (is_merely_doubted(route, in, out) || is_ended_lease(in)) {
 		return SAVE_ROUTINE;

@@ -40,11 +40,11 @@ enum save_need {
 	SAVE_REQUIRED
 };
 
-/* For the same keys as superseded(). `across_gap`: if the source lacks the key,
- * it went missing while no watch was running. */
+/* For the same keys as superseded(). `may_be_lost`: if the source lacks the
+ * key, a restore may have removed it. */
 enum save_need superseded_save_need(struct superseded_route route,
 				    const struct reconcile_in *in,
 				    const struct reconcile_out *out,
-				    bool across_gap);
+				    bool may_be_lost);
 
 #endif /* KV_SUPERSEDED_H */

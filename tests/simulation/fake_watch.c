@@ -594,6 +594,7 @@ static void hand_out(struct fake_req *fr, struct fake_watch *fw)
 	size_t max = (size_t)sim_range(&w->rand, 1, BATCH_MAX), cap = 0;
 	struct store_batch *b = new_batch(fw);
 
+	b->rewritten = w->kind.is_rewritten && fw->queue_off == 0;
 	while (b->n < max && fw->queue_off < fw->queue->n) {
 		const struct store_change *c =
 		    &fw->queue->changes[fw->queue_off];

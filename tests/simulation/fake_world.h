@@ -87,6 +87,7 @@ struct fake_kind {
 	bool unsettled;	    /* watches never say that they know all */
 	bool runs;	    /* it tells its run, which ends with the era */
 	bool loses_history; /* every watch does, at once */
+	bool is_rewritten; /* each listing says so: see store_batch.rewritten */
 	/* As Consul: a write that puts what is there changes nothing, and is
 	 * answered with the key's old index. */
 	bool keeps_equal;

@@ -122,7 +122,7 @@ static void fill_item(struct backlog *log, struct batch *b,
 	content.leased = row->leased && !row->is_delete;
 	it->why =
 	    delete_why_of(log->env, row->is_delete, row->inferred, row->leased);
-	it->across_gap = delete_is_inferred(it->why);
+	it->may_be_lost = delete_is_inferred(it->why);
 	batch_set(b, it, content, row->is_delete, row->index);
 	if (row->source_key.n == 0) {
 		return;

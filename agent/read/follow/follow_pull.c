@@ -84,7 +84,8 @@ static void fill_item(struct follow *f, const struct store_change *c,
 	it->refused = gone ? NULL : mapped->refused;
 	it->cause = mapped->cause;
 	it->why = delete_why_of(f->env, gone, c->inferred, c->leased);
-	it->across_gap = delete_is_inferred(it->why) && is_from_gap(f, c);
+	it->may_be_lost = delete_is_inferred(it->why) &&
+			  (c->unwitnessed || is_from_gap(f, c));
 }
 
 /* Reports the change to the owner. Under `leases: skip`, deletes are only
@@ -369,6 +370,10 @@ static void on_next(struct store_next *req)
 		report_relist(f);
 		follow_step(f);
 		return;
+	}
+	if (err.status == KV_OK && req->batch->rewritten &&
+	    history_judge_rewrite(f->env, &err) != KV_OK) {
+		store_batch_free(req->batch);
 	}
 	if (err.status != KV_OK) {
 		f->env->counts.watch_resets += req->stalled ? 1 : 0;

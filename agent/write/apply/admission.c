@@ -160,3 +160,17 @@ bool admission_blocks_others(const struct route_env *env)
 	}
 	return false;
 }
+
+size_t admission_count_keys(const struct route_env *env)
+{
+	const struct list *applies = &env->admission.applies;
+	size_t n = 0;
+
+	for (struct list *l = applies->next; l != applies; l = l->next) {
+		const struct apply *a =
+		    kv_container_of(l, struct apply, admission.link);
+
+		n += a->admission.is_granted ? a->batch->n : 0;
+	}
+	return n;
+}

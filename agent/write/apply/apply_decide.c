@@ -98,7 +98,7 @@ static enum save_need save_need_of(const struct route_env *env,
 	if (shared_is(env) && it->tries.earlier == WRITES_ANSWERED) {
 		in.n_intents = 0;
 	}
-	need = decide_save_need(env, &in, out, it->across_gap);
+	need = decide_save_need(env, &in, out, it->may_be_lost);
 	/* Its row is stale like that of a held delete, but there was no hold.
 	 */
 	if (need == SAVE_REQUIRED && it->why == DELETE_RECOUNTED &&
@@ -181,7 +181,7 @@ static bool may_delete(const struct apply *a, struct batch_item *it,
 	if (verdict == DELETE_GO) {
 		if (it->why == DELETE_FOUND) {
 			it->why = DELETE_ABSENT; /* ask the fuse only once */
-			it->across_gap = true;
+			it->may_be_lost = true;
 		}
 		return true;
 	}
@@ -222,7 +222,7 @@ static bool may_leave_value(const struct route_env *env,
 		return true;
 	}
 	return !out->conflict &&
-	       decide_save_need(env, in, out, it->across_gap) != SAVE_REQUIRED;
+	       decide_save_need(env, in, out, it->may_be_lost) != SAVE_REQUIRED;
 }
 
 /* The verdict is DELETE: the source lacks the key. */

@@ -25,7 +25,7 @@ static bool needs_old_value(const struct route_env *env,
 	if (!row_is_ours(&it->row) || !replaced_is_on(env->disk.replaced)) {
 		return false;
 	}
-	return it->across_gap ||
+	return it->may_be_lost ||
 	       !superseded_by_row(env_superseded(env), &it->row, it->is_delete);
 }
 

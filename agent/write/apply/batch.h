@@ -83,9 +83,9 @@ struct batch_item {
 	struct content content;
 	struct kv_hash hash; /* of `content` */
 	bool is_delete;
-	/* The key went missing while no watch was running, and the source has
-	 * not reported its delete. */
-	bool across_gap;
+	/* The source has not reported the key's delete, and a restore may have
+	 * removed it: no watch was running, or see store_change.unwitnessed. */
+	bool may_be_lost;
 	enum delete_why why;	/* why the key may be deleted */
 	const char *refused;	/* why it cannot be copied; NULL: it can */
 	enum state_cause cause; /* of `refused` */

@@ -163,7 +163,7 @@ void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
 enum save_need decide_save_need(const struct route_env *env,
 				const struct reconcile_in *in,
 				const struct reconcile_out *out,
-				bool across_gap)
+				bool may_be_lost)
 {
 	bool writes =
 	    out->verdict == RECONCILE_PUT || out->verdict == RECONCILE_DELETE;
@@ -172,7 +172,7 @@ enum save_need decide_save_need(const struct route_env *env,
 	    !replaced_is_on(env->disk.replaced)) {
 		return SAVE_NOT;
 	}
-	return superseded_save_need(env_superseded(env), in, out, across_gap);
+	return superseded_save_need(env_superseded(env), in, out, may_be_lost);
 }
 
 /* A put may change only the attributes or the lease, and a directory has no

@@ -38,12 +38,12 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
 		     const struct reconcile_out *out);
 
-/* Would the verdict destroy a value that has to be saved first? `across_gap`:
+/* Would the verdict destroy a value that has to be saved first? `may_be_lost`:
  * see struct batch_item. */
 enum save_need decide_save_need(const struct route_env *env,
 				const struct reconcile_in *in,
 				const struct reconcile_out *out,
-				bool across_gap);
+				bool may_be_lost);
 
 /* Has the item save the target's pair `old`, which may be NULL with SAVE_NOT.
  * The item must have its new content. */

@@ -21,6 +21,8 @@
  * checked. */
 #define READ_KEYS 128
 #define READ_BYTES ((size_t)32 * 1024)
+/* In a smaller tree, it is nothing unusual that all keys change at once. */
+#define REWRITE_KEYS 10
 
 static void check_next(struct consul_watch *cw);
 
@@ -67,9 +69,47 @@ void delete_probe_done(struct consul_watch *cw)
 
 /* ---- checks -------------------------------------------------------------- */
 
+static uint64_t find_witness(const struct consul_watch *cw)
+{
+	uint64_t highest = 0;
+
+	for (size_t i = 0; i < cw->fresh.n; i++) {
+		uint64_t index = cw->fresh.names[i].index;
+		bool is_as_known = (cw->todo[i] & ~TODO_CHECK) == 0;
+
+		if (is_as_known && index < NAME_HIDDEN) {
+			highest = KV_MAX(highest, index);
+		}
+	}
+	return highest;
+}
+
+/* See store_batch.rewritten. */
+static bool is_rewritten(const struct consul_watch *cw)
+{
+	uint64_t changed = 0, gone = cw->gone_n;
+
+	for (size_t i = 0; i < cw->fresh.n; i++) {
+		if ((cw->todo[i] & TODO_CREATED) != 0 ||
+		    cw->fresh.names[i].index == NAME_HIDDEN) {
+			continue;
+		}
+		if ((cw->todo[i] & TODO_CHANGED) != 0) {
+			changed++;
+		} else if ((cw->todo[i] & TODO_VANISHED) != 0) {
+			gone++;
+		} else {
+			return false;
+		}
+	}
+	return changed + gone >= REWRITE_KEYS && changed > gone;
+}
+
 /* All keys are checked: the names of this round become the known ones. */
 static void end_checks(struct consul_watch *cw)
 {
+	cw->witness = find_witness(cw);
+	cw->announce_rewrite = is_rewritten(cw);
 	if (!cw->has_values) {
 		kv_free(cw->items);
 		cw->items = NULL;
@@ -86,13 +126,6 @@ static void end_checks(struct consul_watch *cw)
 				plan_key(cw, &cw->plan[0]));
 		return;
 	}
-	if (cw->gone_n > 0 && cw->was_interrupted) {
-		watch_fail_lost(
-		    cw, "keys are gone, and a snapshot may have been restored",
-		    (struct slice){0});
-		return;
-	}
-	cw->was_interrupted = false;
 	delete_probe_start(cw);
 }
 
@@ -184,6 +217,7 @@ static bool take_listed(struct consul_watch *cw, const struct consul_item *it)
 		/* The key was deleted, or the token lost the right to read it,
 		 * after the list was made. The next list lacks it. */
 		name->index = made ? NAME_DEAD : name->index;
+		cw->todo[it->pos] |= TODO_VANISHED;
 		cw->unsure = true;
 		cw->found_hidden = cw->found_hidden || it->state == ITEM_HIDDEN;
 		return true;
@@ -205,10 +239,14 @@ static bool take_listed(struct consul_watch *cw, const struct consul_item *it)
 		watch_fail_lost(cw, lost, it->key);
 		return false;
 	}
+	if (name->index == 0) {
+		cw->todo[it->pos] |= TODO_FIRST_INDEX;
+	}
 	name->index = it->index;
 	if (!changed) {
 		return true;
 	}
+	cw->todo[it->pos] |= TODO_CHANGED;
 	at = it->index;
 	if (at > cw->round_index) {
 		/* The key changed after the index that this round stands for.

@@ -382,7 +382,6 @@ static void on_awaited_names(struct http_call *call)
 		return;
 	}
 	cw->list_index = index;
-	cw->was_interrupted = !has_run_out && index <= cw->found_to;
 	if (has_run_out && index <= cw->found_to && quiet_is_same(cw)) {
 		quiet_check(cw);
 		return;

@@ -193,6 +193,8 @@ static void hand_out(struct consul_watch *cw, struct store_batch *b)
 	if (!b->partial) {
 		cw->delivered = KV_MAX(cw->delivered, b->index);
 	}
+	b->rewritten = cw->announce_rewrite;
+	cw->announce_rewrite = false;
 	b->settled = !b->partial && is_settled(cw);
 	cw->handed_ms = sched_now(cw->c->st->sched);
 	cw->next->batch = b;
@@ -219,6 +221,14 @@ static void hand_progress(struct consul_watch *cw, bool init, bool relisted)
 	hand_out(cw, b);
 }
 
+/* A key of unknown index has none: that is 0, or NAME_HIDDEN. */
+static bool has_witness(const struct consul_watch *cw, const struct plan_row *r)
+{
+	uint64_t index = cw->gone.names[r->pos].index;
+
+	return index != 0 && index <= cw->witness;
+}
+
 /* Adds a row of the plan to the batch. `it`: the item with a put's value; NULL
  * for others. Returns NULL when memory is out. */
 static struct store_change *add_change(struct consul_watch *cw, size_t *cap,
@@ -239,6 +249,7 @@ static struct store_change *add_change(struct consul_watch *cw, size_t *cap,
 	}
 	ch->action = r->kind == ROW_GONE ? STORE_DELETE : STORE_SET;
 	ch->inferred = r->kind == ROW_GONE;
+	ch->unwitnessed = ch->inferred && !has_witness(cw, r);
 	ch->unreadable =
 	    r->kind == ROW_HIDDEN || (it != NULL && it->state == ITEM_HIDDEN);
 	ch->index = r->index;

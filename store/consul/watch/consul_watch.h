@@ -27,7 +27,10 @@
  * changes takes 8 bytes more for each name, and some 16 MB of values.
  *
  * Deletes: a key that is missing in a list is reported as deleted only after a
- * consistent transaction has said that it does not exist.
+ * consistent transaction has said that it does not exist. A restore looks the
+ * same, but it undoes every write after its snapshot. So the key was really
+ * deleted if another one, written at the same index or later, is unchanged.
+ * Without such a witness, the delete is marked as `unwitnessed`.
  *
  * Hidden keys: a key that the token may not read any more is reported once, as
  * a change to something unreadable. Its index is that of the check, as nobody
@@ -135,16 +138,15 @@ struct consul_watch {
 	size_t plan_at; /* rows before it are in batches */
 	/* Before the plan's deletes a batch says how many there are. */
 	bool announce_gone;
+	bool announce_rewrite; /* see store_batch.rewritten */
+	/* The highest index of a key that the round found unchanged; or 0. */
+	uint64_t witness;
 	uint64_t tried_want; /* the last next->want that a round was made for */
 	uint64_t gone_n;     /* keys that the round found deleted */
 	uint64_t known_n;    /* of so many known ones */
 
 	/* the round */
 	bool forced;
-	/* The wait before it ended early without a change, as at a restore. A
-	 * server with a short max_query_time does that too, so it is no proof.
-	 */
-	bool was_interrupted;
 	uint64_t global;      /* the store's index when a forced round began */
 	uint64_t round_index; /* the index that the round stands for */
 	uint64_t began_ms;
@@ -193,7 +195,14 @@ struct consul_watch {
 	struct probe_lane lanes[PROBE_LANES];
 };
 
-enum { TODO_CREATED = 1, TODO_CHECK = 2 };
+enum {
+	TODO_CREATED = 1,
+	TODO_CHECK = 2,
+	/* What the check has found. */
+	TODO_CHANGED = 4,
+	TODO_VANISHED = 8,    /* missing or hidden, although it was listed */
+	TODO_FIRST_INDEX = 16 /* its index was unknown before */
+};
 
 static inline struct slice plan_key(const struct consul_watch *cw,
 				    const struct plan_row *r)

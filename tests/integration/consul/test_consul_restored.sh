@@ -58,7 +58,7 @@ write_directly store/beat again
 rm stall
 expect_order_kept
 
-note "a blocking query that ends early is no proof, but the lost key is saved"
+note "a write hides the restore, but the lost key has no witness, and is saved"
 mirror_past_snapshot list
 echo 'txn|no-such-key' >stall
 online_snapshot restore

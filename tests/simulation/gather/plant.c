@@ -31,22 +31,22 @@ static bool skips_save(const struct reconcile_in *in,
 enum save_need __real_superseded_save_need(struct superseded_route route,
 					   const struct reconcile_in *in,
 					   const struct reconcile_out *out,
-					   bool across_gap);
+					   bool may_be_lost);
 enum save_need __wrap_superseded_save_need(struct superseded_route route,
 					   const struct reconcile_in *in,
 					   const struct reconcile_out *out,
-					   bool across_gap);
+					   bool may_be_lost);
 
 /* A client's value, a held value or a later route's value is not saved. */
 enum save_need __wrap_superseded_save_need(struct superseded_route route,
 					   const struct reconcile_in *in,
 					   const struct reconcile_out *out,
-					   bool across_gap)
+					   bool may_be_lost)
 {
 	if (skips_save(in, out)) {
 		return SAVE_NOT;
 	}
-	return __real_superseded_save_need(route, in, out, across_gap);
+	return __real_superseded_save_need(route, in, out, may_be_lost);
 }
 
 int __real_state_stakes(struct state *st, const struct state_others *o,

@@ -173,9 +173,9 @@ static void only_a_later_change_supersedes(void **state KV_UNUSED)
 	assert_true(is_superseded(&k));
 }
 
-static enum save_need need_of(const struct key *k, bool across_gap)
+static enum save_need need_of(const struct key *k, bool may_be_lost)
 {
-	return superseded_save_need(k->route, &k->in, &k->out, across_gap);
+	return superseded_save_need(k->route, &k->in, &k->out, may_be_lost);
 }
 
 static void a_save_is_routine_without_a_finding(void **state KV_UNUSED)

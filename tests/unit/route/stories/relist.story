@@ -37,3 +37,20 @@ start; until phase = HELD; expect /q/a00 = 1
 stop; turn_over /q/b00..59 /q/c00..59
 start; until phase = HELD and /q/b59 = none
 expect reconciled = 0 and /q/a00 = 1
+
+define refill_and_rewrite_after TIME
+source put /a 1; source put /b 2; wait 1m; settle; jump $1; wait 1m
+source set is_rewritten 1; source put /a old; wait 1m
+
+== for a day after a refill, a rewritten tree is a restored snapshot
+two_keys; set rollback hold; start; settle; source replace
+refill_and_rewrite_after 1430m; expect phase = HELD and /a = 1
+
+== later it is a change
+two_keys; set rollback hold; start; settle; source replace
+refill_and_rewrite_after 1440m; expect phase = FOLLOWING and /a = old
+
+== an emptied prefix does not start that day
+two_keys; set rollback hold; set max_delete default; start; settle
+source delete /a; source delete /b; until phase = HELD
+refill_and_rewrite_after 1m; expect phase = FOLLOWING and /a = old

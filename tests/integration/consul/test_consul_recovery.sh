@@ -1,0 +1,93 @@
+#!/usr/bin/env bash
+# test_consul_recovery.sh: what a restore of Consul leaves behind looks like ordinary
+# changes. A route saves or waits in just the cases that could be one.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need_consul
+need jq sqlite3
+cd "$T" || exit 1
+consul_start c
+cat >run.yaml <<-END
+	state: run.db
+	routes:
+	  - {name: queue, source: "$(consul_uri c /queue)", target: "sqlite:queue.db"}
+	  - {name: app, source: "$(consul_uri c /app)", target: "sqlite:app.db", rollback: hold}
+	  - {name: out, source: "sqlite:pair.db", target: "$(consul_uri c /pair)", rollback: hold}
+	  - {name: in, source: "$(consul_uri c /pair)", target: "sqlite:pair.db", rollback: hold}
+END
+
+# commit_to_consul KEY=VALUE...: one transaction. A bare KEY is deleted.
+commit_to_consul() {
+	jq -n '[$ARGS.positional[] | split("=") | {KV: {Key: .[0],
+		Verb: (if .[1] then "set" else "delete" end), Value: (.[1] // "" | @base64)}}]' --args "$@" >txn
+	check "transaction" curl -fsS -X PUT -d @txn "http://$(consul_host c)/v1/txn"
+}
+await_caught_up() {
+	local route
+
+	for route in "$@"; do
+		check "wait" "$KVMIRROR_RELEASE" wait "$route" -c run.yaml --timeout 2m
+	done
+}
+change_queue() { commit_to_consul "${@/#/queue/}" && await_caught_up queue; }
+saved_from_queue() { kv_here status queue --list replaced --json | jq -r .key | sort | xargs; }
+# all_values_are FILE VALUE
+all_values_are() { [ "$(sqlite3 "$1" 'SELECT DISTINCT CAST(value AS TEXT) FROM kv')" = "$2" ]; }
+pair_has_in_consul() { [ "$(consul_call c GET '/v1/kv/pair/k12?raw')" = "$1" ]; }
+count_suspected() { grep -c "\"route\":\"$1\".*snapshot was probably restored" agent.log; }
+
+# The snapshot's indexes must be above those of a young cluster.
+curl -sS -X PUT -d v "http://$(consul_host c)/v1/kv/filler[1-300]" >/dev/null
+commit_to_consul queue/setting=1 {app,pair}/k{1..12}=first
+put_key sqlite:pair.db /k1 first
+start_here
+await_caught_up queue app in out
+
+note "a delete is saved unless a key that is at least as new is unchanged"
+for change in older=1 'twin=1 other-twin=1' older twin newest=1 newest \
+	before-beat=1 beat=1 'before-beat beat=2' before-new=1 'before-new new=1'; do
+	# shellcheck disable=SC2086
+	change_queue $change
+done
+equal "saved" "/before-beat /before-new /newest" "$(saved_from_queue)"
+check "no comparison" conf_shows run '.counters.reconciles == 1 and .health.level == "fine"'
+equal "warnings" 0 "$(grep -c '"warn".*saved' agent.log)"
+
+note "on an ordinary day, a rewrite of the whole tree is copied"
+commit_to_consul {app,pair}/k{1..12}=last-night
+await 30 all_values_are app.db last-night
+consul_call c GET /v1/snapshot >snapshot
+commit_to_consul {app,pair}/k{1..12}=today
+await_caught_up app in
+
+note "Consul starts empty, and is refilled"
+consul_kill c
+rm -r data-c
+consul_restart c
+await 60 release_phase_is app HELD
+check "refill" kv_here refill app
+await 60 pair_has_in_consul today
+await_caught_up app out in
+
+note "neither a rewrite of most keys counts, nor one by the pair itself"
+commit_to_consul app/k{1..11}=noon
+await_caught_up app
+commit_to_consul app/k12=noon
+file_sql pair.db "UPDATE kv SET value = 'noon'"
+await_caught_up app out in
+equal "false alarms" 0 "$(count_suspected '.*')"
+
+note "then the snapshot is restored"
+check "restore" curl -fsS -T snapshot "http://$(consul_host c)/v1/snapshot"
+await 30 release_phase_is app HELD
+check "the standby" all_values_are app.db noon
+await 60 pair_has_in_consul noon
+check "the pair" all_values_are pair.db noon
+
+note "that counts only once"
+check "refill" kv_here refill app
+await_caught_up app
+commit_to_consul app/k{1..12}=evening
+await 30 all_values_are app.db evening
+equal "alarms" 1 "$(count_suspected app)"
+stop_agent
+echo PASS
