@@ -168,8 +168,10 @@ static void judge_cutover(struct adopt *a, const struct conf_route *conf,
 		return;
 	}
 	if (in->source.directory && !in->target.present && a->since != 0) {
-		/* The way back has deleted its last child. */
+		/* The way back has deleted its last child. The application may
+		 * have deleted the directory too, so it is reported. */
 		*out = leave;
+		a->left++;
 		return;
 	}
 	if (leased && conf->leases == CONF_LEASES_SKIP) {
