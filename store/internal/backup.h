@@ -37,6 +37,8 @@ enum {
 	STORE_LEAVES_ATTRS = 1 << 18,
 	/* A znode that is deleted while it has children keeps its ACL. */
 	STORE_OPENS_NO_DIRECTORY = 1 << 21, /* limits.h has 19 and 20 */
+	/* KV_DENIED instead of a znode that inherits a partly hidden ACL. */
+	STORE_INHERITS_WHOLE_ACLS = 1 << 22,
 	/* From this bit on, the flags hold an enum store_kept. */
 	STORE_KEPT_SHIFT = 24
 };

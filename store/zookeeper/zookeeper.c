@@ -184,6 +184,7 @@ static void read_attr_options(struct opener *o)
 	zk->copy_acls = peer_is_zk ? copy : kept == STORE_KEPT_ACLS;
 	zk->always_inherits = read_bool(o, "inherit_acls");
 	zk->inherits_acls = !zk->copy_acls && (zk->always_inherits || protects);
+	zk->needs_whole_acls = (o->st->flags & STORE_INHERITS_WHOLE_ACLS) != 0;
 	zk->keeps_dirs = way_back && !peer_is_zk;
 	zk->dir_keys = peer_is_zk && copy && zk->uri_data == ZK_DATA_ALL;
 }

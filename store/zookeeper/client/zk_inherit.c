@@ -73,3 +73,14 @@ void zk_acl_warn_hidden(struct slice parent, bool *told)
 	}
 	*told = true;
 }
+
+void zk_acl_refuse_hidden(struct slice parent, struct kv_err *err)
+{
+	char path[SLICE_PRINT_MAX];
+
+	(void)kv_fail(err, KV_DENIED,
+		      "zookeeper: a part of the ACL of %s is hidden, so new "
+		      "znodes below it would lock other users out; grant "
+		      "kvmirror cdrwa there",
+		      slice_print(parent, path, sizeof path));
+}

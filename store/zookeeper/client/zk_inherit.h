@@ -23,5 +23,7 @@ int zk_acl_inherit(struct arena *a, const struct zk_attrs *parent,
 		   bool *is_whole) KV_MUSTCHECK;
 /* Logs that a part of this znode's ACL is hidden, unless *told is set. */
 void zk_acl_warn_hidden(struct slice parent, bool *told);
+/* The error for STORE_INHERITS_WHOLE_ACLS. */
+void zk_acl_refuse_hidden(struct slice parent, struct kv_err *err);
 
 #endif /* KV_ZK_INHERIT_H */

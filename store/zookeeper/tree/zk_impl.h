@@ -54,6 +54,7 @@ struct zk {
 	bool inherits_acls; /* new znodes of writes get the parent's */
 	/* inherit_acls=yes: those of locks too, and kvmirror keeps access */
 	bool always_inherits;
+	bool needs_whole_acls;	/* STORE_INHERITS_WHOLE_ACLS */
 	bool told_hidden_acl;	/* see zk_acl_warn_hidden() */
 	bool leases;		/* opened with STORE_LEASES */
 	struct zk_lease *lease; /* the store's lease; NULL: it has none */

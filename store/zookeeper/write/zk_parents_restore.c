@@ -87,7 +87,7 @@ static void note_refusal(struct lane *l, int error)
 	}
 }
 
-/* Sets l->acl from the ACL of l->at. False: memory is out. */
+/* Sets l->acl from the ACL of l->at. False: the request has failed. */
 static bool inherit_acl(struct lane *l, struct slice vector)
 {
 	struct zk *zk = l->r->zk;
@@ -101,6 +101,11 @@ static bool inherit_acl(struct lane *l, struct slice vector)
 	    zk_attrs_decode(&l->arena, bytes, &above, NULL) != KV_OK ||
 	    zk_acl_inherit(&l->arena, vector.n == 0 ? NULL : &above, heir,
 			   &l->acl, &is_whole) != KV_OK) {
+		(void)no_memory(l->r->req);
+		return false;
+	}
+	if (!is_whole && zk->needs_whole_acls) {
+		zk_acl_refuse_hidden(l->at, &l->r->req->err);
 		return false;
 	}
 	if (!is_whole) {
@@ -119,7 +124,6 @@ static void create_if_missing(struct lane *l, const struct zk_reply *reply)
 		return;
 	}
 	if (l->r->zk->inherits_acls && !inherit_acl(l, reply->raw)) {
-		(void)no_memory(l->r->req);
 		return;
 	}
 	create_next(l);

@@ -375,6 +375,7 @@ static bool decide_acls(struct zk_plan *p)
 {
 	bool known = true;
 
+	p->partial_parent = NULL;
 	for (size_t i = 0; i < p->n_nodes; i++) {
 		struct zk_node *node = &p->nodes[i];
 		struct zk_node *up =
@@ -387,6 +388,9 @@ static bool decide_acls(struct zk_plan *p)
 		if (inherits && !up->acl_known && !is_new(up)) {
 			up->need_acl = true;
 			known = false;
+		}
+		if (inherits && !is_new(up) && up->acl_is_partial) {
+			p->partial_parent = up;
 		}
 		node->acl = inherits ? up->acl : node->attrs;
 	}

@@ -106,6 +106,7 @@ struct zk_node {
 	/* With acl_known: the ACL for its new children. For a node that the
 	 * plan creates: the ACL that it is created with. */
 	struct zk_attrs acl;
+	bool acl_is_partial; /* with acl_known: the server hides a part */
 	bool key; /* it exists and is a key; when `null` is not known: as if its
 		     data were empty, not null */
 	struct zk_stat stat;
@@ -185,6 +186,8 @@ struct zk_plan {
 	 * be missing, and its parent to exist. It inherits its ACL. */
 	struct store_op *note;
 	struct zk_node top; /* "/"; only its ACL is ever read */
+	/* NULL, or a node whose partial ACL a new znode inherits. */
+	const struct zk_node *partial_parent;
 	/* A znode that must exist, or nothing is done: the contender of the
 	 * lock. Its path has a NUL behind it; n == 0: none. May be set after
 	 * zk_plan_build. */

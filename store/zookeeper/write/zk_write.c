@@ -18,6 +18,7 @@
 #include <zookeeper/zookeeper.h>
 
 #include "store/base/log.h"
+#include "store/zookeeper/client/zk_inherit.h"
 
 /* How often a multi is planned again because the tree has changed. Of several
  * writes to the same znodes, each round lets one succeed. The first TRIES_ABOVE
@@ -394,6 +395,11 @@ static void step(struct zk_writing *x)
 	case ZK_PLAN_SEND:
 		if (x->plan.bytes > x->plan.packet) {
 			zk_writing_end_large(x);
+		} else if (x->plan.partial_parent != NULL &&
+			   x->w->zk->needs_whole_acls) {
+			zk_acl_refuse_hidden(x->plan.partial_parent->path,
+					     &x->req->err);
+			zk_writing_end_all(x, KV_CANCELED);
 		} else if (zk_writing_has_turn(x, true)) {
 			send_multi(x);
 		}

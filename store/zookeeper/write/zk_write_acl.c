@@ -72,7 +72,8 @@ void zk_writing_keep_acl(struct zk_writing *x, struct zk_node *node,
 			      "zookeeper: no memory for an ACL");
 		return;
 	}
-	if (!is_whole) {
+	node->acl_is_partial = !is_whole;
+	if (!is_whole && !zk->needs_whole_acls) {
 		zk_acl_warn_hidden(node->path, &zk->told_hidden_acl);
 	}
 	if (has_notes) {

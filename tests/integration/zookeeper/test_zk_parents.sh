@@ -71,7 +71,10 @@ del_in_db back /queue/x
 await 30 znode_is_missing /back/queue/x
 check "the queue" znode_exists /back/queue
 check "a null leaf that the source has, too" znode_exists /back/locks
+expect_cutover back --back --dry-run
+said_like "1 key that only .* becomes live.*/queue"
 expect_cutover back --back
+said_like "1 key that only .* becomes live.*/queue"
 stop_run
 check "a reconcile" "$KVMIRROR" diff back -c "$T/run.yaml" --repair
 equal "no new key" "/a /b /c /locks" "$(db_keys back)"
@@ -132,6 +135,26 @@ del_in_db shut /users/team/eve
 joe_lacks() { [[ $(joe "stat $1" 2>/dev/null) != [1-9]* ]]; }
 await 30 joe_lacks /shut/users/team
 stop_run
+
+note "a refill creates no znode that would inherit a partly hidden ACL"
+export MIRROR=mirror:pw
+Z="$(zk_uri a /masked)?digest=env:MIRROR"
+joe "put /masked/dir/k"{1..20}" 1" "leave /masked cdrw"
+start_routes masked "name: masked, source: '$Z', target: '$(db masked)', rollback: hold"
+stop_run
+joe "delall /masked/dir"
+agent_start run run -c "$T/run.yaml"
+await 60 route_matches masked '.hold != null'
+refuse "a refill with cdrw" 1 "$KVMIRROR" refill masked -c "$T/run.yaml"
+said_like "ACL of /masked is hidden.*cdrwa"
+check "no new znode" joe_lacks /masked/dir
+joe "leave /masked cdrwa"
+check "a refill with cdrwa" "$KVMIRROR" refill masked -c "$T/run.yaml"
+check "the application reads its key" joe_has /masked/dir/k1
+stop_run
+joe "leave /masked cdrw"
+check "sync only warns" "$KVMIRROR" sync "$(db masked)" "$(zk_uri a /masked/copy)?digest=env:MIRROR&inherit_acls=yes"
+said "cannot inherit the whole ACL"
 
 note "znodes that disappear from the old store; a delete looks like the server's own"
 zk_lines_at_a "put /ttl/a 1" "put /ttl/b 1" "put /ttl/locks" "put /ttl/session 1"
