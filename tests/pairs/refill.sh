@@ -85,6 +85,7 @@ RESTORED=$(source_keys)
 check "dry run" kv_here refill app --dry-run
 said "To delete again: "
 said "/user/u3)"
+said "If you will restore a snapshot, do that first."
 [ "$KIND" != zk ] || said "Create protected parents first"
 equal "the source after the dry run" "$RESTORED" "$(source_keys)"
 # After the deletes, of which ZooKeeper's directories need three rounds.

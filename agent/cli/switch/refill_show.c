@@ -144,6 +144,7 @@ static void show_plan(struct out *o, const json_t *refill)
 		out_text(o, "    --delete all would delete these.\n");
 	}
 	show_left_out(o, refill);
+	out_text(o, "If you will restore a snapshot, do that first.\n");
 }
 
 static void show_work(struct out *o, const json_t *refill)
