@@ -102,6 +102,12 @@
 	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
 	  " leased, key FROM ledger WHERE route = ? AND kind = 1"              \
 	  " ORDER BY key DESC LIMIT ?")                                        \
+	X(LEDGER_COUNT_LEASED,                                                 \
+	  "SELECT count(*) FROM ledger INDEXED BY ledger_leased"               \
+	  " WHERE route = ? AND leased = 1 AND kind = 1")                      \
+	X(LEDGER_SKIP,                                                         \
+	  "SELECT key FROM ledger WHERE route = ? AND key >= ? AND kind = 1"   \
+	  " AND leased = 0 ORDER BY key LIMIT 1 OFFSET ?")                     \
 	X(LEDGER_GET,                                                          \
 	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
 	  " leased FROM ledger WHERE route = ? AND key = ?")                   \

@@ -24,6 +24,7 @@
 #include <sys/types.h>
 
 #include "state/commit.h"
+#include "state/ledger/spaced.h"
 #include "state/sql.h"
 
 struct memory;
@@ -253,6 +254,14 @@ int walk_page(struct state *st, int64_t route, struct slice after,
 /* Call it for a row that was added (rows: 1) or removed (-1). */
 void walk_change(struct walk *w, struct slice key, int rows);
 
+/* ---- spaced.c */
+
+struct spaced {
+	struct slice keys[STATE_SPACED]; /* from kv_malloc */
+	size_t n;
+	uint64_t writes_left; /* of rows, until the keys are picked again */
+};
+
 /* ---- cache.c */
 
 /* A delete that has joined a hold, see release.c. */
@@ -269,6 +278,7 @@ struct joined_log {
 struct memory {
 	int64_t route;
 	struct newest newest;
+	struct spaced spaced;
 	struct walk walk;
 	/* How many rows are overridden, once they have been counted. */
 	bool knows_overridden;
@@ -287,6 +297,7 @@ struct memory *memory_of(struct state *st, int64_t route);
 void memory_forget(struct state *st);
 void memory_free(struct state *st);
 void newest_clear(struct newest *l);
+void spaced_clear(struct spaced *s);
 void walk_clear(struct walk *w);
 
 /* ---- ledger/overridden.c */

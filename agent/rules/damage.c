@@ -73,6 +73,13 @@ static bool looks_restored(const struct damage_sample *s, uint64_t from)
 	return missing >= 2 || lost >= DAMAGE_ENOUGH_LOST;
 }
 
+/* In a tiny mirror, half of the keys may still be a person's edit. */
+static bool has_lost_half(const struct damage_sample *s)
+{
+	return s->spaced_missing >= DAMAGE_ENOUGH_LOST &&
+	       2 * s->spaced_missing >= s->spaced;
+}
+
 enum damage_verdict damage_judge(const struct damage_sample *s)
 {
 	uint64_t from = first_unproven(s);
@@ -91,5 +98,8 @@ enum damage_verdict damage_judge(const struct damage_sample *s)
 	if (oldest_missing > 0 && oldest == UINT64_MAX) {
 		return DAMAGE_POSSIBLE; /* all keys of a small mirror */
 	}
-	return looks_restored(s, from) ? DAMAGE_POSSIBLE : DAMAGE_NONE;
+	if (looks_restored(s, from) || has_lost_half(s)) {
+		return DAMAGE_POSSIBLE;
+	}
+	return DAMAGE_NONE;
 }

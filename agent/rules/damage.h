@@ -10,6 +10,9 @@
  *   intact   intact   intact   MISSING  intact     none: a single key
  *   intact   intact   intact   MISSING  MISSING    possible
  *   MISSING  MISSING  MISSING  MISSING  intact     emptied
+ *
+ * A deleted folder follows no such order. It shows in a second set of keys,
+ * which are evenly spaced over the ledger, and are only counted.
  */
 #ifndef KV_DAMAGE_H
 #define KV_DAMAGE_H
@@ -50,6 +53,9 @@ struct damage_sample {
 	 * was lost again, and so counts in `keys`, is left out. */
 	size_t met_missing;
 	size_t met_changed;
+	/* The evenly spaced keys, and how many of them are missing. */
+	size_t spaced;
+	size_t spaced_missing;
 };
 
 enum damage_verdict {

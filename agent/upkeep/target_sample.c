@@ -4,7 +4,7 @@
 
 #define NEWEST 4
 #define AT_EACH_END DAMAGE_ENOUGH_MISSING
-#define KEYS_MAX (RECENT_WRITES_MAX + NEWEST + 2 * AT_EACH_END)
+#define KEYS_MAX (RECENT_WRITES_MAX + NEWEST + 2 * AT_EACH_END + STATE_SPACED)
 /* Values may be large, so at most this many are read. */
 #define VALUES_MAX 16
 
@@ -72,15 +72,22 @@ static uint64_t written_at(const struct target_sample *t,
 	return has_ordered_versions(t) && v.b != 0 ? v.b : v.a;
 }
 
+/* Is it normal that any key is missing at the target? */
+static bool expects_deletes(const struct route_env *env)
+{
+	bool has_ephemerals = env->conf->way_back &&
+			      store_capabilities(env->target)->hierarchical;
+
+	return env->pair.active || has_ephemerals;
+}
+
 /* Is it normal that other clients delete such a key, or that it expires? */
 static bool may_vanish(const struct route_env *env, const struct state_row *row)
 {
 	bool is_kept =
 	    env->conf->leases == CONF_LEASES_KEEP && env->leases.exists;
-	bool has_ephemerals = env->conf->way_back &&
-			      store_capabilities(env->target)->hierarchical;
 
-	return env->pair.active || has_ephemerals || (row->leased && !is_kept);
+	return expects_deletes(env) || (row->leased && !is_kept);
 }
 
 /* Does the route expect other writers, and deal with them in its own way? */
@@ -147,7 +154,7 @@ static struct damage_key judge_key(const struct target_sample *t, size_t i)
 static bool is_lost_again(const struct target_sample *t,
 			  const struct met_change *met)
 {
-	for (size_t i = 0; i < t->n; i++) {
+	for (size_t i = 0; i < t->sample.n; i++) {
 		struct kv_hash name = kv_hash(t->names[i]);
 
 		if (kv_hash_eq(&name, &met->name)) {
@@ -172,6 +179,11 @@ static enum damage_verdict judge(const struct target_sample *t)
 			s.met_missing++;
 		} else {
 			s.met_changed++;
+		}
+	}
+	for (size_t i = 0; i < s.spaced; i++) {
+		if (t->keys[t->spaced[i]].finding == DAMAGE_KEY_MISSING) {
+			s.spaced_missing++;
 		}
 	}
 	return damage_judge(&s);
@@ -261,7 +273,7 @@ static void values_cb(struct sample *read)
 	if (!end_read(t)) {
 		return;
 	}
-	for (size_t i = 0; i < t->n; i++) {
+	for (size_t i = 0; i < t->sample.n; i++) {
 		const struct store_pair *pair = read->keys[i].pair;
 
 		if (t->keys[i].finding != DAMAGE_KEY_CHANGED) {
@@ -289,8 +301,9 @@ static void read_changed_values(struct target_sample *t)
 	for (size_t i = 0; i < t->n; i++) {
 		struct sample_key *k = &t->read.keys[i];
 
-		k->with_value =
-		    t->keys[i].finding == DAMAGE_KEY_CHANGED && n < VALUES_MAX;
+		k->with_value = i < t->sample.n &&
+				t->keys[i].finding == DAMAGE_KEY_CHANGED &&
+				n < VALUES_MAX;
 		k->is_skipped = !k->with_value;
 		n += k->with_value ? 1 : 0;
 	}
@@ -307,7 +320,8 @@ static void versions_cb(struct sample *read)
 	}
 	for (size_t i = 0; i < t->n; i++) {
 		t->keys[i] = judge_key(t, i);
-		if (t->keys[i].finding == DAMAGE_KEY_INTACT) {
+		if (i < t->sample.n &&
+		    t->keys[i].finding == DAMAGE_KEY_INTACT) {
 			t->checked_to =
 			    KV_MAX(t->checked_to, t->keys[i].written);
 		}
@@ -327,6 +341,23 @@ static void add_rows(struct target_sample *t, const struct state_row *rows,
 	for (size_t i = 0; i < n; i++) {
 		add(t, rows[i].key, (struct store_version){0});
 	}
+}
+
+static int add_spaced(struct target_sample *t)
+{
+	struct state_row rows[STATE_SPACED];
+	int status;
+
+	if (expects_deletes(t->env)) {
+		return KV_OK;
+	}
+	status = state_ledger_spaced(t->env->state, t->env->route, &t->arena,
+				     rows, &t->sample.spaced, &t->err);
+	add_rows(t, rows, t->sample.spaced);
+	for (size_t i = 0; i < t->sample.spaced; i++) {
+		t->spaced[i] = find(t, rows[i].key);
+	}
+	return status;
 }
 
 /* Runs on the worker. */
@@ -349,6 +380,11 @@ static void rows_work(void *ctx)
 		return;
 	}
 	add_rows(t, rows, n);
+	t->sample.n = t->n;
+	t->err.status = add_spaced(t);
+	if (t->err.status != KV_OK) {
+		return;
+	}
 	t->err.status = state_ledger_get(env->state, env->route, t->names, t->n,
 					 t->rows, &t->err);
 }
@@ -364,7 +400,6 @@ static void rows_done(void *ctx)
 		finish(t);
 		return;
 	}
-	t->sample.n = t->n;
 	t->read = (struct sample){
 	    .store = t->env->target,
 	    .side = row_side_of_target(store_capabilities(t->env->target)),

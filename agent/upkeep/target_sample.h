@@ -2,7 +2,8 @@
  * ledger. rules/damage.h says what follows from that.
  *
  * The sample has the ledger's newest keys, its first and last ones by name, and
- * the recent writes (context/recent_writes.h).
+ * the recent writes (context/recent_writes.h). Evenly spaced keys
+ * (state/ledger/spaced.h) are read with them, but counted separately.
  *
  *   read the rows --> read the versions --> all is well
  *                            |
@@ -19,6 +20,7 @@
 #include "agent/context/env.h"
 #include "agent/read/sample.h"
 #include "agent/rules/damage.h"
+#include "state/ledger/spaced.h"
 #include "store/base/scope.h"
 
 /* Fill it with zeros before its first use. */
@@ -47,7 +49,9 @@ struct target_sample {
 	struct state_row *rows;
 	struct damage_key *keys;
 	size_t n; /* of these four */
+	/* Keys that are only in `spaced` come after the first sample.n. */
 	struct damage_sample sample;
+	size_t spaced[STATE_SPACED]; /* indexes of `keys` */
 	struct scope_job job;
 	struct scope_work reading;
 	struct sample read;

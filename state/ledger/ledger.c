@@ -406,6 +406,7 @@ int ledger_put(struct state *st, int64_t route, const struct state_row *rows,
 	       size_t n, struct tally *t, struct kv_err *err)
 {
 	struct putter p = {.route = route, .tally = t, .add_runs = true};
+	struct memory *m = memory_of(st, route);
 	int status = check_rows(rows, n, err);
 
 	if (status == KV_OK) {
@@ -414,7 +415,8 @@ int ledger_put(struct state *st, int64_t route, const struct state_row *rows,
 	if (status != KV_OK || n == 0) {
 		return status;
 	}
-	p.walk = &memory_of(st, route)->walk;
+	m->spaced.writes_left -= KV_MIN(m->spaced.writes_left, (uint64_t)n);
+	p.walk = &m->walk;
 	putter_open(&p, st);
 	for (size_t i = 0; i < n && putter_ok(&p); i++) {
 		if (p.add_runs && n - i >= LEDGER_RUN &&

@@ -56,11 +56,11 @@ static uint64_t begin_checked(const char *conf)
 	return west->index;
 }
 
-static void delete_tree(void)
+static void delete_below(const char *prefix)
 {
 	fake_begin(west);
 	for (size_t i = 0; i < west->n_keys; i++) {
-		if (slice_starts(west->keys[i]->key, slice_str("/app/"))) {
+		if (slice_starts(west->keys[i]->key, slice_str(prefix))) {
 			fake_delete(west, west->keys[i]->key, FAKE_FOREIGN);
 		}
 	}
@@ -73,7 +73,7 @@ static void heartbeats_do_not_hide_a_loss(void **state KV_UNUSED)
 {
 	(void)begin_checked(APP);
 	run(host_a, WAIT, 0, "");
-	delete_tree();
+	delete_below("/app/");
 	fake_begin(east);
 	for (unsigned i = 10; i < 20; i++) {
 		char key[32];
@@ -195,7 +195,7 @@ static void an_old_export_is_imported(void **state KV_UNUSED)
 static void a_deleted_tree_is_refilled(void **state KV_UNUSED)
 {
 	begin_checked(APP_WITH("conflict: target-wins"));
-	delete_tree();
+	delete_below("/app/");
 	copy_many("/app/n", 10, "2");
 	pass_time(MINUTE);
 	assert_true(is_mirrored(""));
@@ -205,7 +205,7 @@ static void a_restart_does_not_hide_a_wipe(void **state KV_UNUSED)
 {
 	begin_checked(APP);
 	run(host_a, WAIT, 0, "");
-	delete_tree();
+	delete_below("/app/");
 	copy_many("/app/n", 10, "2");
 	kill_agent(host_a);
 	start_agent(host_a);
@@ -220,7 +220,7 @@ static void a_mirror_of_one_key_is_refilled(void **state KV_UNUSED)
 	erase(east, "/app/c");
 	AWAIT(is_mirrored(""));
 	for (int i = 0; i < 5; i++) {
-		delete_tree();
+		delete_below("/app/");
 		run(host_a, WAIT, 0, "");
 		assert_true(has(west, "/app/a", "1"));
 	}
@@ -229,7 +229,7 @@ static void a_mirror_of_one_key_is_refilled(void **state KV_UNUSED)
 static void wait_fails_until_the_repair(void **state KV_UNUSED)
 {
 	begin_checked(APP);
-	delete_tree();
+	delete_below("/app/");
 	stall(west, FAKE_WRITES, "/app");
 	run(host_a, WAIT, 1, "");
 	repair(west);
@@ -243,7 +243,7 @@ static void a_standby_waits_for_the_repair(void **state KV_UNUSED)
 	start_agent(host_b);
 	run(host_b, "wait app", 0, "");
 	run(host_a, WAIT, 0, "");
-	delete_tree();
+	delete_below("/app/");
 	run(host_b, WAIT, 1, "keys at the target are missing");
 	run(host_b, "wait app", 0, "");
 	assert_true(is_mirrored(""));
@@ -374,6 +374,59 @@ static void a_wipe_before_the_first_row_is_noticed(void **state KV_UNUSED)
 	assert_true(has(west, "/app/a", "1"));
 }
 
+/* ---- a folder that is neither first, last nor new ---- */
+
+static void delete_middle_folder(const char *conf)
+{
+	begin_mirror(conf);
+	put_many(east, "/app/d/", 5);
+	put_many(east, "/app/folder/", 60);
+	copy_many("/app/k", 20, "1");
+	pass_time(2 * MINUTE);
+	delete_below("/app/folder/");
+}
+
+static void a_deleted_folder_is_refilled(void **state KV_UNUSED)
+{
+	delete_middle_folder(APP);
+	run(host_a, WAIT, 0, "");
+	assert_true(is_mirrored(""));
+	pass_time(5 * MINUTE);
+	assert_int_equal(reconciles(), 2);
+}
+
+static void a_folder_that_stays_deleted_is_compared_once(void **state KV_UNUSED)
+{
+	delete_middle_folder(APP_WITH("drift: keep"));
+	pass_time(5 * MINUTE);
+	run(host_a, WAIT, 0, "");
+	assert_int_equal(count_keys(west, "/app/folder/", ""), 0);
+	assert_int_equal(reconciles(), 2);
+}
+
+static void a_pair_copies_the_folders_deletion(void **state KV_UNUSED)
+{
+	uint64_t before;
+
+	delete_middle_folder(APP "- {name: back, source: 'fake://west:1/app', "
+				 "target: 'fake://east:1/app'}\n");
+	before = reconciles();
+	pass_time(5 * MINUTE);
+	assert_int_equal(count_keys(east, "/app/folder/", ""), 0);
+	assert_int_equal(reconciles(), before);
+}
+
+static void two_deletes_in_a_tiny_mirror_are_no_loss(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	copy("/app/d", "1");
+	pass_time(2 * MINUTE);
+	erase(west, "/app/b");
+	erase(west, "/app/c");
+	pass_time(5 * MINUTE);
+	assert_int_equal(reconciles(), 1);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -399,6 +452,10 @@ int main(int argc, char **argv)
 	    STORY(a_possible_loss_follows_the_policy),
 	    STORY(a_persistent_client_causes_few_comparisons),
 	    STORY(a_postponed_comparison_is_not_fine),
+	    STORY(a_deleted_folder_is_refilled),
+	    STORY(a_folder_that_stays_deleted_is_compared_once),
+	    STORY(a_pair_copies_the_folders_deletion),
+	    STORY(two_deletes_in_a_tiny_mirror_are_no_loss),
 	};
 
 	story_take_arguments(argc, argv);
