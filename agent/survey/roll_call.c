@@ -10,6 +10,9 @@
 /* A read is canceled after so many rounds. Only then does it report that it was
  * waiting for a rate limit. */
 #define PATIENCE 6
+/* Connection set 0 has the reads that the callers wait for. The roll calls of
+ * many routes would crowd them out, and a distant store would seem dead. */
+#define FIRST_SET 1
 
 struct listed_server {
 	struct roll_call *call;
@@ -59,8 +62,8 @@ static struct store *store_for(struct roll_call *c, size_t i)
 	struct kv_err err = {0};
 
 	if (*st == NULL &&
-	    store_open_member_in(c->registry, set, c->sched, c->uri->text, i,
-				 st, &err) != KV_OK) {
+	    store_open_member_in(c->registry, FIRST_SET + set, c->sched,
+				 c->uri->text, i, st, &err) != KV_OK) {
 		return NULL;
 	}
 	return *st;
