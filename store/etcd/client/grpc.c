@@ -133,7 +133,7 @@ static void nghttp2_trouble(struct grpc *g, int code)
 
 	if (code == NGHTTP2_ERR_NOMEM) {
 		(void)kv_fail(&err, KV_NO_MEMORY, "no memory for HTTP/2");
-	} else if (!g->up) {
+	} else if (!g->up && !g->has_worked) {
 		(void)kv_fail_tagged(&err, KV_NOT_REACHABLE, KV_TAG_REMEDY,
 				     "%s does not speak HTTP/2; use etcd's "
 				     "client port, and etcds:// for TLS",
@@ -497,7 +497,7 @@ static void wire_down_cb(void *ctx, const struct kv_err *why)
 	    !kv_err_has(&err, KV_TAG_CERTIFICATE)) {
 		kv_append(&err, ", right after the TLS handshake");
 		client_cert_explain(g->tls->cert, &err);
-	} else if (g->wire_up && !g->up && !g->heard_any &&
+	} else if (g->wire_up && !g->up && !g->heard_any && !g->has_worked &&
 		   strcmp(g->scheme, "http") == 0) {
 		(void)kv_fail_tagged(
 		    &err, err.status, KV_TAG_REMEDY,
@@ -611,6 +611,7 @@ int grpc_open(const struct grpc_params *p, struct grpc **out,
 	g->scheme = p->tls != NULL ? "https" : "http";
 	g->tls = p->tls;
 	g->connect_ms = p->connect_ms;
+	g->has_worked = p->has_worked;
 	g->ping_ms = p->ping_ms;
 	g->alive.fire = alive_cb;
 	g->answer.fire = answer_cb;

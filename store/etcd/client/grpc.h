@@ -38,6 +38,9 @@ struct grpc_params {
 	const char *port;
 	const struct tls_config *tls; /* must outlive it; NULL: no TLS */
 	uint64_t connect_ms;	      /* limit until `up` */
+	/* An earlier connection has worked, so errors do not suggest another
+	 * scheme or port. */
+	bool has_worked;
 	/* After this time without a sign of the server, it gets a PING. All
 	 * connections to a server share the value, which must outlive them. It
 	 * is doubled if the server complains about too many PINGs. */

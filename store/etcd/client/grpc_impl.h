@@ -24,6 +24,7 @@ struct grpc {
 	char *authority;
 	const char *scheme;
 	const struct tls_config *tls; /* or NULL */
+	bool has_worked;	      /* see grpc_params */
 	bool wire_up;
 	bool up;      /* the server's SETTINGS have come */
 	bool down;    /* lost: `down` was called or is about to be */

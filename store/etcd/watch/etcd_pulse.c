@@ -8,12 +8,12 @@
 #define MISSES_MAX 8
 #define GRPC_UNAVAILABLE 14
 
+/* The text names no proxy, because etcd before 3.4 is taken for one, too. */
 static void end_connections(struct etcd_pulse *p, const char *why)
 {
 	struct kv_err err;
 
-	(void)kv_fail(&err, KV_NOT_REACHABLE, "the cluster behind the proxy %s",
-		      why);
+	(void)kv_fail(&err, KV_NOT_REACHABLE, "the cluster %s", why);
 	etcd_client_end_epoch(p->client);
 	grpc_abort(p->g, &err);
 }

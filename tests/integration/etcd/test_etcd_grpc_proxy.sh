@@ -67,7 +67,8 @@ check "snapshot" ectl e snapshot save snapshot.db
 check "a change" ectl e put /m/k1 newer
 command_for_app wait
 proc_kill e
-await 2 grep -q 'behind the proxy is not reachable' agent.log
+# A direct connection to etcd 3.3 gets the same text, so it names no proxy.
+await 2 grep -q 'the cluster is not reachable' agent.log
 proc_freeze proxy
 rm -r data-e
 check "restore" etcdctl snapshot restore snapshot.db --name e --data-dir data-e \
