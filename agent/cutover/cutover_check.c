@@ -255,13 +255,26 @@ static int check_settings(const struct cutover *c, const struct agent_route *r,
 	return status;
 }
 
+/* The error of a target that keeps the route back, or NULL. A failover to that
+ * store would not help. */
+static const char *target_trouble(const struct route_status *st)
+{
+	if (st->outage.since_ms != 0 && st->outage.ended_ms == 0 &&
+	    kv_err_has(&st->outage.error, KV_TAG_TARGET)) {
+		return st->outage.error.text;
+	}
+	return NULL;
+}
+
 static int check_following(const struct cutover *c, struct kv_err *err)
 {
 	const char *name = c->live->conf.name;
 	char behind[DURATION_TEXT_MAX];
 	struct route_status st;
+	const char *trouble;
 
 	agent_status(c->live, &st);
+	trouble = target_trouble(&st);
 	if (st.phase != ROUTE_FOLLOWING || st.paused) {
 		const char *why = st.error.text;
 
@@ -278,6 +291,13 @@ static int check_following(const struct cutover *c, struct kv_err *err)
 				       "status %s%s` shows what you can do",
 				       name, wait_summary(st.held_for),
 				       ROUTE_WORD(name), c->options);
+		}
+		if (trouble != NULL) {
+			return kv_fail(err, KV_REFUSED,
+				       "route %s must follow first (phase "
+				       "FOLLOWING), but is %s: %s",
+				       name, route_phase_name(st.phase),
+				       trouble);
 		}
 		if (why[0] == '\0') {
 			return kv_fail(
@@ -299,6 +319,11 @@ static int check_following(const struct cutover *c, struct kv_err *err)
 			       suggest_room(250, c->options), why,
 			       ROUTE_WORD(c->name),
 			       c->st.order.back ? " --back" : "", c->options);
+	}
+	if (st.lag_ms > LAG_MS && trouble != NULL) {
+		return kv_fail(
+		    err, KV_REFUSED, "route %s is %s behind: %s", name,
+		    duration_about(behind, sizeof behind, st.lag_ms), trouble);
 	}
 	if (st.lag_ms > LAG_MS) {
 		return kv_fail(err, KV_REFUSED,

@@ -138,6 +138,15 @@ static void the_wait_for_a_route_has_a_limit(void **state KV_UNUSED)
 	run(host_a, "cutover app", 0, "33 keys are equal");
 }
 
+static void a_full_target_is_no_reason_to_fail_over(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	refuse(west, FAKE_WRITES, "/app", KV_NO_SPACE);
+	put_many(east, "/app/k", 10);
+	pass_time(5 * SECONDS);
+	run(host_a, "cutover app", 1, "target: west: the write has failed\n");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -150,6 +159,7 @@ int main(int argc, char **argv)
 	    STORY(a_switch_back_can_follow_a_rejoin),
 	    STORY(it_can_with_ha_at_either_agent),
 	    STORY(the_wait_for_a_route_has_a_limit),
+	    STORY(a_full_target_is_no_reason_to_fail_over),
 	};
 
 	story_take_arguments(argc, argv);
