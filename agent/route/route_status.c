@@ -169,6 +169,20 @@ void route_counts(const struct route *r, struct route_counts *out)
 	    budget_waited_ms(&r->env.pace.throttled, sched_now(r->env.sched));
 }
 
+/* While the source is quiet, no change waits for a dead target. But nothing
+ * shows that it still has its keys, so its outage counts as lag. */
+static uint64_t reported_lag_ms(const struct route *r)
+{
+	const struct incidents *c = &r->incidents;
+	uint64_t lag = lag_ms(&r->lag);
+
+	if (r->env.follows && incidents_in_outage(c) &&
+	    kv_err_has(&c->outage.error, KV_TAG_TARGET)) {
+		return KV_MAX(lag, sched_now(r->env.sched) - c->began_ms);
+	}
+	return lag;
+}
+
 void route_status(const struct route *r, struct route_status *out)
 {
 	memset(out, 0, sizeof *out);
@@ -224,7 +238,7 @@ void route_status(const struct route *r, struct route_status *out)
 	out->written = r->env.counts.written;
 	out->written_bytes = r->env.counts.written_bytes;
 	out->source_index = KV_MAX(r->lag.source_index, out->seen);
-	out->lag_ms = lag_ms(&r->lag);
+	out->lag_ms = reported_lag_ms(r);
 	out->held_for = r->held.why;
 	if (r->env.lists.held > 0) {
 		out->hold_began_ms = r->env.pos.cp.hold.began_ms;
