@@ -109,7 +109,7 @@ struct failover_count {
 	struct cutover_keys missing, changed;
 	/* Keys that the route has left alone since a cutover or a conflict. */
 	struct cutover_keys left_alone;
-	/* With `back`: the ledger has told cutover_status.old_only. */
+	/* The ledger has told cutover_status.old_only. */
 	bool knows_old_only;
 	char unread[KV_ERR_TEXT_MAX]; /* why it is not done, or "" */
 	char
@@ -178,7 +178,8 @@ struct cutover_status {
 	struct cutover_keys behind;
 	struct cutover_keys changing; /* since FREEZE began, the latest */
 	struct cutover_keys different;
-	/* With `back`: the keys that only the store that takes over has. */
+	/* With `back`, or in a failover: the keys that only the store that
+	 * takes over has. */
 	struct cutover_keys old_only;
 	struct finding found[FINDING_KINDS];
 	char unmarked[KV_ERR_TEXT_MAX]; /* why no mark can be used, or "" */

@@ -324,12 +324,12 @@ static void add_saved(json_t *object, struct agent *a,
 	}
 }
 
-/* It is null if a failover cannot tell. */
+/* It is null if a failover back cannot tell. */
 static void add_old_only(json_t *object, const struct cutover_status *st)
 {
 	bool fails_over = st->order.kind == CUTOVER_FAILOVER;
 
-	if (!st->order.back) {
+	if (!st->order.back && !st->count.knows_old_only) {
 		return;
 	}
 	if (fails_over && !st->count.knows_old_only) {

@@ -25,6 +25,8 @@ struct comparison {
 	struct arena arena;
 	/* By outcome_of(): the newest source index of such a write. */
 	struct key_table intended;
+	/* Copies whose deletes were not applied count as extra keys. */
+	bool lists_stale;
 	size_t at; /* the next pair of the page */
 };
 
@@ -112,7 +114,7 @@ static void compare_row(struct comparison *x, const struct state_row *row)
 	const struct store_pair *pair = find_pair(x, row->key);
 	struct kv_hash hash = {{0}};
 
-	if (pair != NULL && is_at_source(row)) {
+	if (pair != NULL && (is_at_source(row) || !x->lists_stale)) {
 		x->count->is_extra[x->at] = false;
 	}
 	if (is_left_alone(row)) {
@@ -166,7 +168,8 @@ static void list_extra(struct comparison *x)
 static void compare_work(void *ctx)
 {
 	struct cutover *c = ctx;
-	struct comparison x = {.count = &c->count};
+	struct comparison x = {.count = &c->count,
+			       .lists_stale = c->st.order.back};
 	struct slice after = c->count.scan.after;
 	struct arena pages[2] = {0};
 	int status = load_intents(c, &x);
@@ -312,7 +315,7 @@ static enum cutover_result conclude(struct cutover *c)
 {
 	c->st.count = c->count.found;
 	c->count.found = (struct failover_count){0};
-	if (c->st.order.back && can_tell_extra(c)) {
+	if (can_tell_extra(c)) {
 		c->st.count.knows_old_only = true;
 		c->st.old_only = c->count.extra;
 		c->count.extra = (struct cutover_keys){0};

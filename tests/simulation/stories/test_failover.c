@@ -531,7 +531,43 @@ a_switch_back_of_equal_stores_revives_nothing(void **state KV_UNUSED)
 	run(host_a, "failover app --back --dry-run --json", 0, none);
 }
 
+static void a_failover_names_the_keys_that_came_back(void **state KV_UNUSED)
+{
+	static const char revives[] =
+	    "1 key that only west:1 has becomes live, even if it was deleted "
+	    "at east:1: /b\n";
+
+	begin_mirror(APP);
+	erase(east, "/app/b");
+	run(host_a, "wait app", 0, "");
+	take_down(east);
+	run(host_a, "failover app --dry-run --json", 0,
+	    "\"old_only\":{\"count\":0");
+	put(west, "/app/b", "1");
+	run(host_a, "failover --all --dry-run", 0, revives);
+	run(host_a, "failover app", 0, revives);
+}
+
+static void a_copy_that_was_kept_has_not_come_back(void **state KV_UNUSED)
+{
+	begin_mirror(APP_WITH("delete: never"));
+	erase(east, "/app/b");
+	run(host_a, "wait app", 0, "");
+	take_down(east);
+	run(host_a, "failover app --json", 0, "\"old_only\":{\"count\":0");
+}
+
 /* ---- wait ---- */
+
+static void the_dead_target_of_a_quiet_source_lags(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	take_down(west);
+	pass_time(180 * SECONDS);
+	run(host_a, "wait app --lag 60s --timeout 1s", 1, "behind");
+	repair(west);
+	run(host_a, "wait app --lag 5s --timeout 2m", 0, "");
+}
 
 static void wait_notices_a_target_that_was_wiped(void **state KV_UNUSED)
 {
@@ -592,6 +628,9 @@ int main(int argc, char **argv)
 	    STORY(a_cutover_back_names_the_keys_that_it_revives),
 	    STORY(a_failover_back_names_the_keys_that_it_revives),
 	    STORY(a_switch_back_of_equal_stores_revives_nothing),
+	    STORY(a_failover_names_the_keys_that_came_back),
+	    STORY(a_copy_that_was_kept_has_not_come_back),
+	    STORY(the_dead_target_of_a_quiet_source_lags),
 	    STORY(wait_notices_a_target_that_was_wiped),
 	    STORY(a_failover_back_names_the_keys_that_were_never_copied),
 	};
