@@ -807,9 +807,9 @@ struct store_batch {
 	 * This batch comes before the first delete that was inferred from it.
 	 * It says how many deletes will come, and how many keys were known. */
 	bool relisted;
-	/* Only from such a store that can be restored while the watch runs:
-	 * this batch begins a comparison in which all of at least ten known
-	 * keys have changed or gone, and most have changed. */
+	/* Only from a store that can be restored while the watch runs: this
+	 * batch begins a comparison in which all of at least ten known keys
+	 * have changed or gone, and most or ten have changed. */
 	bool rewritten;
 	uint64_t inferred_deletes;
 	uint64_t known_keys;

@@ -102,6 +102,13 @@ struct env_pace {
 	size_t value_size;
 };
 
+/* Owner: snapshot_day.c. */
+struct snapshot_day {
+	uint64_t until_ms;
+	unsigned findings;
+	bool has_new_finding; /* until the reconcile that follows has ended */
+};
+
 /* Do both stores still have the ledger's history? Owner: history.c. */
 struct env_history {
 	/* The connections on which that was checked last. An answer that came
@@ -124,11 +131,10 @@ struct env_history {
 	 * changes its rows: a key whose version is unchanged has its old value,
 	 * so a scan need not read the value. */
 	bool versions_are_enough;
-	/* Until then, a source that was replaced may still get its snapshot;
-	 * see history_judge_rewrite(). */
-	uint64_t snapshot_until_ms;
-	bool
-	    has_found_snapshot; /* until the reconcile that follows has ended */
+	/* A struct snapshot_day for each route's name, which outlasts a reload.
+	 * NULL: the route has only `own_day`. */
+	struct key_table *snapshot_days;
+	struct snapshot_day own_day;
 	/* The surest sign found since history_take_sign() was last called. */
 	enum env_sign target_sign;
 	struct recent_writes

@@ -286,5 +286,6 @@ void agent_free(struct agent *a)
 	agent_clear_cuts(a);
 	team_free(a->team);
 	key_table_clear(&a->journaled);
+	key_table_clear(&a->snapshot_days);
 	kv_free(a);
 }

@@ -137,6 +137,7 @@ struct agent {
 	struct turns rejoins;
 	struct turns old_stores; /* see old_store.h */
 	struct permits permits;
+	struct key_table snapshot_days; /* see struct env_history */
 	struct sources sources;
 	struct usage usage;
 	struct usage_disk first_disk;	 /* read on the worker, by agent_load */

@@ -325,6 +325,7 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 	r->refused = status != KV_OK;
 	if (!is_pass(r)) { /* a rejoin has saved all that it replaces */
 		p.saves = a->saves;
+		p.snapshot_days = &a->snapshot_days;
 	}
 	if (status == KV_OK) {
 		/* The index lists files by inode. They may have appeared since

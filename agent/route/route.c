@@ -242,6 +242,7 @@ static void init_env(struct route *r)
 	env->marks = r->p.marks;
 	env->journal = r->p.journal;
 	env->rejoins = r->p.rejoins;
+	env->history.snapshot_days = r->p.snapshot_days;
 	env->admission.route_step = &r->step;
 	env->logged.not_copied = not_copied_cb;
 	env->source = r->p.source;

@@ -262,6 +262,7 @@ struct route_params {
 	struct verify_turns *verifies; /* likewise */
 	/* Likewise, limits the memory for their changes. */
 	struct permits *permits;
+	struct key_table *snapshot_days; /* or NULL; see struct env_history */
 	uint32_t batch_ops; /* operations a write; 0: as the target allows */
 	uint32_t window;    /* writes in flight of a reconcile; 0: the most */
 	/* May be NULL. The phase has changed, or the route has come to rest in

@@ -5,6 +5,7 @@
 #include "agent/route/route_int.h"
 #include "agent/rules/filter.h"
 #include "agent/write/history.h"
+#include "agent/write/snapshot_day.h"
 #include "store/base/log.h"
 
 /* Does a source that reports deletes lack the past in which the check would
@@ -199,6 +200,14 @@ static bool is_settings_pass(const struct route *r)
 		 r->check.target_lacks);
 }
 
+/* Only the watch can recognize a snapshot after a refill. If a reconcile may
+ * meet it first, it at least saves what it replaces. */
+static bool may_meet_snapshot(struct route *r)
+{
+	return r->check.is_unproven && !r->check.newest_matches &&
+	       snapshot_day_is_on(&r->env);
+}
+
 void route_conclude_check(struct route *r, struct stage_facts *f)
 {
 	const char *why;
@@ -216,6 +225,9 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	f->awaits_turn = why != NULL && !take_turn(r);
 	if (f->awaits_turn) {
 		return;
+	}
+	if (f->reconciles && may_meet_snapshot(r)) {
+		history_note(&r->env, HISTORY_DOUBTED, HISTORY_SAME);
 	}
 	f->needs_audit = route_needs_audit(r, f->reconciles);
 	r->restart.why_class = why_class_of(r);

@@ -6,11 +6,9 @@
 
 #include "agent/context/position.h"
 #include "agent/rules/identity/identity.h"
-#include "agent/write/apply/admission.h"
 #include "agent/write/apply/open_writes.h"
 #include "agent/write/marks/marks.h"
-
-#define SNAPSHOT_DUE_MS ((uint64_t)24 * 3600 * 1000)
+#include "agent/write/snapshot_day.h"
 
 static void set_identity(char *to, const char *identity)
 {
@@ -70,32 +68,6 @@ void history_fail_went_back(struct slice source_key, struct kv_err *err)
 			     slice_print(source_key, key, sizeof key));
 }
 
-/* Has the reverse route of a pair just written most of the keys? Its saved
- * writes stay in env->unreported until the watch has reported them. */
-static bool is_own_rewrite(const struct route_env *env)
-{
-	size_t written;
-
-	if (env->pair.reverse == NULL) {
-		return false;
-	}
-	written = env->unreported.n + admission_count_keys(env->pair.reverse);
-	return env->unreported.lost || 2 * written > env->lists.keys;
-}
-
-int history_judge_rewrite(struct route_env *env, struct kv_err *err)
-{
-	if (sched_now(env->sched) >= env->history.snapshot_until_ms ||
-	    is_own_rewrite(env)) {
-		return KV_OK;
-	}
-	env->history.has_found_snapshot = true;
-	return kv_fail_tagged(
-	    err, KV_HISTORY_LOST, KV_TAG_WENT_BACK,
-	    "all keys have changed at once, within a day after the store lost "
-	    "data: a snapshot was probably restored");
-}
-
 void history_begin(struct route_env *env, const struct store_origin *source,
 		   const struct store_origin *target, bool versions_are_enough)
 {
@@ -138,12 +110,7 @@ void history_reconciled(struct route_env *env)
 {
 	struct env_history *h = &env->history;
 
-	if (h->has_found_snapshot) {
-		h->snapshot_until_ms = 0;
-	} else if (h->source == HISTORY_REPLACED) {
-		h->snapshot_until_ms = sched_now(env->sched) + SNAPSHOT_DUE_MS;
-	}
-	h->has_found_snapshot = false;
+	snapshot_day_reconciled(env);
 	h->source = HISTORY_SAME;
 	h->target = HISTORY_SAME;
 	set_identity(env->pos.cp.source_identity, h->source_identity);

@@ -31,16 +31,6 @@ const char *history_known_identity(const struct route_env *env,
  * gets this error starts over. */
 void history_fail_went_back(struct slice source_key, struct kv_err *err);
 
-/* The watch has found the whole source rewritten (store_batch.rewritten).
- * Fails with KV_HISTORY_LOST if that means that the source went back.
- *
- * A lost Consul is recovered by starting empty servers, and then restoring a
- * snapshot. If it was refilled in between, the snapshot's old values arrive
- * with higher indexes. A deployment looks the same, so this counts only for a
- * day after the source was replaced, and only once. */
-int history_judge_rewrite(struct route_env *env,
-			  struct kv_err *err) KV_MUSTCHECK;
-
 /* The route starts with the stores that gave these answers. It forgets all
  * indexes of a store that has another history. `versions_are_enough`: see
  * struct env_history. */

@@ -12,6 +12,7 @@
 #include "agent/rules/filter.h"
 #include "agent/write/history.h"
 #include "agent/write/reread.h"
+#include "agent/write/snapshot_day.h"
 #include "store/base/log.h"
 #include "store/internal/backup.h"
 
@@ -371,11 +372,9 @@ static void on_next(struct store_next *req)
 		follow_step(f);
 		return;
 	}
-	if (err.status == KV_OK && req->batch->rewritten &&
-	    history_judge_rewrite(f->env, &err) != KV_OK) {
-		store_batch_free(req->batch);
-	}
+	snapshot_day_judge(f->env, req->batch, &err);
 	if (err.status != KV_OK) {
+		store_batch_free(req->batch);
 		f->env->counts.watch_resets += req->stalled ? 1 : 0;
 		follow_close(f);
 		blame_store(&err, COUNT_SOURCE);

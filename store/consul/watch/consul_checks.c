@@ -102,6 +102,10 @@ static bool is_rewritten(const struct consul_watch *cw)
 			return false;
 		}
 	}
+	/* A queue may have more new jobs than the snapshot has keys. */
+	if (changed >= REWRITE_KEYS) {
+		return true;
+	}
 	return changed + gone >= REWRITE_KEYS && changed > gone;
 }
 

@@ -14,6 +14,11 @@ cat >run.yaml <<-END
 	  - {name: out, source: "sqlite:pair.db", target: "$(consul_uri c /pair)", rollback: hold}
 	  - {name: in, source: "$(consul_uri c /pair)", target: "sqlite:pair.db", rollback: hold}
 END
+# The snapshot meets each of these routes in another situation.
+OTHERS=(revived grown reloaded compared)
+for name in "${OTHERS[@]}"; do
+	echo "  - {name: $name, source: '$(consul_uri c "/$name")', target: 'sqlite:$name.db', rollback: hold}"
+done >>run.yaml
 
 # commit_to_consul KEY=VALUE...: one transaction. A bare KEY is deleted.
 commit_to_consul() {
@@ -35,7 +40,8 @@ all_values_are() { [ "$(sqlite3 "$1" 'SELECT DISTINCT CAST(value AS TEXT) FROM k
 pair_has_in_consul() { [ "$(consul_call c GET '/v1/kv/pair/k12?raw')" = "$1" ]; }
 count_suspected() { grep -c "\"route\":\"$1\".*snapshot was probably restored" agent.log; }
 
-# The snapshot's indexes must be above those of a young cluster.
+commit_to_consul revived/early=1
+# The snapshot's other indexes must be above those of a young cluster.
 curl -sS -X PUT -d v "http://$(consul_host c)/v1/kv/filler[1-300]" >/dev/null
 commit_to_consul queue/setting=1 {app,pair}/k{1..12}=first
 put_key sqlite:pair.db /k1 first
@@ -55,16 +61,22 @@ equal "warnings" 0 "$(grep -c '"warn".*saved' agent.log)"
 note "on an ordinary day, a rewrite of the whole tree is copied"
 commit_to_consul {app,pair}/k{1..12}=last-night
 await 30 all_values_are app.db last-night
+commit_to_consul {revived,grown,reloaded,compared}/k{1..12}=last-night
 consul_call c GET /v1/snapshot >snapshot
+commit_to_consul {revived,grown,reloaded,compared}/k{1..12}=today revived/early grown/job{1..13}=today
 commit_to_consul {app,pair}/k{1..12}=today
-await_caught_up app in
+await_caught_up app in "${OTHERS[@]}"
 
 note "Consul starts empty, and is refilled"
 consul_kill c
 rm -r data-c
 consul_restart c
-await 60 release_phase_is app HELD
-check "refill" kv_here refill app
+for name in app "${OTHERS[@]}"; do
+	await 60 release_phase_is "$name" HELD
+done
+for name in app "${OTHERS[@]}"; do
+	check "refill" kv_here refill "$name"
+done
 await 60 pair_has_in_consul today
 await_caught_up app out in
 
@@ -77,17 +89,23 @@ await_caught_up app out in
 equal "false alarms" 0 "$(count_suspected '.*')"
 
 note "then the snapshot is restored"
+sed -i 's/name: reloaded,/& max_delete: 100,/' run.yaml
+check "reload" kv_here ctl reload
+await_caught_up "${OTHERS[@]}"
+check "pause" kv_here ctl pause compared
+await 30 release_phase_is compared PAUSED
 check "restore" curl -fsS -T snapshot "http://$(consul_host c)/v1/snapshot"
 await 30 release_phase_is app HELD
 check "the standby" all_values_are app.db noon
 await 60 pair_has_in_consul noon
 check "the pair" all_values_are pair.db noon
-
-note "that counts only once"
-check "refill" kv_here refill app
-await_caught_up app
-commit_to_consul app/k{1..12}=evening
-await 30 all_values_are app.db evening
-equal "alarms" 1 "$(count_suspected app)"
+for name in revived grown reloaded; do
+	await 30 release_phase_is $name HELD
+	check "$name" all_values_are $name.db today
+done
+check "reconcile" kv_here ctl reconcile compared
+check "resume" kv_here ctl resume compared
+await_caught_up compared
+equal "saved by the comparison" 12 "$(kv_here status compared --list replaced --json | grep -c '"/k')"
 stop_agent
 echo PASS

@@ -54,3 +54,9 @@ refill_and_rewrite_after 1440m; expect phase = FOLLOWING and /a = old
 two_keys; set rollback hold; set max_delete default; start; settle
 source delete /a; source delete /b; until phase = HELD
 refill_and_rewrite_after 1m; expect phase = FOLLOWING and /a = old
+
+== a tree that is rewritten all the time ends that day
+two_keys; start; settle; source replace; refill_and_rewrite_after 1m
+expect counters.reconciles = 3
+source put /a 2; wait 1m; source put /a 3; wait 1m; source put /a 4; wait 1m
+expect counters.reconciles = 5 and /a = 4
