@@ -200,14 +200,6 @@ static bool is_settings_pass(const struct route *r)
 		 r->check.target_lacks);
 }
 
-/* Only the watch can recognize a snapshot after a refill. If a reconcile may
- * meet it first, it at least saves what it replaces. */
-static bool may_meet_snapshot(struct route *r)
-{
-	return r->check.is_unproven && !r->check.newest_matches &&
-	       snapshot_day_is_on(&r->env);
-}
-
 void route_conclude_check(struct route *r, struct stage_facts *f)
 {
 	const char *why;
@@ -226,7 +218,9 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	if (f->awaits_turn) {
 		return;
 	}
-	if (f->reconciles && may_meet_snapshot(r)) {
+	/* Only the watch can recognize a snapshot after a refill. A reconcile
+	 * that may meet it first at least saves what it replaces. */
+	if (f->reconciles && snapshot_day_is_on(&r->env)) {
 		history_note(&r->env, HISTORY_DOUBTED, HISTORY_SAME);
 	}
 	f->needs_audit = route_needs_audit(r, f->reconciles);
