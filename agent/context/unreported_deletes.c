@@ -121,6 +121,13 @@ void unreported_add(struct unreported_deletes *u, struct slice key,
 	u->lowest = KV_MIN(u->lowest, k->index);
 }
 
+uint64_t unreported_index(struct unreported_deletes *u, struct slice source_key)
+{
+	const struct unreported_key *k = find(u, source_key);
+
+	return k == NULL ? 0 : k->index;
+}
+
 void unreported_note_change(struct unreported_deletes *u,
 			    struct slice source_key, uint64_t index)
 {

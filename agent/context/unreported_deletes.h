@@ -53,6 +53,9 @@ void unreported_add(struct unreported_deletes *u, struct slice key,
  * change is older than the one that it was added for. */
 void unreported_note_change(struct unreported_deletes *u,
 			    struct slice source_key, uint64_t index);
+/* The index that a source key was added for; 0: it is not in the set. */
+uint64_t unreported_index(struct unreported_deletes *u,
+			  struct slice source_key);
 
 /* A key that has to be read once all changes up to `reached` are applied; NULL:
  * none. It stays in the set until unreported_drop(). */

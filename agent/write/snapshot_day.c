@@ -6,6 +6,8 @@
 #define DAY_MS ((uint64_t)24 * 3600 * 1000)
 /* A tree that consists of heartbeats must not be held all day. */
 #define FINDINGS_MAX 3
+/* By then a pair has refilled its store, and the watch has seen that. */
+#define PAIR_REFILL_MS ((uint64_t)10 * 60 * 1000)
 
 _Static_assert(sizeof(struct snapshot_day) <= KEY_TABLE_VALUE_MAX,
 	       "it is kept in a key_table");
@@ -38,30 +40,62 @@ void snapshot_day_reconciled(struct route_env *env)
 	}
 }
 
-bool snapshot_day_is_on(struct route_env *env)
+/* 0: the day is not on. */
+static uint64_t time_left_ms(const struct route_env *env)
 {
-	const struct snapshot_day *day = day_of(env);
+	const struct key_table *days = env->history.snapshot_days;
+	const struct snapshot_day *day = &env->history.own_day;
 
-	return is_like_consul(env->source) && day->findings < FINDINGS_MAX &&
-	       sched_now(env->sched) < day->until_ms;
+	if (days != NULL) {
+		day = key_table_find(days, slice_str(env->conf->name));
+	}
+	if (day == NULL || day->until_ms == 0 ||
+	    day->findings >= FINDINGS_MAX || !is_like_consul(env->source)) {
+		return 0;
+	}
+	return day->until_ms - KV_MIN(day->until_ms, sched_now(env->sched));
 }
 
-/* Has the reverse route of a pair just written most of the keys? Its saved
- * writes stay in env->unreported until the watch has reported them. */
-static bool is_own_rewrite(const struct route_env *env)
+bool snapshot_day_is_on(const struct route_env *env)
 {
-	size_t written;
+	return time_left_ms(env) > 0;
+}
+
+bool snapshot_day_saves_all(const struct route_env *env)
+{
+	return env->pair.active && time_left_ms(env) > DAY_MS - PAIR_REFILL_MS;
+}
+
+/* The reverse route's saved writes stay in env->unreported until the watch has
+ * reported them. */
+static bool is_echo(struct route_env *env, const struct store_change *c)
+{
+	return env->unreported.lost ||
+	       unreported_index(&env->unreported, c->key) >= c->index ||
+	       admission_is_writing(env->pair.reverse, c->key);
+}
+
+/* Has the reverse route of a pair written at least half of the puts? */
+static bool is_own_rewrite(struct route_env *env,
+			   const struct store_batch *batch)
+{
+	size_t puts = 0, echoes = 0;
 
 	if (env->pair.reverse == NULL) {
 		return false;
 	}
-	written = env->unreported.n + admission_count_keys(env->pair.reverse);
-	return env->unreported.lost || 2 * written > env->lists.keys;
+	for (size_t i = 0; i < batch->n; i++) {
+		if (batch->changes[i].action != STORE_DELETE) {
+			puts++;
+			echoes += is_echo(env, &batch->changes[i]) ? 1 : 0;
+		}
+	}
+	return 2 * echoes >= puts;
 }
 
 /* The watch does not finish a round in which the snapshot has brought back a
  * deleted key with an old index. */
-static bool looks_restored(const struct route_env *env,
+static bool looks_restored(struct route_env *env,
 			   const struct store_batch *batch,
 			   const struct kv_err *err)
 {
@@ -69,7 +103,7 @@ static bool looks_restored(const struct route_env *env,
 		return err->status == KV_HISTORY_LOST &&
 		       !kv_err_has(err, KV_TAG_WENT_BACK);
 	}
-	return batch->rewritten && !is_own_rewrite(env);
+	return batch->rewritten && !is_own_rewrite(env, batch);
 }
 
 void snapshot_day_judge(struct route_env *env, const struct store_batch *batch,
@@ -78,7 +112,7 @@ void snapshot_day_judge(struct route_env *env, const struct store_batch *batch,
 	struct snapshot_day *day;
 	struct kv_err cause;
 
-	if (!looks_restored(env, batch, err) || !snapshot_day_is_on(env)) {
+	if (!snapshot_day_is_on(env) || !looks_restored(env, batch, err)) {
 		return;
 	}
 	day = day_of(env);

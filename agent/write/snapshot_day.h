@@ -12,7 +12,11 @@
 
 /* Call this when a reconcile has ended, before the history is reset. */
 void snapshot_day_reconciled(struct route_env *env);
-bool snapshot_day_is_on(struct route_env *env);
+bool snapshot_day_is_on(const struct route_env *env);
+/* A pair refills by itself, so the snapshot may arrive in the middle of that,
+ * when no round of the watch shows it. In those minutes, every replaced value
+ * gets a routine save. */
+bool snapshot_day_saves_all(const struct route_env *env);
 
 /* Judges an answer of the watch: a batch, or NULL and its error. If the source
  * went back, *err becomes KV_HISTORY_LOST with KV_TAG_WENT_BACK. */

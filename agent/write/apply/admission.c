@@ -161,16 +161,20 @@ bool admission_blocks_others(const struct route_env *env)
 	return false;
 }
 
-size_t admission_count_keys(const struct route_env *env)
+bool admission_is_writing(const struct route_env *env, struct slice key)
 {
 	const struct list *applies = &env->admission.applies;
-	size_t n = 0;
 
 	for (struct list *l = applies->next; l != applies; l = l->next) {
 		const struct apply *a =
 		    kv_container_of(l, struct apply, admission.link);
+		const struct batch_item *it =
+		    a->admission.is_granted ? batch_find(a->batch, key) : NULL;
 
-		n += a->admission.is_granted ? a->batch->n : 0;
+		if (it != NULL && (it->step == ITEM_WRITE || it->wrote ||
+				   it->tries.n_intents > 0)) {
+			return true;
+		}
 	}
-	return n;
+	return false;
 }

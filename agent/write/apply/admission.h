@@ -36,7 +36,7 @@ void admission_leave(struct apply *a);
 
 /* Does a batch of another route wait for an admitted batch of this one? */
 bool admission_blocks_others(const struct route_env *env);
-/* How many keys the route's admitted batches have. */
-size_t admission_count_keys(const struct route_env *env);
+/* Is one of the route's batches writing this key of the target? */
+bool admission_is_writing(const struct route_env *env, struct slice key);
 
 #endif /* KV_ADMISSION_H */

@@ -12,6 +12,7 @@
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/open_writes.h"
 #include "agent/write/shared.h"
+#include "agent/write/snapshot_day.h"
 #include "store/base/point.h"
 #include "store/internal/backup.h"
 
@@ -25,7 +26,7 @@ static bool needs_old_value(const struct route_env *env,
 	if (!row_is_ours(&it->row) || !replaced_is_on(env->disk.replaced)) {
 		return false;
 	}
-	return it->may_be_lost ||
+	return it->may_be_lost || snapshot_day_saves_all(env) ||
 	       !superseded_by_row(env_superseded(env), &it->row, it->is_delete);
 }
 

@@ -193,8 +193,10 @@ static void hand_out(struct consul_watch *cw, struct store_batch *b)
 	if (!b->partial) {
 		cw->delivered = KV_MAX(cw->delivered, b->index);
 	}
-	b->rewritten = cw->announce_rewrite;
-	cw->announce_rewrite = false;
+	if (b->n > 0) {
+		b->rewritten = cw->announce_rewrite;
+		cw->announce_rewrite = false;
+	}
 	b->settled = !b->partial && is_settled(cw);
 	cw->handed_ms = sched_now(cw->c->st->sched);
 	cw->next->batch = b;

@@ -80,6 +80,12 @@ done
 await 60 pair_has_in_consul today
 await_caught_up app out in
 
+note "a pair saves what it replaces just after its refill"
+commit_to_consul pair/k1=changed
+await_caught_up in
+check "the list" kv_here status in --list replaced
+said /k1
+
 note "neither a rewrite of most keys counts, nor one by the pair itself"
 commit_to_consul app/k{1..11}=noon
 await_caught_up app
