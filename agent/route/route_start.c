@@ -218,14 +218,15 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	if (f->awaits_turn) {
 		return;
 	}
-	/* Only the watch can recognize a snapshot after a refill. A reconcile
-	 * that may meet it first at least saves what it replaces. */
-	if (f->reconciles && snapshot_day_is_on(&r->env)) {
-		history_note(&r->env, HISTORY_DOUBTED, HISTORY_SAME);
-	}
 	f->needs_audit = route_needs_audit(r, f->reconciles);
 	r->restart.why_class = why_class_of(r);
 	r->env.pos.cp.is_settings_pass = why != NULL && is_settings_pass(r);
+	/* Only the watch can recognize a snapshot after a refill. A reconcile
+	 * that may meet it first at least saves what it replaces. */
+	if (f->reconciles && !r->env.pos.cp.is_settings_pass &&
+	    snapshot_day_is_on(&r->env)) {
+		history_note(&r->env, HISTORY_DOUBTED, HISTORY_SAME);
+	}
 	r->restart.reconciles = why != NULL;
 	r->restart.why = why;
 	r->scan.target_epoch = r->check.target.epoch;

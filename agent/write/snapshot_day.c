@@ -32,12 +32,11 @@ void snapshot_day_reconciled(struct route_env *env)
 {
 	struct snapshot_day *day = day_of(env);
 
-	if (day->has_new_finding) {
-		day->has_new_finding = false; /* it does not extend the day */
-	} else if (env->history.source == HISTORY_REPLACED) {
-		*day = (struct snapshot_day){.until_ms = sched_now(env->sched) +
-							 DAY_MS};
+	if (env->history.source == HISTORY_REPLACED) {
+		day->until_ms = sched_now(env->sched) + DAY_MS;
+		day->findings = day->has_new_finding ? day->findings : 0;
 	}
+	day->has_new_finding = false;
 }
 
 /* 0: the day is not on. */

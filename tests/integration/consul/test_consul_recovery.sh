@@ -94,9 +94,15 @@ file_sql pair.db "UPDATE kv SET value = 'noon'"
 await_caught_up app out in
 equal "false alarms" 0 "$(count_suspected '.*')"
 
-note "then the snapshot is restored"
-sed -i 's/name: reloaded,/& max_delete: 100,/' run.yaml
+note "a changed setting still leaves a client's edit alone"
+put_key sqlite:reloaded.db /k1 mine
+sed -i 's|name: reloaded,|& exclude: [/other],|' run.yaml
 check "reload" kv_here ctl reload
+await_caught_up reloaded
+check "the edit" key_is sqlite:reloaded.db /k1 mine
+put_key sqlite:reloaded.db /k1 today
+
+note "then the snapshot is restored"
 await_caught_up "${OTHERS[@]}"
 check "pause" kv_here ctl pause compared
 await 30 release_phase_is compared PAUSED
