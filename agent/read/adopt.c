@@ -143,6 +143,27 @@ static bool is_kept(const struct adopt *a, const struct merge_item *item)
 	return unfit_was_refused(a->unfit, item->source_key, old->index);
 }
 
+/* The stores differ in this key, and the switch writes neither of them. */
+static void leave_different(struct adopt *a, const struct merge_item *item,
+			    struct reconcile_in *in, struct reconcile_out *out)
+{
+	bool both = in->source.present && in->target.present;
+
+	*out = in->source.present ? leave : list;
+	a->changed += both ? 1 : 0;
+	a->left += in->source.present && !both ? 1 : 0;
+	a->missing += in->source.present ? 0 : 1;
+	if (!in->source.present && a->since != 0 && item->target != NULL &&
+	    item->target->value.n == 0) {
+		(void)key_table_add(&a->empty, item->key);
+	}
+	/* If both have the key, both keep what they have. */
+	if (in->source.present && !both && a->since != 0) {
+		in->source.index = 0;
+		a->later++;
+	}
+}
+
 static void judge_cutover(struct adopt *a, const struct conf_route *conf,
 			  const struct merge_item *item,
 			  struct reconcile_in *in, struct reconcile_out *out)
@@ -221,19 +242,7 @@ static void judge_cutover(struct adopt *a, const struct conf_route *conf,
 	default:
 		break;
 	}
-	*out = in->source.present ? leave : list;
-	a->changed += both ? 1 : 0;
-	a->left += in->source.present && !both ? 1 : 0;
-	a->missing += in->source.present ? 0 : 1;
-	if (!in->source.present && a->since != 0 && item->target != NULL &&
-	    item->target->value.n == 0) {
-		(void)key_table_add(&a->empty, item->key);
-	}
-	/* If both have the key, both keep what they have. */
-	if (in->source.present && !both && a->since != 0) {
-		in->source.index = 0;
-		a->later++;
-	}
+	leave_different(a, item, in, out);
 }
 
 void adopt_judge(struct adopt *a, const struct conf_route *conf,

@@ -67,12 +67,55 @@ static bool is_at_shared_target(struct agent *a,
 	       cutover_is_refused_for_sharing(r);
 }
 
+/* The next step after the dry run of a failover or a rejoin. */
+static void next_of_dry_run(struct agent *a, const struct cutover_status *st,
+			    const char *primary, char *text, size_t cap)
+{
+	const char *back = st->order.back ? " --back" : "";
+
+	if (st->order.kind == CUTOVER_REJOIN) {
+		(void)snprintf(text, cap,
+			       "to rejoin: kvmirror failover %s --rejoin%s%s",
+			       LONG_ROUTE_WORD(st->name),
+			       st->order.force ? " --force" : "",
+			       suggest_switch_options());
+	} else if (st->damage[0] != '\0') {
+		(void)snprintf(text, cap,
+			       "the %s %.300s; to make it primary anyway: "
+			       "kvmirror failover %s%s --force%s",
+			       st->order.back ? "source" : "target", st->damage,
+			       LONG_ROUTE_WORD(st->name), back,
+			       suggest_switch_options());
+	} else if (st->needs_force && !st->old_answers) {
+		(void)snprintf(
+		    text, cap,
+		    "the %s still answers, so a failover needs --force: %s",
+		    st->order.back ? "target" : "source", st->old_refusal);
+	} else if (st->needs_force && is_at_shared_target(a, st)) {
+		(void)snprintf(
+		    text, cap,
+		    "the source still answers, so a failover needs --force");
+	} else if (st->needs_force) {
+		(void)snprintf(text, cap,
+			       "the %s still answers: use kvmirror cutover "
+			       "%s%s%s, or fail over with --force",
+			       st->order.back ? "target" : "source",
+			       LONG_ROUTE_WORD(st->name), back,
+			       suggest_switch_options());
+	} else {
+		(void)snprintf(
+		    text, cap,
+		    "to make %.300s primary: kvmirror failover %s%s%s%s",
+		    primary, LONG_ROUTE_WORD(st->name), back,
+		    st->order.force ? " --force" : "",
+		    suggest_switch_options());
+	}
+}
+
 /* What a person does after a failover, a rejoin or --forget. */
 static void next_of_failover(struct agent *a, const struct cutover_status *st,
 			     const char *primary, char *text, size_t cap)
 {
-	const char *back = st->order.back ? " --back" : "";
-
 	if (st->order.kind == CUTOVER_FORGET && st->end == CUTOVER_LOOKED) {
 		(void)snprintf(text, cap,
 			       "to make the source primary: kvmirror cutover "
@@ -94,45 +137,8 @@ static void next_of_failover(struct agent *a, const struct cutover_status *st,
 		    st->still_cut ? "; remove `cut: yes` from its configuration"
 				  : "",
 		    st->lacks_notice ? NO_NOTICE : "");
-	} else if (st->end == CUTOVER_LOOKED &&
-		   st->order.kind == CUTOVER_REJOIN) {
-		(void)snprintf(text, cap,
-			       "to rejoin: kvmirror failover %s --rejoin%s%s",
-			       LONG_ROUTE_WORD(st->name),
-			       st->order.force ? " --force" : "",
-			       suggest_switch_options());
-	} else if (st->end == CUTOVER_LOOKED && st->damage[0] != '\0') {
-		(void)snprintf(text, cap,
-			       "the %s %.300s; to make it primary anyway: "
-			       "kvmirror failover %s%s --force%s",
-			       st->order.back ? "source" : "target", st->damage,
-			       LONG_ROUTE_WORD(st->name), back,
-			       suggest_switch_options());
-	} else if (st->end == CUTOVER_LOOKED && st->needs_force &&
-		   !st->old_answers) {
-		(void)snprintf(
-		    text, cap,
-		    "the %s still answers, so a failover needs --force: %s",
-		    st->order.back ? "target" : "source", st->old_refusal);
-	} else if (st->end == CUTOVER_LOOKED && st->needs_force &&
-		   is_at_shared_target(a, st)) {
-		(void)snprintf(
-		    text, cap,
-		    "the source still answers, so a failover needs --force");
-	} else if (st->end == CUTOVER_LOOKED && st->needs_force) {
-		(void)snprintf(text, cap,
-			       "the %s still answers: use kvmirror cutover "
-			       "%s%s%s, or fail over with --force",
-			       st->order.back ? "target" : "source",
-			       LONG_ROUTE_WORD(st->name), back,
-			       suggest_switch_options());
 	} else if (st->end == CUTOVER_LOOKED) {
-		(void)snprintf(
-		    text, cap,
-		    "to make %.300s primary: kvmirror failover %s%s%s%s",
-		    primary, LONG_ROUTE_WORD(st->name), back,
-		    st->order.force ? " --force" : "",
-		    suggest_switch_options());
+		next_of_dry_run(a, st, primary, text, cap);
 	} else if (st->order.kind == CUTOVER_FAILOVER) {
 		char *ways = advice_line_after_failover(a, st, cap / 2);
 
