@@ -779,8 +779,9 @@ struct store_change {
 	/* The key is bound to a lease or session, whoever owns it. Unlike
 	 * `leased`, this is set regardless of the flags of store_open. */
 	bool any_lease;
-	/* With an inferred DELETE, from a store that can be restored while the
-	 * watch runs: no other key shows that the history went on. */
+	/* Only from a store that can be restored while the watch runs: the key
+	 * went missing, and no other key shows that the history went on. With a
+	 * put, it has been created again since. */
 	bool unwitnessed;
 };
 

@@ -135,8 +135,8 @@ static void recover_item(struct route *r, struct batch *b, size_t i)
 	it->why = recover_why(r, it, settled);
 	/* The intent is saved before the value is. During a reconcile, it may
 	 * be that of an inferred delete from any source. */
-	it->may_be_lost =
-	    delete_is_inferred(it->why) || r->load.cp.hold.reconciling != 0;
+	it->may_be_lost = delete_is_inferred(it->why) ||
+			  (in.is_delete && r->load.cp.hold.reconciling != 0);
 	it->source_index = in.source_index;
 	it->hash = in.hash;
 	it->row = r->load.rows[i];

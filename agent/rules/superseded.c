@@ -130,8 +130,7 @@ enum save_need superseded_save_need(struct superseded_route route,
 				    bool may_be_lost)
 {
 	if (superseded(route, in, out)) {
-		return may_be_lost && !in->source.present ? SAVE_ROUTINE
-							  : SAVE_NOT;
+		return may_be_lost ? SAVE_ROUTINE : SAVE_NOT;
 	}
 	if (is_merely_doubted(route, in, out) || is_ended_lease(in)) {
 		return SAVE_ROUTINE;

@@ -40,8 +40,8 @@ enum save_need {
 	SAVE_REQUIRED
 };
 
-/* For the same keys as superseded(). `may_be_lost`: if the source lacks the
- * key, a restore may have removed it. */
+/* For the same keys as superseded(). `may_be_lost`: a restore may have removed
+ * the key from the source, even if it exists again. */
 enum save_need superseded_save_need(struct superseded_route route,
 				    const struct reconcile_in *in,
 				    const struct reconcile_out *out,

@@ -85,8 +85,12 @@ static void fill_item(struct follow *f, const struct store_change *c,
 	it->refused = gone ? NULL : mapped->refused;
 	it->cause = mapped->cause;
 	it->why = delete_why_of(f->env, gone, c->inferred, c->leased);
-	it->may_be_lost = delete_is_inferred(it->why) &&
-			  (c->unwitnessed || is_from_gap(f, c));
+	/* A later change of the key replaces the same value at the target, so
+	 * it does not clear the flag. */
+	if (c->unwitnessed ||
+	    (delete_is_inferred(it->why) && is_from_gap(f, c))) {
+		it->may_be_lost = true;
+	}
 }
 
 /* Reports the change to the owner. Under `leases: skip`, deletes are only

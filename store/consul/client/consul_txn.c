@@ -269,6 +269,8 @@ static void read_entry(struct parse *p, const json_t *j, struct txn_entry *e)
 	e->flags = flags_of(p, json_object_get(j, "Flags"));
 	e->index =
 	    (uint64_t)json_integer_value(json_object_get(j, "ModifyIndex"));
+	e->created =
+	    (uint64_t)json_integer_value(json_object_get(j, "CreateIndex"));
 	e->was_locked = json_integer_value(json_object_get(j, "LockIndex")) > 0;
 	if (e->index == 0 || e->index >= TXN_NO_INDEX) {
 		broken(p, "has an entry without its index");

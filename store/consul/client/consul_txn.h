@@ -47,6 +47,7 @@ struct txn_entry {
 	struct slice value;
 	uint64_t flags;
 	uint64_t index;	      /* ModifyIndex */
+	uint64_t created;     /* CreateIndex */
 	struct slice session; /* that holds the key; empty: none */
 	bool was_locked;      /* a session has held it at some time */
 };

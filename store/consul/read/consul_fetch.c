@@ -354,6 +354,7 @@ void fetch_take(struct consul *c, struct consul_item *it,
 	it->index = e->index;
 	it->session = e->session;
 	it->was_locked = e->was_locked;
+	it->created = e->created;
 	it->flags = e->flags;
 	it->value = e->value;
 	c->pair_size = c->pair_size - c->pair_size / 8 + (e->value.n + 8) / 8;

@@ -64,6 +64,7 @@ struct consul_item {
 	bool own;    /* that session is the store's own lease */
 	/* Set by get: see txn_entry. */
 	bool was_locked;
+	uint64_t created;
 };
 
 struct fetch;

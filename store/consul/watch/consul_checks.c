@@ -209,6 +209,7 @@ static bool take_listed(struct consul_watch *cw, const struct consul_item *it)
 {
 	struct consul_name *name = &cw->fresh.names[it->pos];
 	bool made = (cw->todo[it->pos] & TODO_CREATED) != 0;
+	uint64_t existed_at = name->index != 0 ? name->index : cw->found_to;
 	const char *lost;
 	uint64_t at;
 	bool changed;
@@ -261,10 +262,14 @@ static bool take_listed(struct consul_watch *cw, const struct consul_item *it)
 		cw->unsure = true;
 		at = cw->round_index;
 	}
-	if (at > cw->found_to && !add_row(cw, at, it->pos, ROW_PUT)) {
+	if (at <= cw->found_to) {
+		return true;
+	}
+	if (!add_row(cw, at, it->pos, ROW_PUT)) {
 		watch_fail_memory(cw);
 		return false;
 	}
+	cw->plan[cw->plan_n - 1].existed_at = made ? 0 : existed_at;
 	return true;
 }
 

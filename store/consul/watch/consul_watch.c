@@ -223,12 +223,20 @@ static void hand_progress(struct consul_watch *cw, bool init, bool relisted)
 	hand_out(cw, b);
 }
 
-/* A key of unknown index has none: that is 0, or NAME_HIDDEN. */
-static bool has_witness(const struct consul_watch *cw, const struct plan_row *r)
+/* Did the key go missing in a way that a restore could explain? */
+static bool is_unwitnessed(const struct consul_watch *cw,
+			   const struct plan_row *r,
+			   const struct consul_item *it)
 {
-	uint64_t index = cw->gone.names[r->pos].index;
+	bool is_recreated = it != NULL && it->created > r->existed_at;
 
-	return index != 0 && index <= cw->witness;
+	if (r->kind == ROW_GONE) {
+		uint64_t index = cw->gone.names[r->pos].index;
+
+		/* An unknown index, 0 or NAME_HIDDEN, has no witness. */
+		return index == 0 || index > cw->witness;
+	}
+	return is_recreated && r->existed_at > cw->witness;
 }
 
 /* Adds a row of the plan to the batch. `it`: the item with a put's value; NULL
@@ -251,7 +259,7 @@ static struct store_change *add_change(struct consul_watch *cw, size_t *cap,
 	}
 	ch->action = r->kind == ROW_GONE ? STORE_DELETE : STORE_SET;
 	ch->inferred = r->kind == ROW_GONE;
-	ch->unwitnessed = ch->inferred && !has_witness(cw, r);
+	ch->unwitnessed = is_unwitnessed(cw, r, it);
 	ch->unreadable =
 	    r->kind == ROW_HIDDEN || (it != NULL && it->state == ITEM_HIDDEN);
 	ch->index = r->index;

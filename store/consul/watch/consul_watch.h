@@ -23,14 +23,15 @@
  * watch sends nothing, and no request is open.
  *
  * Memory: a watch keeps each name and 24 bytes. During a round it needs twice
- * that, 1 byte for each name and 16 for each change. A round with thousands of
+ * that, 1 byte for each name and 24 for each change. A round with thousands of
  * changes takes 8 bytes more for each name, and some 16 MB of values.
  *
  * Deletes: a key that is missing in a list is reported as deleted only after a
  * consistent transaction has said that it does not exist. A restore looks the
  * same, but it undoes every write after its snapshot. So the key was really
  * deleted if another one, written at the same index or later, is unchanged.
- * Without such a witness, the delete is marked as `unwitnessed`.
+ * Without such a witness, the delete is marked as `unwitnessed`. So is a put
+ * whose CreateIndex shows that the key was missing between two rounds.
  *
  * Hidden keys: a key that the token may not read any more is reported once, as
  * a change to something unreadable. Its index is that of the check, as nobody
@@ -68,6 +69,8 @@ enum row_kind { ROW_PUT, ROW_GONE, ROW_HIDDEN };
 
 struct plan_row {
 	uint64_t index;
+	/* ROW_PUT: an index at which the key had its old value; 0: it is new */
+	uint64_t existed_at;
 	/* position of the name: of a ROW_PUT in `known`, else in `gone` */
 	uint32_t pos;
 	enum row_kind kind;

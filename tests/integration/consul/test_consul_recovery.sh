@@ -15,7 +15,7 @@ cat >run.yaml <<-END
 	  - {name: in, source: "$(consul_uri c /pair)", target: "sqlite:pair.db", rollback: hold}
 END
 # The snapshot meets each of these routes in another situation.
-OTHERS=(revived grown reloaded compared)
+OTHERS=(revived grown reloaded compared small)
 for name in "${OTHERS[@]}"; do
 	echo "  - {name: $name, source: '$(consul_uri c "/$name")', target: 'sqlite:$name.db', rollback: hold}"
 done >>run.yaml
@@ -55,16 +55,23 @@ for change in older=1 'twin=1 other-twin=1' older twin newest=1 newest \
 	change_queue $change
 done
 equal "saved" "/before-beat /before-new /newest" "$(saved_from_queue)"
+
+note "so is a key that is deleted and created again between two rounds"
+for change in 'older=1 twin=1' 'older older=2' beat=3 beat=4 reused=1 'reused reused=2'; do
+	# shellcheck disable=SC2086
+	change_queue $change
+done
+equal "saved" "/before-beat /before-new /newest /reused" "$(saved_from_queue)"
 check "no comparison" conf_shows run '.counters.reconciles == 1 and .health.level == "fine"'
 equal "warnings" 0 "$(grep -c '"warn".*saved' agent.log)"
 
 note "on an ordinary day, a rewrite of the whole tree is copied"
 commit_to_consul {app,pair}/k{1..12}=last-night
 await 30 all_values_are app.db last-night
-commit_to_consul {revived,grown,reloaded,compared}/k{1..12}=last-night
+commit_to_consul {revived,grown,reloaded,compared}/k{1..12}=last-night small/k{1..3}=last-night
 consul_call c GET /v1/snapshot >snapshot
 commit_to_consul {revived,grown,reloaded,compared}/k{1..12}=today revived/early grown/job{1..13}=today
-commit_to_consul {app,pair}/k{1..12}=today
+commit_to_consul {app,pair}/k{1..12}=today small/k{1..3}=today
 await_caught_up app in "${OTHERS[@]}"
 
 note "Consul starts empty, and is refilled"
@@ -119,5 +126,9 @@ check "reconcile" kv_here ctl reconcile compared
 check "resume" kv_here ctl resume compared
 await_caught_up compared
 equal "saved by the comparison" 12 "$(kv_here status compared --list replaced --json | grep -c '"/k')"
+
+note "a route that does not recognize the snapshot still saves the newer values"
+await 30 all_values_are small.db last-night
+equal "saved" 3 "$(kv_here status small --list replaced --json | grep -c '"/k')"
 stop_agent
 echo PASS

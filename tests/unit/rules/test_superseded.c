@@ -190,6 +190,11 @@ static void a_save_is_routine_without_a_finding(void **state KV_UNUSED)
 	k.in.source_history = HISTORY_REPLACED;
 	assert_int_equal(need_of(&k, true), SAVE_REQUIRED);
 
+	set_up(&k); /* the key was created again */
+	k.in.source = (struct reconcile_side){.present = true, .index = 99};
+	assert_int_equal(need_of(&k, false), SAVE_NOT);
+	assert_int_equal(need_of(&k, true), SAVE_ROUTINE);
+
 	set_up(&k);
 	k.in.source_history = HISTORY_DOUBTED;
 	k.out.conflict = true;
