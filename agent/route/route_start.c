@@ -221,10 +221,11 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	f->needs_audit = route_needs_audit(r, f->reconciles);
 	r->restart.why_class = why_class_of(r);
 	r->env.pos.cp.is_settings_pass = why != NULL && is_settings_pass(r);
-	/* Only the watch can recognize a snapshot after a refill. A reconcile
-	 * that may meet it first at least saves what it replaces. */
+	/* The watch has met something that a restore would explain, such as a
+	 * new key with an old index. */
 	if (f->reconciles && !r->env.pos.cp.is_settings_pass &&
-	    snapshot_day_is_on(&r->env)) {
+	    r->trouble.history_lost &&
+	    snapshot_can_arrive_unseen(r->env.source)) {
 		history_note(&r->env, HISTORY_DOUBTED, HISTORY_SAME);
 	}
 	r->restart.reconciles = why != NULL;

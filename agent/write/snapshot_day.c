@@ -21,7 +21,7 @@ static struct snapshot_day *day_of(struct route_env *env)
 			     slice_str(env->conf->name));
 }
 
-static bool is_like_consul(const struct store *source)
+bool snapshot_can_arrive_unseen(const struct store *source)
 {
 	const struct store_caps *caps = store_capabilities(source);
 
@@ -49,19 +49,23 @@ static uint64_t time_left_ms(const struct route_env *env)
 		day = key_table_find(days, slice_str(env->conf->name));
 	}
 	if (day == NULL || day->until_ms == 0 ||
-	    day->findings >= FINDINGS_MAX || !is_like_consul(env->source)) {
+	    day->findings >= FINDINGS_MAX ||
+	    !snapshot_can_arrive_unseen(env->source)) {
 		return 0;
 	}
 	return day->until_ms - KV_MIN(day->until_ms, sched_now(env->sched));
 }
 
-bool snapshot_day_is_on(const struct route_env *env)
+static bool is_on(const struct route_env *env)
 {
 	return time_left_ms(env) > 0;
 }
 
 bool snapshot_day_saves_all(const struct route_env *env)
 {
+	if (env->pos.cp.hold.reconciling != 0) {
+		return is_on(env);
+	}
 	return env->pair.active && time_left_ms(env) > DAY_MS - PAIR_REFILL_MS;
 }
 
@@ -111,7 +115,7 @@ void snapshot_day_judge(struct route_env *env, const struct store_batch *batch,
 	struct snapshot_day *day;
 	struct kv_err cause;
 
-	if (!snapshot_day_is_on(env) || !looks_restored(env, batch, err)) {
+	if (!is_on(env) || !looks_restored(env, batch, err)) {
 		return;
 	}
 	day = day_of(env);

@@ -10,12 +10,14 @@
 
 #include "agent/context/env.h"
 
+/* Can this store be restored without interrupting a watch, as Consul can? */
+bool snapshot_can_arrive_unseen(const struct store *source);
+
 /* Call this when a reconcile has ended, before the history is reset. */
 void snapshot_day_reconciled(struct route_env *env);
-bool snapshot_day_is_on(const struct route_env *env);
-/* A pair refills by itself, so the snapshot may arrive in the middle of that,
- * when no round of the watch shows it. In those minutes, every replaced value
- * gets a routine save. */
+/* Does every replaced value get a routine save? It does whenever the snapshot
+ * could arrive without a round of the watch showing it: during a reconcile, and
+ * in the minutes in which a pair refills by itself. */
 bool snapshot_day_saves_all(const struct route_env *env);
 
 /* Judges an answer of the watch: a batch, or NULL and its error. If the source

@@ -12,7 +12,6 @@
 #include "agent/write/apply/open_writes.h"
 #include "agent/write/history.h"
 #include "agent/write/shared.h"
-#include "agent/write/snapshot_day.h"
 #include "store/internal/refused.h"
 
 /* The key needs no write. The item is done, or waits for an earlier write that
@@ -98,9 +97,6 @@ static enum save_need save_need_of(const struct route_env *env,
 	 * At a shared target, another route may have left that value behind. */
 	if (shared_is(env) && it->tries.earlier == WRITES_ANSWERED) {
 		in.n_intents = 0;
-	}
-	if (snapshot_day_saves_all(env)) {
-		in.source_history = KV_MAX(in.source_history, HISTORY_DOUBTED);
 	}
 	need = decide_save_need(env, &in, out, it->may_be_lost);
 	/* Its row is stale like that of a held delete, but there was no hold.

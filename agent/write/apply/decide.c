@@ -5,6 +5,7 @@
 #include "agent/rules/coverage.h"
 #include "agent/write/ends/ends.h"
 #include "agent/write/replaced/replaced.h"
+#include "agent/write/snapshot_day.h"
 
 static struct reconcile_side side_of(const struct store_pair *pair, uint64_t at)
 {
@@ -172,7 +173,8 @@ enum save_need decide_save_need(const struct route_env *env,
 	    !replaced_is_on(env->disk.replaced)) {
 		return SAVE_NOT;
 	}
-	return superseded_save_need(env_superseded(env), in, out, may_be_lost);
+	return superseded_save_need(env_superseded(env), in, out,
+				    may_be_lost || snapshot_day_saves_all(env));
 }
 
 /* A put may change only the attributes or the lease, and a directory has no

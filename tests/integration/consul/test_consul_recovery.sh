@@ -15,10 +15,18 @@ cat >run.yaml <<-END
 	  - {name: in, source: "$(consul_uri c /pair)", target: "sqlite:pair.db", rollback: hold}
 END
 # The snapshot meets each of these routes in another situation.
-OTHERS=(revived grown reloaded compared small)
+OTHERS=(revived grown reloaded compared edited small)
 for name in "${OTHERS[@]}"; do
 	echo "  - {name: $name, source: '$(consul_uri c "/$name")', target: 'sqlite:$name.db', rollback: hold}"
 done >>run.yaml
+# A second agent starts after the refill. Like a restarted one, it does not know of it.
+mkdir second
+cat >second/run.yaml <<-END
+	state: run.db
+	routes:
+	  - {name: revived, source: "$(consul_uri c /revived)", target: "sqlite:revived.db"}
+	  - {name: grown, source: "$(consul_uri c /grown)", target: "sqlite:grown.db"}
+END
 
 # commit_to_consul KEY=VALUE...: one transaction. A bare KEY is deleted.
 commit_to_consul() {
@@ -38,9 +46,10 @@ saved_from_queue() { kv_here status queue --list replaced --json | jq -r .key | 
 # all_values_are FILE VALUE
 all_values_are() { [ "$(sqlite3 "$1" 'SELECT DISTINCT CAST(value AS TEXT) FROM kv')" = "$2" ]; }
 pair_has_in_consul() { [ "$(consul_call c GET '/v1/kv/pair/k12?raw')" = "$1" ]; }
+count_saved_settings() { kv_here status "$1" --list replaced --json | grep -c '"/k'; }
 count_suspected() { grep -c "\"route\":\"$1\".*snapshot was probably restored" agent.log; }
 
-commit_to_consul revived/early=1
+commit_to_consul revived/early=last-night
 # The snapshot's other indexes must be above those of a young cluster.
 curl -sS -X PUT -d v "http://$(consul_host c)/v1/kv/filler[1-300]" >/dev/null
 commit_to_consul queue/setting=1 {app,pair}/k{1..12}=first
@@ -68,9 +77,10 @@ equal "warnings" 0 "$(grep -c '"warn".*saved' agent.log)"
 note "on an ordinary day, a rewrite of the whole tree is copied"
 commit_to_consul {app,pair}/k{1..12}=last-night
 await 30 all_values_are app.db last-night
-commit_to_consul {revived,grown,reloaded,compared}/k{1..12}=last-night small/k{1..3}=last-night
+commit_to_consul {revived,grown,reloaded,compared,edited}/k{1..12}=last-night small/k{1..3}=last-night
 consul_call c GET /v1/snapshot >snapshot
-commit_to_consul {revived,grown,reloaded,compared}/k{1..12}=today revived/early grown/job{1..13}=today
+commit_to_consul {revived,grown,reloaded,compared,edited}/k{1..12}=today
+commit_to_consul revived/early grown/job{1..13}=today
 commit_to_consul {app,pair}/k{1..12}=today small/k{1..3}=today
 await_caught_up app in "${OTHERS[@]}"
 
@@ -111,8 +121,14 @@ put_key sqlite:reloaded.db /k1 today
 
 note "then the snapshot is restored"
 await_caught_up "${OTHERS[@]}"
-check "pause" kv_here ctl pause compared
-await 30 release_phase_is compared PAUSED
+for name in compared edited; do
+	check "pause" kv_here ctl pause $name
+	await 30 release_phase_is $name PAUSED
+done
+cd second || exit 1
+agent_start second run -c run.yaml
+await_caught_up revived grown
+cd "$T" || exit 1
 check "restore" curl -fsS -T snapshot "http://$(consul_host c)/v1/snapshot"
 await 30 release_phase_is app HELD
 check "the standby" all_values_are app.db noon
@@ -125,10 +141,22 @@ done
 check "reconcile" kv_here ctl reconcile compared
 check "resume" kv_here ctl resume compared
 await_caught_up compared
-equal "saved by the comparison" 12 "$(kv_here status compared --list replaced --json | grep -c '"/k')"
+equal "saved by the comparison" 12 "$(count_saved_settings compared)"
+sed -i 's|name: edited,|& exclude: [/other],|' run.yaml
+check "reload" kv_here ctl reload
+check "resume" kv_here ctl resume edited
+await_caught_up edited
+equal "saved after an edit" 12 "$(count_saved_settings edited)"
 
 note "a route that does not recognize the snapshot still saves the newer values"
 await 30 all_values_are small.db last-night
-equal "saved" 3 "$(kv_here status small --list replaced --json | grep -c '"/k')"
+equal "saved" 3 "$(count_saved_settings small)"
+cd second || exit 1
+for name in revived grown; do
+	await 30 all_values_are $name.db last-night
+	await_caught_up $name
+	equal "saved by the second agent's $name" 12 "$(count_saved_settings $name)"
+done
+check "stop" proc_stop second
 stop_agent
 echo PASS
