@@ -182,6 +182,8 @@ void route_count_decision(struct route *r, const struct seed_decision *d)
 	const struct reconcile_in *in = d->in;
 	bool differs = in->target.present &&
 		       !kv_hash_eq(&in->source.hash, &in->target.hash);
+	bool is_missing =
+	    !in->source.present && in->obstacle != OBSTACLE_SKIPPED;
 
 	if (d->out->verdict == RECONCILE_PUT && differs) {
 		r->scan.overwrites++;
@@ -193,8 +195,7 @@ void route_count_decision(struct route *r, const struct seed_decision *d)
 	r->scan.destroys_data |= !is_transient(in);
 	if (in->target.present &&
 	    superseded_save_need(env_superseded(&r->env), in, d->out,
-				 in->obstacle != OBSTACLE_SKIPPED) !=
-		SAVE_NOT) {
+				 is_missing) != SAVE_NOT) {
 		r->scan.rescues++;
 	}
 }
