@@ -33,6 +33,14 @@ sources() {
 	} | sort)
 }
 
+# A list, because a source tarball has no history that says which files are old.
+UNLINTED=tests/gates/unlinted.txt
+
+# without_unlinted ROOT < paths
+without_unlinted() {
+	grep -vxFf "$1/$UNLINTED"
+}
+
 # A file's text without its comments.
 without_comments() {
 	${CC:-cc} -fpreprocessed -dD -E -P -x c "$1" 2>/dev/null

@@ -140,6 +140,7 @@ needs_of() {
 	gates/clarity | gates/examples) apt python3 ;;
 	gates/knots) echo asan:kvmirror apt:python3 ;;
 	gates/format) apt clang-format ;;
+	gates/scripts) apt shellcheck pyflakes3 mypy ;;
 	gates/tidy)
 		echo asan:kv_etcd_proto
 		apt clang clang-tidy

@@ -12,7 +12,7 @@ set(BASIC_TESTS
   "pairs/etcd-to-etcd/crash"
   "integration/test_(migration|readme)")
 set(BASIC_EXCEPT
-  "gates/tidy"
+  "gates/(tidy|scripts)"
   "unit/test_(state_crash|state_damage|sqlite_history)"
   "simulation/stories-ha_(cost|team|pause)")
 

@@ -14,7 +14,7 @@ import time
 import zlib
 
 from stores import STORES, changed
-from table import ALL, ANEW, EDITS, KEPT, OTHER_DATA, RECOGNIZED
+from table import ALL, ANEW, EDITS, KEPT, OTHER_DATA
 
 BEFORE, AFTER = 0, 1
 FIRST_KEYS = {"still": "1", "beat": "1", "gone": "1", "other-beat": "1", "other-gone": "1"}
