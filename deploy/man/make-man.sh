@@ -48,6 +48,7 @@ kvmirror.yaml \- the configuration file of kvmirror run
 MAN
 	part settings.md 'The configuration file|Example|Settings of a route|Durations'
 	part http-api.md 'admin and health'
+	part security.md 'Listeners'
 	part ../man/kvmirror.yaml.md 'Syntax and limits|Effects of settings'
 	cat <<'MAN'
 .SH SEE ALSO
