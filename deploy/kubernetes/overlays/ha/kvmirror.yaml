@@ -10,5 +10,5 @@ routes:
     rollback: hold
     verify: {every: 24h}
     # Copied locks would never expire after a failover. With skip, a cutover does
-    # not wait for lock holders, and a Consul key has no copy while it is locked.
+    # not wait for lock holders.
     leases: skip
