@@ -24,6 +24,7 @@
 #   lost.yaml, lost.db, wiped.db, standby.db, *-lost-replaced.sqlite
 #                         since 397507f1: a route that holds the deletes of a wiped
 #                         source, and has replaced one of the lost values
+#   interfaces.txt        since 30940098: see make_interfaces.sh
 #   codes, answers.json   what the commands of cases.bash said
 . "$(dirname "$0")/../fixtures/lib.sh"
 . "$(dirname "$0")/cases.bash"
