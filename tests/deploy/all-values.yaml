@@ -21,3 +21,13 @@ affinity:
 priorityClassName: system-cluster-critical
 tolerations: [{key: dedicated, operator: Exists}]
 resources: {requests: {cpu: 200m}, limits: {memory: 1Gi}}
+serviceAccount: {create: true, annotations: {example.org/role: mirror}}
+prometheusRule: {enabled: true, labels: {release: prometheus}}
+topologySpreadConstraints:
+  - {topologyKey: zone, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway}
+  - {topologyKey: rack, maxSkew: 2, whenUnsatisfiable: DoNotSchedule, labelSelector: {matchLabels: {c: d}}}
+initContainers:
+  - name: fetch
+    image: example.org/fetch:1
+    resources: {requests: {cpu: 10m, memory: 16Mi}, limits: {memory: 16Mi}}
+    securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}

@@ -7,6 +7,7 @@ manifests.py alike FILE FILE     where the pods of two Deployments differ, but f
 manifests.py config FILE         kvmirror.yaml of the ConfigMap among the documents
 manifests.py member FILE NAME    a member of the Deployment's pod or container, as JSON
 manifests.py setting FILE NAME   a top-level setting of that kvmirror.yaml, as JSON
+manifests.py json FILE           each document as JSON
 """
 import json
 import re
@@ -156,7 +157,7 @@ def rules(document, documents):
     yield from pod_rules(pod)
     for agent in of_kind(documents, "Deployment") if kind == "Pod" else []:
         yield "is not taken for the agent", not selects(agent["spec"]["selector"], document)
-        for key in ("imagePullSecrets", "nodeSelector", "tolerations"):
+        for key in ("imagePullSecrets", "nodeSelector", "tolerations", "initContainers"):
             yield f"has the agent's {key}", pod.get(key) == agent["spec"]["template"]["spec"].get(key)
         yield "needs no claim", not any("persistentVolumeClaim" in v for v in pod["volumes"])
     for container in pod["containers"] + (pod.get("initContainers") or []):
@@ -222,10 +223,17 @@ def setting(name: str, key: str) -> int:
     return 0
 
 
+def as_json(name: str) -> int:
+    for document in read(name):
+        print(json.dumps(document, sort_keys=True))
+    return 0
+
+
 def main(command, *arguments):
     if command == "policy":
         return policy(arguments)
-    return {"alike": alike, "config": config, "member": member, "setting": setting}[command](*arguments)
+    return {"alike": alike, "config": config, "member": member, "setting": setting,
+            "json": as_json}[command](*arguments)
 
 
 if __name__ == "__main__":

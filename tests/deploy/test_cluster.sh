@@ -56,17 +56,20 @@ agent_pid() { pgrep -fx 'kvmirror run .*'; }
 
 step "the API server accepts every document, with no warning from Pod Security"
 check "the PodMonitor type" kubectl create -f "$WORLD_DIR/podmonitor-crd.yaml"
+check "the PrometheusRule type" kubectl create -f "$WORLD_DIR/prometheusrule-crd.yaml"
 check "the namespace" kubectl apply -f "$OVERLAYS/production/namespace.yaml"
 check "warnings" kubectl label namespace kvmirror pod-security.kubernetes.io/warn=restricted
-await 30 kubectl get podmonitors
+await 30 kubectl get podmonitors,prometheusrules
 await 30 kubectl -n kvmirror get serviceaccount default
 typed "kubectl config set-context"
-accepted() { kubectl create --dry-run=server --validate=strict --warnings-as-errors -f "$1"; }
+accepted() { kubectl apply --server-side --dry-run=server --validate=strict --warnings-as-errors -f "$1"; }
 shown mirror.yaml >"$TREE/mirror.yaml"
 for overlay in "$OVERLAYS"/*; do
 	kubectl kustomize "$overlay" | sed 's/^  name: kvmirror$/  name: dry-run/' >"$T/all.yaml"
 	check "${overlay##*/}" accepted "$T/all.yaml"
 done
+# Even in a dry run, a pod needs its account.
+check "an account" kubectl create serviceaccount kv-kvmirror
 for n in 1 2; do
 	helm template kv "$CHART" -f "$TREE/mirror.yaml" -f "$WORLD_DIR/all-values.yaml" \
 		--set replicas="$n" >"$T/all.yaml"
@@ -76,6 +79,7 @@ for fault in s/readOnlyRootFilesystem/readOnlyRootFileSystem/ 's/replicas: /&x/'
 	s/podMetricsEndpoints/endpoints/ 's/runAsNonRoot: true/runAsNonRoot: false/'; do
 	refuse "the chart after '$fault'" 1 accepted <(sed "$fault" "$T/all.yaml")
 done
+check "delete the account" kubectl delete serviceaccount kv-kvmirror
 
 step "kustomize: a first copy within the memory limit"
 check "make a file" "$KVMIRROR_RELEASE" store put "sqlite:$T/keys.db" /first 1
@@ -182,16 +186,22 @@ step "Helm refuses a typo, before an install and before an upgrade"
 cluster_volume two n2
 sed 's/^replicas: 2//; s/^      target: .*/&\n      exlude: [x]/' "$TREE/mirror.yaml" >"$T/typo.yaml"
 refuses_typo() { # refuses_typo install|upgrade RELEASE
-	refuse "$1 with a typo" 1 helm "$@" "$CHART" -f "$T/typo.yaml"
+	refuse "$1 with a typo" 1 helm "$@" "$CHART" -f "$T/typo.yaml" --set serviceAccount.create=true
 	kubectl logs "$2-kvmirror-check-new" | grep -q exlude || fail "the check does not name the typo"
 	! kubectl get configmap "$2-kvmirror" -o yaml 2>&1 | grep -q exlude || fail "the typo was applied"
 }
 refuses_typo install typo
 refuse "a Deployment with the typo" 1 kubectl get deploy/typo-kvmirror
 ONE=(mirror "$CHART" -f "$TREE/mirror.yaml" --wait --set replicas=1)
-check "one pod" helm install "${ONE[@]}" --set config.ha=null
+check "one pod with a new account" helm install "${ONE[@]}" --set config.ha=null,serviceAccount.create=true
+equal "the pod's account" mirror-kvmirror "$(pod mirror-kvmirror .spec.serviceAccountName)"
+account_uid() { kubectl get serviceaccount mirror-kvmirror -o 'jsonpath={.metadata.uid}'; }
+uid=$(account_uid)
 expect_mirrored /settings/key one
 refuses_typo upgrade mirror
+equal "the check's account, once it exists" mirror-kvmirror \
+	"$(kubectl get pod mirror-kvmirror-check-new -o 'jsonpath={.spec.serviceAccountName}')"
+equal "the account after the hooks of an upgrade" "$uid" "$(account_uid)"
 
 step "each Deployment selects only its own pods"
 for name in kvmirror mirror-kvmirror; do
@@ -205,8 +215,9 @@ step "helm test finds a mistake in the ConfigMap, and the state outlives the rel
 check "a mistake" kubectl patch configmap mirror-kvmirror -p '{"data": {"kvmirror.yaml": "frob: 1"}}'
 refuse "helm test" 1 helm test mirror
 uninstall
+equal "accounts that are left" serviceaccount/default "$(kubectl get serviceaccounts -o name)"
 check "delete meanwhile" etcdctl_at "$A" del /settings/key
-check "one pod again" helm install "${ONE[@]}" --set config.ha=null
+check "one pod again" helm install "${ONE[@]}" --set config.ha=null,serviceAccount.create=true
 await 60 value_at_b_is /settings/key ''
 
 step "what kubectl delete -k takes"
@@ -225,7 +236,7 @@ step "from one pod to two, in the manual's steps"
 for key in /{app,settings}/owned-{1,2,3}; do expect_mirrored "$key" yes; done
 refuse "both steps at once" 1 helm upgrade "${ONE[@]}" --set replicas=2
 grep -q 'first add it' "$T/check.out" || fail "another error: $(cat "$T/check.out")"
-check "ha on" helm upgrade "${ONE[@]}"
+check "ha on" helm upgrade "${ONE[@]}" --set serviceAccount.create=true
 echo 'ha: {ttl: 15s}' >>"$OVERLAYS/production/kvmirror.yaml"
 cp "$OVERLAYS/production/kvmirror.yaml" "$OVERLAYS/ha/"
 typed "kubectl exec -i deploy/kvmirror"
@@ -235,6 +246,8 @@ for name in kvmirror mirror-kvmirror; do
 done
 typed "kubectl apply -k deploy/kubernetes/overlays/ha"
 typed "helm upgrade"
+equal "the account after an upgrade without one" '' \
+	"$(kubectl get deploy/mirror-kvmirror -o 'jsonpath={.spec.template.spec.serviceAccountName}')"
 refuse "both steps back at once" 1 helm upgrade "${ONE[@]}" --set config.ha=null
 rolled_out kvmirror
 await 30 is_on_both_nodes kvmirror

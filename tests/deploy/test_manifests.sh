@@ -29,6 +29,9 @@ check "configure as the Dockerfile does" cmake -S "$TREE" -B "$T/build" "${defin
 check "the program's revision" grep -q "KVMIRROR_REVISION=[^ ]*$commit" \
 	"$T/build/compile_commands.json"
 
+check "copy the alerts" "$TREE/deploy/helm/copy-rules.sh"
+check "deploy/helm/copy-rules.sh has been run" diff -r "$DEPLOY/helm" "$TREE/deploy/helm"
+
 # Every copy of the version is the program's.
 equal "the program's version" "kvmirror $VERSION" "$("$KVMIRROR" version)"
 check "copy the version" "$TREE/deploy/copy-version.sh"
@@ -94,6 +97,7 @@ if ! tools=$("$(dirname "$0")/get-kubernetes.sh" --path 2>&1); then
 	exit 0
 fi
 PATH=$tools:$PATH
+need jq
 for overlay in "$DEPLOY"/kubernetes/overlays/*/; do
 	name=$(basename "$overlay")
 	check "kustomize of $name" kubectl kustomize "$overlay" -o "$T/$name.yaml"
@@ -156,7 +160,8 @@ grep -q ' kubectl -n mirrors port-forward deploy/kv-kvmirror 24081$' "$T/check.o
 	fail "the notes do not lead to the page: $(cat "$T/check.out")"
 # `helm upgrade --reuse-values` of an earlier release has none of the newer values.
 check "without the newer values" helm template kv "$CHART" -f "$T/small.values" \
-	--set replicas=null,checkHook=null,networkPolicy=null
+	--set replicas=null,checkHook=null,networkPolicy=null,serviceAccount=null,prometheusRule=null \
+	--set image.digest=null,initContainers=null,topologySpreadConstraints=null
 for row in 0.5.0=0.0.0.0 v0.4.0-2=0.0.0.0 '0.50.0=[::]' 'latest=[::]'; do
 	helm template kv "$CHART" -f "$T/small.values" --set "image.tag=${row%=*}" >"$T/set.yaml"
 	check "the address for the image ${row%=*}" grep -qF "\"${row#*=}:24080\"" "$T/set.yaml"
@@ -166,6 +171,49 @@ equal "hooks" "pre-install,pre-upgrade test" "$(hooks -f "$T/small.values")"
 equal "hooks that need a Secret which does not exist yet" "post-install,pre-upgrade test" \
 	"$(hooks -f "$T/small.values" --set existingSecret=later)"
 equal "hooks when turned off" test "$(hooks -f "$T/small.values" --set checkHook=false)"
+
+# rendered FILTER OPTION...: what jq makes of the chart's documents, sorted and on one line.
+rendered() {
+	helm template kv "$CHART" -f "$T/small.values" "${@:2}" | manifests json /dev/stdin |
+		jq -cr "$1" | LC_ALL=C sort | paste -sd' '
+}
+POD_SPECS='(.spec.template // .).spec | select(.containers)'
+equal "the default documents" "ConfigMap ConfigMap Deployment PersistentVolumeClaim Pod Pod" "$(rendered .kind)"
+# Each row has values, the accounts of the three pods, and the hooks of the check.
+while IFS='|' read -r values accounts hook; do
+	equal "accounts with $values" "$accounts" "$(rendered "$POD_SPECS.serviceAccountName" --set "$values")"
+	equal "hooks with $values" "$hook test" "$(hooks -f "$T/small.values" --set "$values")"
+done <<-'END'
+	serviceAccount.name=own|own own own|post-install,pre-upgrade
+	serviceAccount.create=true|kv-kvmirror kv-kvmirror kv-kvmirror-check-new|pre-install,pre-upgrade
+	serviceAccount.create=true,serviceAccount.name=own,initContainers[0].name=a|own own own|post-install,post-upgrade
+	serviceAccount.create=true,serviceAccount.name=own,extraVolumes[0].name=a|own own own|post-install,post-upgrade
+END
+ACCOUNTS='select(.kind == "ServiceAccount").metadata'
+equal "new accounts" "kv-kvmirror kv-kvmirror-check-new" "$(rendered "$ACCOUNTS.name" --set serviceAccount.create=true)"
+equal "new accounts with only a name" '' "$(rendered "$ACCOUNTS.name" --set serviceAccount.name=own)"
+equal "the account's annotations" '{"example.org/role":"mirror"}' "$(rendered "$ACCOUNTS.annotations" -f "$T/large.values")"
+equal "tokens" "true true true" "$(rendered "$POD_SPECS.automountServiceAccountToken" --set serviceAccount.automount=true)"
+equal "init containers" "fetch fetch fetch" "$(rendered "$POD_SPECS.initContainers[].name" -f "$T/large.values")"
+printf -v image 'localhost/kvmirror@sha256:%064d' 7
+equal "images with a digest" "$image $image $image" \
+	"$(rendered "$POD_SPECS.containers[].image" --set "image.tag=v7,image.digest=${image#*@}")"
+for n in 1 2; do
+	equal "the spread of $n replicas" '["rack","d"] ["zone","kv","kvmirror"]' \
+		"$(rendered "$POD_SPECS.topologySpreadConstraints[]? | [.topologyKey, .labelSelector.matchLabels[]]" \
+			-f "$T/large.values" --set "replicas=$n,config.ha=true")"
+done
+RULE='select(.kind == "PrometheusRule")'
+equal "the alerts' label" prometheus "$(rendered "$RULE.metadata.labels.release" -f "$T/large.values")"
+check "package a copy of the chart" helm package "$T/noted" -d "$T"
+equal "the alerts in that package" "$(manifests json "$DEPLOY/prometheus/rules.yml" | jq -c .)" \
+	"$(CHART=$T/kvmirror-$VERSION.tgz rendered "$RULE.spec" --set prometheusRule.enabled=true)"
+for value in image.digest=sha256:7 serviceAccount.{creat=true,name=Own,annotations.a=1} \
+	prometheusRule.enable=true 'initContainers[0].image=a' 'topologySpreadConstraints[0].maxSkew=1'; do
+	refuse "$value" 1 helm template kv "$CHART" -f "$T/small.values" --set "$value"
+	grep -q "at '/${value%%[.[]*}" "$T/check.out" || fail "the error does not name $value"
+done
+
 # What holds for the pod of kustomize in test_cluster.sh holds for that of the chart.
 check "chart and kustomize make the same pod" manifests alike "$T/small.yaml" "$T/production.yaml"
 check "also with two replicas" manifests alike "$T/two.yaml" "$T/ha.yaml"

@@ -9,8 +9,7 @@ config:
   #    target: etcd://etcd-b:2379/app?user=mirror&password=file:/run/secrets/kvmirror/etcd
   #    rollback: hold
   #    verify: {every: 24h}
-  #    # Copied locks would never expire after a failover. With skip, a cutover does
-  #    # not wait for lock holders, and a Consul key has no copy while it is locked.
+  #    # Copied locks would never expire after a failover. See deploy/docs/leases.md.
   #    leases: skip
 
 # We recommend 2, which needs `ha` in the configuration. The pods then run on different
@@ -29,8 +28,16 @@ checkHook: true
 image:
   repository: localhost/kvmirror
   tag: "" # default: the chart's appVersion
+  digest: "" # sha256:..., used instead of the tag
   pullPolicy: IfNotPresent
 imagePullSecrets: []
+
+# kvmirror itself needs no rights in Kubernetes, and no token.
+serviceAccount:
+  create: false
+  name: "" # default: the Deployment's name with `create`, or else the namespace's default
+  annotations: {} # only with `create`
+  automount: false # mount the account's token in the pods
 
 # The claim for the state file of a single replica. `helm uninstall` does not delete it.
 state:
@@ -60,6 +67,12 @@ podMonitor:
   labels: {}
   interval: 15s
 
+# The alerts of deploy/prometheus/rules.yml. They cover all agents that a Prometheus
+# scrapes, so enable them in only one release.
+prometheusRule:
+  enabled: false
+  labels: {}
+
 # Allows only the metrics port in, and only DNS and the stores' ports out.
 networkPolicy:
   enabled: false
@@ -72,10 +85,15 @@ extraVolumes: []
 extraVolumeMounts: []
 # More containers for the agent's pod, such as git-sync: see deploy/docs/git.md.
 extraContainers: []
+# These also run in the pods of `kvmirror check`, so they can fetch passwords.
+initContainers: []
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
 affinity: {}
+# Replaces the rule that spreads several replicas over the nodes. A constraint without
+# a labelSelector gets one for the pods of this release.
+topologySpreadConstraints: []
 priorityClassName: ""
 # Evict the pod 30 s after its node is marked as lost, not after the default 300 s.
 # Recovery takes longer than that: see deploy/docs/kubernetes.md.

@@ -24,7 +24,11 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- end -}}
 
 {{- define "kvmirror.image" -}}
+{{- if .Values.image.digest -}}
+{{ .Values.image.repository }}@{{ .Values.image.digest }}
+{{- else -}}
 {{ .Values.image.repository }}:{{ default .Chart.AppVersion .Values.image.tag }}
+{{- end -}}
 {{- end -}}
 
 {{/* Up to version 0.5, the agent does not start with [::] on a kernel without IPv6. */}}
@@ -37,14 +41,34 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ default (include "kvmirror.fullname" .) .Values.existingConfigMap }}
 {{- end -}}
 
+{{/* The agent's service account. Empty for the namespace's default. */}}
+{{- define "kvmirror.account" -}}
+{{- if (.Values.serviceAccount).name -}}
+{{ .Values.serviceAccount.name }}
+{{- else if (.Values.serviceAccount).create -}}
+{{ include "kvmirror.fullname" . }}
+{{- end -}}
+{{- end -}}
+
+{{/* Not empty if the release has yet to create that account, or to annotate it. */}}
+{{- define "kvmirror.accountPending" -}}
+{{- if (.Values.serviceAccount).create }}
+{{- $found := lookup "v1" "ServiceAccount" .Release.Namespace (include "kvmirror.account" .) }}
+{{- if not $found }}true{{ end }}
+{{- range $key, $value := .Values.serviceAccount.annotations }}
+{{- if ne $value (dig "metadata" "annotations" $key "" $found) }}true{{ end }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
 {{/* The settings that the agent's pod shares with the pods that run `check`. */}}
 {{- define "kvmirror.pod" -}}
-automountServiceAccountToken: false
+automountServiceAccountToken: {{ default false (.Values.serviceAccount).automount }}
 {{- with .Values.podSecurityContext }}
 securityContext:
   {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- range $key := list "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" }}
+{{- range $key := list "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" "initContainers" }}
 {{- with get $.Values $key }}
 {{ dict $key . | toYaml }}
 {{- end }}

@@ -7,18 +7,45 @@ Two pods run `kvmirror check` with the image and the files of the agent:
 The second reads a temporary ConfigMap, because the release's own is not yet written.
 It also needs the files that the configuration names. If those may be installed together
 with this release, by a parent chart for example, an install runs the check afterwards.
+
+Likewise, it gets a temporary service account while the release's own is not yet written.
+But init containers and volumes may fetch passwords with rights that only the real account
+has. With those, the install or upgrade that writes the account runs the check afterwards.
 */}}
+{{- $account := include "kvmirror.account" . }}
 {{- $name := printf "%s-check" (include "kvmirror.fullname" .) }}
-{{- $pods := list (dict "name" $name "hook" "test" "config" (include "kvmirror.configMap" .)) }}
+{{- $pods := list (dict "name" $name "hook" "test" "account" $account "config" (include "kvmirror.configMap" .)) }}
 {{- if ne (toString .Values.checkHook) "false" }}
-{{- $late := or .Values.extraVolumes (contains "\"valueFrom\"" (toJson .Values.extraEnv)) }}
-{{- range $kind, $object := dict "Secret" .Values.existingSecret "ConfigMap" .Values.existingConfigMap }}
+{{- $mayFetch := or .Values.initContainers .Values.extraVolumes }}
+{{- $late := or $mayFetch (contains "\"valueFrom\"" (toJson .Values.extraEnv)) }}
+{{- $existing := dict "Secret" .Values.existingSecret "ConfigMap" .Values.existingConfigMap }}
+{{- if not (.Values.serviceAccount).create }}
+{{- $existing = set $existing "ServiceAccount" $account }}
+{{- end }}
+{{- range $kind, $object := $existing }}
 {{- $late = or $late (and $object (not (lookup "v1" $kind $.Release.Namespace $object))) }}
 {{- end }}
 {{- $hook := printf "%s-install,pre-upgrade" (ternary "pre" "post" (not $late)) }}
 {{- $new := printf "%s-new" $name }}
-{{- $pods = append $pods (dict "name" $new "hook" $hook "config" (default $new .Values.existingConfigMap)) }}
+{{- $pending := include "kvmirror.accountPending" . }}
+{{- if and $pending $mayFetch }}
+{{- $hook = "post-install,post-upgrade" }}
+{{- else if $pending }}
+{{- $account = $new }}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $new }}
+  labels:
+    app.kubernetes.io/component: test
+  annotations:
+    helm.sh/hook: {{ $hook }}
+    helm.sh/hook-weight: "-1"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+{{- end }}
+{{- $pods = append $pods (dict "name" $new "hook" $hook "account" $account "config" (default $new .Values.existingConfigMap)) }}
 {{- if not .Values.existingConfigMap }}
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -49,6 +76,9 @@ metadata:
     helm.sh/hook-output-log-policy: hook-failed
 spec:
   {{- include "kvmirror.pod" $ | nindent 2 }}
+  {{- with .account }}
+  serviceAccountName: {{ quote . }}
+  {{- end }}
   restartPolicy: Never
   {{- with ($.Values.affinity).nodeAffinity }}
   affinity:

@@ -36,12 +36,24 @@ spec:
       {{- end }}
     spec:
       {{- include "kvmirror.pod" . | nindent 6 }}
+      {{- with include "kvmirror.account" . }}
+      serviceAccountName: {{ quote . }}
+      # Kubernetes fills in each of these fields from the other. Unless Helm removes both,
+      # the pods keep asking for an account that a rollback has deleted.
+      serviceAccount: {{ quote . }}
+      {{- end }}
       terminationGracePeriodSeconds: 30
       {{- with .Values.affinity }}
       affinity:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- if $several }}
+      {{- if .Values.topologySpreadConstraints }}
+      {{- $ownPods := dict "matchLabels" (include "kvmirror.selector" . | fromYaml) }}
+      topologySpreadConstraints:
+        {{- range .Values.topologySpreadConstraints }}
+        - {{ ternary . (set (deepCopy .) "labelSelector" $ownPods) (hasKey . "labelSelector") | toJson }}
+        {{- end }}
+      {{- else if $several }}
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
