@@ -3,6 +3,7 @@
 # stands there, moves a tree like Kafka's out of an ensemble of three that wants
 # SASL over TLS. Brokers register and write all the while, and stop when the
 # command says so. On the way home the ensemble loses a member, and gets it back.
+# etcd has TLS and passwords. In both stores, kvmirror has only the page's rights.
 #
 #   brokers --> ensemble --app--> etcd               4. Switch
 #               ensemble <--app-back-- etcd <-- brokers   5. The way back
@@ -36,14 +37,14 @@ start_ensemble() {
 	cat >jaas.conf <<-END
 		Server {
 		  org.apache.zookeeper.server.auth.DigestLoginModule required
-		  user_joe="right";
+		  user_app="right";
 		};
 		Client {
 		  org.apache.zookeeper.server.auth.DigestLoginModule required
-		  username="joe" password="right";
+		  username="app" password="right";
 		};
 	END
-	printf right >joe.password
+	printf right >zk.password
 	"$FIXTURES/make_certs.sh" certs >certs.log 2>&1 || fail "no certificates"
 	cp certs/ca.pem .
 	{ openssl pkcs8 -topk8 -nocrypt -in certs/server.key && cat certs/server.pem; } \
@@ -64,6 +65,13 @@ start_ensemble() {
 		zk_ready "$node"
 	done
 	ZK_PORT[z]=${ZK_PORT[z1]}
+}
+
+# as_zk_admin: runs the commands of the standard input as the administrator.
+as_zk_admin() {
+	{ echo "addauth digest admin:secret" && cat && echo quit; } | zk_client >admin.log 2>&1
+	! grep -E 'Insufficient permission|not valid|does not exist|not found|Failed' admin.log ||
+		fail "ZooKeeper refused a command"
 }
 
 # ---- the brokers -------------------------------------------------------------
@@ -106,12 +114,12 @@ broker_zk() {
 	zk_client <"in$B" >"out$B" 2>&1 &
 	exec 5>"in$B" 6<"out$B"
 	printf '%s\n' "create -e /app/brokers/ids/$B b$B" \
-		"create /app/admin/$B zk sasl:joe:cdrwa,world:anyone:r" >&5
+		"create /app/admin/$B zk sasl:app:cdrwa,world:anyone:r" >&5
 	until [ -e stop ]; do
 		n=$((n + 1))
 		new=/admin/zk$B-$n
 		printf '%s\n' "set /app$(state $n) $B.$n" "get /app$(state $n)" \
-			"create /app$new $B.$n sasl:joe:cdrwa,world:anyone:r" \
+			"create /app$new $B.$n sasl:app:cdrwa,world:anyone:r" \
 			"delete /app/admin/zk$B-$((n - 5))" \
 			"stat /app/admin/zk$B-$((n - 5))" "get /app$new" >&5
 		hears "$B.$n"
@@ -227,13 +235,24 @@ at_etcd() { etcdctl get --prefix /app/ | paste - - | cut -c 5- | grep -v ^/broke
 # ------------------------------------------------------------------------------
 
 start_ensemble
-etcd_start e
+compaction=$(compaction_option "$PAGE") || fail "$PAGE: no auto-compaction"
+etcd_start e --tls "$compaction"
 HERE=$(client_port e)
-play "$PAGE" "1. Inspect the source" 1
-# The line that the page has for such an ensemble.
-login=$(grep -o "SRC='zks:[^\`]*" "$ROOT/$PAGE") || fail "$PAGE: no zks://"
-eval "${login/zk1:2281,zk2:2281,zk3:2281/$(zk_endpoints z)}"
+etcd_auth e
+echo rootpw >root.password
+play_script "$PAGE" "Prepare the servers" 1
+# From here on, etcdctl has the page's settings.
+unset -f etcdctl
+eval "$(grep ^export script.sh)"
+uris=$(block "$PAGE" "1. Inspect the source" 1 sh) || fail "$uris"
+uris=${uris/e1:2379,e2:2379,e3:2379/$(etcd_endpoints e)}
+eval "${uris/zk1:2281,zk2:2281,zk3:2281/$(zk_endpoints z)}"
 fill
+as_zk_admin <<END
+$(block "$PAGE" "Prepare the servers" 1 text)
+setAcl -R /app sasl:app:cdrwa
+setAcl / digest:admin:$(printf admin:secret | openssl sha1 -binary | base64):cdrwa
+END
 brokers zk
 
 note "the walk-through, while they write"
@@ -272,5 +291,26 @@ play_switch "5. Switch back or finish" 2
 note "again, and for good"
 play "$PAGE" "5. Switch back or finish" 3
 at_etcd | same_as_expected "etcd"
+
+note "an old configuration returns, before and after /.kvmirror is removed"
+own_keys_at_etcd() { etcdctl get --prefix /.kvmirror/ --keys-only | grep .; }
+own_keys_at_zk() { "$KVMIRROR" store list "${SRC/\/app/}" /.kvmirror 2>/dev/null | grep .; }
+# old_agent_logs TEXT: an agent without the state file logs this, and changes nothing.
+old_agent_logs() {
+	rm -f app.db* run.log
+	serve run -c app.yaml
+	await 30 grep -q "$1" run.log
+	proc_stop follower
+	at_etcd | same_as_expected "etcd"
+}
+check "etcd records the switch" own_keys_at_etcd
+check "ZooKeeper records the switch" own_keys_at_zk
+check "a change" etcdctl put /app/config/db host=db4
+printf '/config/db\thost=db4\n' >>wrote
+old_agent_logs 'following the primary mark'
+play_script "$PAGE" "6. Remove \`/.kvmirror\`" 1
+as_zk_admin < <(grep -o 'deleteall [^`]*' "$ROOT/$PAGE")
+old_agent_logs 'authentication failed'
+equal "what is left" '' "$(own_keys_at_etcd; own_keys_at_zk)"
 
 echo PASS

@@ -12,6 +12,7 @@
 # manual calls 2379 and 22379, ZK_PORT[z] that of its ZooKeeper. Commands that match
 # FREE, an extended regular expression, may print something else: only their exit code
 # counts. PLAIN, a script for sed -E, masks more of what differs from run to run.
+# A last line "..." in the manual stands for the rest of a command's output.
 
 ROOT=$FIXTURES/../..
 export XDG_STATE_HOME=$T/state
@@ -122,7 +123,17 @@ says() {
 	"${@:2}" >"$T/said"
 	is_said "$1"
 }
-is_said() { [ "$(plain <"$T/said")" = "$(plain <<<"$1")" ]; }
+is_said() {
+	local expected found
+
+	expected=$(plain <<<"$1")
+	found=$(plain <"$T/said")
+	if [[ $expected == *$'\n...' ]]; then
+		[[ $found == "${expected%...}"* && $found != *'(exit '* ]]
+	else
+		[ "$found" = "$expected" ]
+	fi
+}
 
 # type_in COMMAND EXPECTED. What only reads may be asked again: what it waits
 # for may be under way.
@@ -198,6 +209,21 @@ play() {
 	done 3< <(block "$@")
 	type_in "$command" "${expected%$'\n'}"
 }
+
+# save_block FILE PAGE SECTION N KIND: writes a block to FILE, with this test's etcd ports.
+save_block() {
+	block "${@:2}" | sed "s/:22379/:${THERE:-}/g; s/:2379\b/:$HERE/g" >"$1" ||
+		fail "$2 has no block $4 below '$3'"
+}
+
+# play_script PAGE SECTION N: runs an `sh` block in its own shell. No command may fail.
+play_script() {
+	save_block "$T/script.sh" "$@" sh
+	check "$1, '$2'" bash -e "$T/script.sh"
+}
+
+# compaction_option PAGE: the option that the page tells the reader to start etcd with.
+compaction_option() { grep -om 1 -e '--auto-compaction-retention=[0-9a-z]*' "$ROOT/$1"; }
 
 client_port() {
 	local ports

@@ -1,0 +1,95 @@
+#!/usr/bin/env bash
+# test_standby_guide.sh: types "Set up a standby" of deploy/docs/between-datacenters.md
+# on two etcd servers with TLS and passwords. The rehearsal must leave production's
+# keys alone, and the page's rights must be enough to fail over, rejoin and fail back.
+# shellcheck source=tests/fixtures/lib.sh
+. "$(dirname "$0")/../../fixtures/lib.sh"
+# shellcheck source=tests/lib/shell/typed.bash
+. "$(dirname "$0")/../../lib/shell/typed.bash"
+# shellcheck source=tests/lib/shell/monitoring.bash
+. "$(dirname "$0")/../../lib/shell/monitoring.bash"
+need curl jq openssl script
+need_etcd
+need_promtool
+KVMIRROR=$KVMIRROR_RELEASE
+PAGE=deploy/docs/between-datacenters.md
+PLAIN='s/(127\.0\.0\.1):[0-9]+/\1:PORT/g'
+cd "$T" || exit 1
+
+# type_quoted PATTERN [OPTION...]: runs the command in the page's text that matches.
+type_quoted() {
+	local words
+
+	read -r -a words < <(grep -o "\`kvmirror $1\`" "$ROOT/$PAGE" | tr -d '`') ||
+		fail "$PAGE has no command like '$1'"
+	check "the manual" "${words[@]}" "${@:2}"
+}
+
+app_values() { ectl "$1" get --prefix /app/ --print-value-only | paste -sd ' '; }
+app_values_are() { [ "$(app_values "$1")" = "$2" ]; }
+production_with_revisions() { ectl production get --prefix /app/ -w json | jq -c .kvs; }
+
+# Asks the address that Prometheus would scrape.
+scrape_shows() {
+	curl -sf "http://$(grep -o '127[0-9.:]*' prometheus.yml)/metrics" | grep -xF "$1"
+}
+
+note "setting up"
+compaction=$(compaction_option "$PAGE") || fail "$PAGE: no auto-compaction"
+etcd_start production --tls "$compaction"
+etcd_start standby --tls "$compaction"
+HERE=$(client_port production)
+THERE=$(client_port standby)
+for key in a b c; do
+	check "a key" ectl production put "/app/$key" "${key}1"
+done
+etcd_auth production
+etcd_auth standby
+cp certs/ca.pem "$ROOT/deploy/prometheus/rules.yml" .
+echo rootpw >root.password
+
+play_script "$PAGE" "1. Prepare both clusters" 1
+save_block app.yaml "$PAGE" "2. Start the mirror" 1 yaml
+save_block prometheus.yml "$PAGE" "3. Add the alerts" 1 yaml
+free_ports 1
+sed -i "/etcds:/!s/:24080/:${PORTS[0]}/" app.yaml prometheus.yml
+play "$PAGE" "2. Start the mirror" 1 console
+check "Prometheus's configuration" "$PROMTOOL" check config prometheus.yml
+said "rules found"
+await 10 scrape_shows 'kvmirror_route_phase{route="app",phase="following"} 1'
+
+note "a rehearsal, while production changes"
+before=$(production_with_revisions)
+play "$PAGE" "4. Rehearse" 1 console
+check "a test changes a key" ectl standby put /app/a test
+check "a test deletes a key" ectl standby del /app/b
+check "a test creates a key" ectl standby put /app/new test
+await 10 scrape_shows 'kvmirror_route_awaiting_rejoin{route="app"} 1'
+await 10 scrape_shows 'kvmirror_route_old_store_back{route="app"} 1'
+equal "production during the rehearsal" "$before" "$(production_with_revisions)"
+check "production changes" ectl production put /app/c c2
+before=$(production_with_revisions)
+play "$PAGE" "4. Rehearse" 2 console
+equal "production after the rehearsal" "$before" "$(production_with_revisions)"
+equal "the standby" "a1 b1 c2 test" "$(app_values standby)"
+type_quoted 'status .* foreign'
+said /new
+check "cleaning up" ectl standby del /app/new
+
+note "production is lost, and returns"
+etcd_stop production
+type_quoted 'failover .*yaml'
+check "a change" ectl standby put /app/a a2
+check "a delete" ectl standby del /app/b
+etcd_restart production
+type_quoted 'failover .* --rejoin'
+equal "the rejoined cluster" "a2 c2" "$(app_values production)"
+type_quoted 'cutover .* --back' --quiet 100ms
+check "a change" ectl production put /app/a a3
+await 10 app_values_are standby "a3 c2"
+for cluster in production standby; do
+	check "kvmirror's own keys" ectl "$cluster" get --prefix /.kvmirror/ --keys-only
+	said /.kvmirror/
+done
+
+echo PASS
