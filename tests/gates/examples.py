@@ -12,6 +12,7 @@ SUFFIXES = (".md", ".yaml", ".yml", ".sh", ".txt")
 HELP = "agent/cli/commands.c"
 # The routes in these files and folders lead to a standby store.
 STANDBYS = (
+    "deploy/docs/between-datacenters.md",
     "deploy/docs/disaster-recovery.md",
     "deploy/docs/high-availability.md",
     "deploy/docs/install.md",

@@ -44,7 +44,7 @@ groups:
         annotations:
           summary: Job {{ $labels.job }} has fewer agents than before.
           description: >-
-            The missing agent's routes are not mirrored, unless a standby has
+            The missing agent's routes are not mirrored, unless a standby agent has
             taken over. Check the Deployments or services. If you have removed
             it on purpose, silence this alert for a day.
           runbook: deploy/docs/on-call.md#kvmirrorvanished
