@@ -193,6 +193,10 @@ struct tree {
 	enum excuse waiver;	       /* checks 1 and 3 */
 	bool primary_is_wiped;	       /* so the applications are down */
 	bool mirror_is_damaged;
+	struct {
+		bool has_happened;
+		size_t key;
+	} last_delete;		  /* of a route, at the mirror */
 	uint64_t ledger_lost_ms;  /* the last time, on any machine */
 	uint64_t told_generation; /* `newest` when the primary was last set */
 };

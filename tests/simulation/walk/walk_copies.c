@@ -91,6 +91,10 @@ void copy_note_written(const struct node *n, struct tree *t, size_t key)
 {
 	t->keys[key].unnoticed = EXCUSE_NONE;
 	t->keys[key].has_drifted = false;
+	if (tree_rev(n->w, t, key, tree_mirror(t)) == NULL) {
+		t->last_delete.has_happened = true;
+		t->last_delete.key = key;
+	}
 	hide_from_others(n, t, key);
 	if (t->ledger_lost_ms == 0 ||
 	    walk_now(n->w) > t->ledger_lost_ms + IN_FLIGHT_MS) {

@@ -109,17 +109,32 @@ static void note_newer_copies(const struct walk *w, struct tree *t)
 	}
 }
 
-/* A route that resumes from etcd samples the keys that it mirrors. A deleted
- * key that the restore brings back is not among them. */
+static bool is_revived(const struct walk *w, const struct tree *t, size_t key)
+{
+	const struct fake_rev *now = tree_rev(w, t, key, t->primary);
+
+	return now != NULL && !now[-1].present;
+}
+
+/* A route that resumes from etcd samples its list of deletes, and always reads
+ * the newest one. With `ha`, a new leader's list lacks the deletes since the
+ * journal's last summary. */
+static bool sample_shows_restore(const struct walk *w, const struct tree *t)
+{
+	size_t key = t->last_delete.key;
+
+	return t->last_delete.has_happened && !w->has_ha &&
+	       is_revived(w, t, key) &&
+	       tree_rev(w, t, key, tree_mirror(t)) == NULL;
+}
+
 static void note_revived_keys(const struct walk *w, struct tree *t)
 {
-	if (!w->site.worlds[t->primary].kind.at) {
+	if (!w->site.worlds[t->primary].kind.at || sample_shows_restore(w, t)) {
 		return;
 	}
 	for (size_t key = 0; key < w->n_keys; key++) {
-		const struct fake_rev *now = tree_rev(w, t, key, t->primary);
-
-		if (now != NULL && !now[-1].present) {
+		if (is_revived(w, t, key)) {
 			t->keys[key].unnoticed = EXCUSE_NOT_IN_SAMPLE;
 		}
 	}
