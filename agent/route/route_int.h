@@ -104,6 +104,7 @@ struct route_recognition {
 	struct scope_work work;
 	struct recognize store; /* that is being read */
 	struct marks_check marks;
+	struct mark_read primary; /* of a way back */
 };
 
 /* See route_audit.c. */

@@ -11,6 +11,10 @@
  * the ledger, and counts as replaced. Without the ledger, an empty source would
  * seem to threaten no key, and the route would not wait.
  *
+ * A way back continues from any store that has the primary mark, so it keeps
+ * its ledger for such a source with either value of `rollback`. Without it, the
+ * route would also take its own earlier writes for those of other clients.
+ *
  * If `dc` or another selector was added or removed, the ledger stays only with
  * proof. Without it, the URI names another tree, and no rebuilt source. */
 #include "agent/route/fingerprint.h"
@@ -154,6 +158,58 @@ static void check_marks(struct route *r)
 	}
 }
 
+/* Is this store the primary, or was it made from the primary's snapshot? */
+static bool has_primary_mark(const struct mark_read *read)
+{
+	const struct mark_findings *found = &read->found;
+	const struct mark *cut_row = &read->marks->cut_row[read->side];
+	uint64_t handed_over =
+	    KV_MAX(found->notice.generation, found->handed_over);
+
+	if (found->mark.there) {
+		return found->mark.way == MARK_RUNNING &&
+		       found->mark.generation > handed_over;
+	}
+	/* The mark has another name for an old store that has moved, too. */
+	return found->stranger.there &&
+	       found->stranger.generation == cut_row->generation;
+}
+
+static void primary_mark_read(struct mark_read *read)
+{
+	struct route *r = read->data;
+
+	if (read->err.status != KV_OK) {
+		blame_store(&read->err, COUNT_SOURCE);
+		end(r, &read->err);
+	} else if (!has_primary_mark(read)) {
+		conclude(r, SAMENESS_NEW);
+	} else if (sameness_is_disproven(&r->recognition.store.evidence)) {
+		conclude(r, SAMENESS_REBUILT);
+	} else {
+		conclude(r, SAMENESS_SAME);
+	}
+}
+
+static void read_primary_mark(struct route *r)
+{
+	struct mark_read *read = &r->recognition.primary;
+
+	*read = (struct mark_read){.marks = r->env.marks,
+				   .side = MARK_SOURCE,
+				   .cb = primary_mark_read,
+				   .data = r};
+	if (!mark_read_start(read)) {
+		primary_mark_read(read);
+	}
+}
+
+static bool is_primary_of_way_back(const struct route *r, enum mark_side side)
+{
+	return side == MARK_SOURCE && r->env.marks != NULL &&
+	       r->env.marks->is_way_back;
+}
+
 /* `r` may be NULL. */
 static bool waits_for_rebuilt_source(const struct route *r)
 {
@@ -161,8 +217,7 @@ static bool waits_for_rebuilt_source(const struct route *r)
 		return false;
 	}
 	/* `sync` refuses other stores, and a switch has rules of its own. */
-	if (r->p.keep_others || r->p.conf->way_back || r->p.adopt != NULL ||
-	    r->p.rejoins) {
+	if (r->p.keep_others || r->p.adopt != NULL || r->p.rejoins) {
 		return false;
 	}
 	return store_uri(r->env.source)->path == NULL;
@@ -183,11 +238,15 @@ static void recognized_cb(struct recognize *x)
 	if (r->load.needs_proof[x->side]) {
 		conclude(r, sameness_is_proven(&x->evidence) ? SAMENESS_SAME
 							     : SAMENESS_NEW);
+	} else if (sameness_judge(&x->evidence) == SAMENESS_SAME) {
+		conclude(r, SAMENESS_SAME);
+	} else if (is_primary_of_way_back(r, x->side)) {
+		read_primary_mark(r);
 	} else if (waits_for_rebuilt_source(reader) &&
 		   sameness_is_disproven(&x->evidence)) {
 		check_marks(r);
 	} else {
-		conclude(r, sameness_judge(&x->evidence));
+		conclude(r, SAMENESS_NEW);
 	}
 }
 
@@ -225,6 +284,7 @@ static void cancel(void *ctx)
 
 	recognize_cancel(&recognition->store);
 	marks_check_cancel(&recognition->marks);
+	mark_read_cancel(&recognition->primary);
 }
 
 void route_begin_recognize(struct route *r)
