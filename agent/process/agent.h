@@ -181,6 +181,8 @@ struct agent_route *agent_find(struct agent *a, const char *name);
 /* The direction of that route that is not cut, if there is one. `name` may be
  * NULL. */
 struct agent_route *agent_find_running(struct agent *a, const char *name);
+/* The running ROUTE-back of a ROUTE, or NULL. */
+struct agent_route *agent_way_back(const struct agent_route *r);
 /* Is it the way back of a route that was cut over? */
 bool agent_is_way_back(struct agent *a, const char *name);
 

@@ -220,8 +220,6 @@ struct agent_cut *agent_copy_to_former(struct agent *a,
 struct agent_cut *agent_find_cut(struct agent *a, const char *name);
 /* The cut row after `cut`, or with NULL the first one. NULL: no more. */
 struct agent_cut *agent_next_cut(struct agent *a, const struct agent_cut *cut);
-/* The running ROUTE-back of a ROUTE, or NULL. */
-struct agent_route *agent_way_back(const struct agent_route *r);
 /* The cut row as a mark. */
 struct mark agent_row_mark(const struct state_cut *row);
 struct mark agent_cut_mark(const struct agent_cut *cut);

@@ -186,26 +186,42 @@ static void check_way_back(const struct ledgers *l, const char *route,
 	kv_free(name);
 }
 
+/* If the primary stays, only a rejoin can give the way back a new ledger: see
+ * keeper_plan_new_stores(). */
+static bool will_await_rejoin(const struct agent_route *running,
+			      const struct known_ledger *own,
+			      const struct route_ends *ends)
+{
+	return running != NULL && agent_way_back(running) != NULL &&
+	       fingerprint_same_side(slice_str(own->ends.stores),
+				     slice_str(ends->stores), "target");
+}
+
+/* `running`: the agent's route of that name, or NULL. */
 static void check_route(const struct ledgers *l, const struct conf_route *conf,
-			bool is_running, json_t *warnings)
+			const struct agent_route *running, json_t *warnings)
 {
 	const struct known_ledger *own = find(l, conf->name), *old = NULL;
 	bool is_cut = own != NULL && own->is_cut;
 	struct route_ends ends;
+	bool loses_ledger;
 
 	if (!route_ends_of_conf(&ends, l->registry, conf)) {
 		return;
 	}
-	if (!is_running && !is_cut) {
+	loses_ledger = own != NULL && own->has_keys &&
+		       !fingerprint_same_trees(slice_str(own->ends.stores),
+					       slice_str(ends.stores));
+	if (running == NULL && !is_cut) {
 		old = find_old_route(l, own, conf, &ends);
 	}
 	if (old != NULL && old->is_cut) {
 		check_way_back(l, conf->name, old, warnings);
 	} else if (old != NULL) {
 		warnings_add_ledger(warnings, conf->name, old->route);
-	} else if (own != NULL && own->has_keys &&
-		   !fingerprint_same_trees(slice_str(own->ends.stores),
-					   slice_str(ends.stores))) {
+	} else if (loses_ledger && will_await_rejoin(running, own, &ends)) {
+		warnings_add_rejoin(warnings, conf->name);
+	} else if (loses_ledger) {
 		warnings_add_ledger(warnings, conf->name, NULL);
 	}
 	route_ends_free(&ends);
@@ -319,7 +335,7 @@ int ledgers_check(struct ledgers *l, const struct conf *conf,
 		if (check_relatives(l, conf, route, warnings, err) != KV_OK) {
 			return err->status;
 		}
-		check_route(l, route, r != NULL, warnings);
+		check_route(l, route, r, warnings);
 	}
 	return KV_OK;
 }

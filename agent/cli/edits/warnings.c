@@ -54,6 +54,18 @@ void warnings_add_ledger(json_t *warnings, const char *route,
 	kv_free(command);
 }
 
+void warnings_add_rejoin(json_t *warnings, const char *route)
+{
+	char *text = kv_asprintf(
+	    "its reverse route stops, as after a failover, because `source` or "
+	    "`escape` has changed; a rejoin starts it again. Preview that with "
+	    "kvmirror failover %s --rejoin --dry-run%s",
+	    LONG_ROUTE_WORD(route), suggest_switch_options());
+
+	(void)warnings_add(warnings, route, text);
+	kv_free(text);
+}
+
 /* Not suggest_options(): during a reload, those are the options of `ctl`. */
 char *warnings_review_command(const char *route, const char *state_path)
 {

@@ -167,6 +167,12 @@ bool keeper_plan_new_stores(struct keeper *k)
 	}
 	if (keeps_primary(k)) {
 		next->cut_row.waiting = row->cut_ms != 0;
+		if (state_cut_runs_back(row)) {
+			LOG_WARN(
+			    "the reverse route stops until a rejoin, because "
+			    "`source` or `escape` has changed",
+			    LOG_S("route", k->cut->name));
+		}
 	} else {
 		next->former = agent_copy_to_former(k->agent, k->cut);
 		next->cut_row = cut_row_of(k, MARK_SOURCE, NULL);

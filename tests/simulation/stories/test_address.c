@@ -264,6 +264,19 @@ static void a_new_old_store_waits_for_a_rejoin(void **state KV_UNUSED)
 	assert_int_equal(count_keys(east, "/app/", ""), 0);
 }
 
+/* It may rename the old store's keys, which only a rejoin previews. */
+static void another_escape_waits_for_a_rejoin(void **state KV_UNUSED)
+{
+	cut_over(APP);
+	reload_says(APP_WITH("escape: percent"),
+		    "failover app --rejoin --dry-run");
+	erase(west, "/app/b");
+	run(host_a, "failover app --rejoin --dry-run", 0, "");
+	assert_true(has(east, "/app/b", "1"));
+	run(host_a, "failover app --rejoin", 0, "");
+	expect_way_back();
+}
+
 static void an_unproven_primary_gets_no_mark(void **state KV_UNUSED)
 {
 	cut_over(APP);
@@ -422,6 +435,7 @@ int main(int argc, char **argv)
 	    STORY(a_proof_is_recorded_at_once),
 	    STORY(it_does_so_with_ha),
 	    STORY(a_new_old_store_waits_for_a_rejoin),
+	    STORY(another_escape_waits_for_a_rejoin),
 	    STORY(an_unproven_primary_gets_no_mark),
 	    STORY(a_possible_backup_has_its_values_saved),
 	    STORY(a_possible_backup_causes_no_doubt),
