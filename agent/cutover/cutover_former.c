@@ -3,8 +3,32 @@
 #include <inttypes.h>
 
 #include "agent/cutover/cutover_int.h"
+#include "agent/route/fingerprint.h"
+#include "agent/rules/filter.h"
 #include "state/summary.h"
 #include "store/base/text/shown.h"
+
+static bool can_be_decoded(struct slice name)
+{
+	struct arena arena = {0};
+	struct slice key;
+	int status =
+	    mapping_to_target(MAPPING_DECODE, name, &arena, &key, NULL);
+
+	arena_free(&arena);
+	return status == KV_OK;
+}
+
+void cutover_note_old_key(struct cutover *c, const struct store_pair *old)
+{
+	const struct conf_route *conf = &c->live->conf;
+
+	unfit_note(&c->former.unfit, old);
+	if (conf->escape == CONF_ESCAPE_PERCENT &&
+	    filter_pass(conf, old->key) && !can_be_decoded(old->key)) {
+		c->former.unescaped_names++;
+	}
+}
 
 static void load_work(void *ctx)
 {
@@ -18,6 +42,8 @@ static void load_work(void *ctx)
 	err->status = state_summary_of(st, f->name, &arena, &s, err);
 	if (err->status == KV_OK && s != NULL) {
 		f->dropped = s->checkpoint.dropped;
+		f->ran_without_escape =
+		    s->keys > 0 && !fingerprint_escapes(s->stores);
 		err->status =
 		    unfit_load(&f->unfit, st, f->name, f->mapping, err);
 	}
@@ -56,6 +82,27 @@ void cutover_begin_former(struct cutover *c)
 	c->former.name = rejoins ? c->st.from : c->st.to;
 	c->former.mapping = mapping_choose(escapes, old_is_path, new_is_path);
 	cutover_begin_job(c, load_work);
+}
+
+/* A znode such as a%3Ab was copied under that name, but would now be copied
+ * back as a%253Ab. Applications that return would read its outdated value. */
+enum cutover_result rejoin_check_escape(struct cutover *c)
+{
+	const struct cutover_former *f = &c->former;
+	bool is_newly_escaped =
+	    f->ran_without_escape && f->mapping == MAPPING_DECODE;
+
+	if (!is_newly_escaped || f->unescaped_names == 0 || c->st.order.force) {
+		return CUTOVER_PROCEED;
+	}
+	return cutover_abort(
+	    c, CUTOVER_ABORTED,
+	    "`escape: percent` was added after the switch, so %" PRIu64
+	    " %s with %% in the name "
+	    "would no longer be updated. Remove the setting, and rename or "
+	    "exclude the keys "
+	    "that ZooKeeper cannot hold. To rejoin anyway, add --force",
+	    f->unescaped_names, plural(f->unescaped_names, "znode", "znodes"));
 }
 
 void cutover_describe_unfit(struct cutover *c)

@@ -178,6 +178,10 @@ struct cutover_former {
 	enum mapping_mode mapping;
 	struct unfit unfit;
 	struct state_dropped dropped;
+	bool ran_without_escape;
+	/* Names in the old store that `escape: percent` would not have written.
+	 */
+	uint64_t unescaped_names;
 };
 
 /* rejoin_acls.c and failover_znodes.c */
@@ -537,6 +541,10 @@ enum cutover_result cutover_check_verdict(struct cutover *c);
 void cutover_begin_former(struct cutover *c);
 /* Names the values that the last pass has kept, see unfit.h. */
 void cutover_describe_unfit(struct cutover *c);
+/* A rejoin calls this for each key of the old store, before it loads the state.
+ */
+void cutover_note_old_key(struct cutover *c, const struct store_pair *old);
+enum cutover_result rejoin_check_escape(struct cutover *c);
 
 /* ---- cutover_leases.c ---- */
 

@@ -268,7 +268,7 @@ static void note_page(struct cutover *c, const struct store_page *page)
 			cutover_add_key(&c->st.clients, p->key, NULL);
 		}
 		if (c->st.order.kind == CUTOVER_REJOIN) {
-			unfit_note(&c->former.unfit, p);
+			cutover_note_old_key(c, p);
 		}
 	}
 	forecast_add_page(c->look.forecast, page);

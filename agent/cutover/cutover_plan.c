@@ -86,6 +86,7 @@ static const struct cutover_stage rejoin_stages[] = {
     {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_check_cut_row},
     {CUTOVER_LOOK,   QUEUES, rejoin_begin_look,      rejoin_check_look},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_former,   cutover_check_job},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_check_escape},
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
     {CUTOVER_LOOK,   QUEUES, rejoin_begin_preview,   rejoin_check_preview},
     {CUTOVER_LOOK,   AWAITS, rejoin_begin_acls,      rejoin_check_acls},

@@ -26,6 +26,7 @@ write_migration_to() {
 }
 
 store_fill old /app 1 5 v
+store_put old /app/a%3Ab v
 write_migration_to first none
 start_here
 check "first copy" kv_here wait app
@@ -64,6 +65,9 @@ store_put second /app/url//x value
 write_migration_to second percent
 check "reload" kv_here ctl reload
 preview=$(sed -n 's/.*Preview that with kvmirror //p' check.out)
+refuse "a rejoin that would leave a znode behind" 1 kv_here failover app --rejoin
+said "1 znode with % in the name"
+store_del old /app/a%3Ab
 check "preview" eval "\"\$KVMIRROR\" $preview"
 check "rejoin" kv_here failover app --rejoin
 await 30 store_has old /app/url/%/x value
