@@ -151,8 +151,8 @@ void api_synced(struct api_call *c)
 	kv_free(text);
 	agent_status(r, &st);
 	if (agent_awaits_rejoin(r)) {
-		(void)cutover_refuse(c->api->agent, c->route,
-				     CUTOVER_FAILED_OVER, &err);
+		(void)cutover_refuse_before_rejoin(c->api->agent, c->route,
+						   &err);
 		api_error(c->q, 409, "%s", err.text);
 	} else if (agent_runs_back(r)) {
 		api_error(c->q, 409,

@@ -68,6 +68,18 @@ int cutover_refuse(struct agent *a, const char *name, const char *problem,
 		       advice.options, suggest_switch_options());
 }
 
+int cutover_refuse_before_rejoin(struct agent *a, const char *name,
+				 struct kv_err *err)
+{
+	const char *problem = "has failed over and copies nothing";
+
+	if (cutover_wait_reason(a, name) == WAIT_REVERSE_STOPPED) {
+		problem =
+		    "copies nothing: an edit has stopped its reverse route";
+	}
+	return cutover_refuse(a, name, problem, err);
+}
+
 int cutover_refuse_way_back(struct agent *a, const char *back,
 			    const char *command, const char *option,
 			    struct kv_err *err)

@@ -4,9 +4,8 @@
 
 #include "agent/process/agent.h"
 
-/* Problems that several commands have. */
+/* A problem that several commands have. */
 #define CUTOVER_FINISHED "was cut over, and the cutover is finished"
-#define CUTOVER_FAILED_OVER "has failed over and copies nothing"
 
 /* WAIT_NONE, unless the route awaits a rejoin. */
 enum wait_reason cutover_wait_reason(struct agent *a, const char *name);
@@ -15,6 +14,10 @@ enum wait_reason cutover_wait_reason(struct agent *a, const char *name);
  * PROBLEM; ", and the command that does fit. Returns KV_REFUSED. */
 int cutover_refuse(struct agent *a, const char *name, const char *problem,
 		   struct kv_err *err);
+
+/* The same for a route that awaits a rejoin. */
+int cutover_refuse_before_rejoin(struct agent *a, const char *name,
+				 struct kv_err *err);
 
 /* Refuses a command that names ROUTE-back, and names `command` with ROUTE and
  * `option` instead. Returns KV_BAD_ARGUMENT. */

@@ -58,8 +58,7 @@ static int check_direction(const struct cutover *c, struct kv_err *err)
 		return KV_OK; /* the marks decide, in LOOK */
 	}
 	if (cut != NULL && cut->row.waiting) {
-		return cutover_refuse(c->agent, c->name, CUTOVER_FAILED_OVER,
-				      err);
+		return cutover_refuse_before_rejoin(c->agent, c->name, err);
 	}
 	if (cut != NULL && cut->row.finished_ms != 0) {
 		return cutover_refuse(c->agent, c->name, CUTOVER_FINISHED, err);

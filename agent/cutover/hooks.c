@@ -43,7 +43,7 @@ static int refuse_command(const struct agent_route *r, struct kv_err *err)
 		return cutover_refuse(r->agent, name, CUTOVER_FINISHED, err);
 	}
 	if (cut->row.waiting) {
-		return cutover_refuse(r->agent, name, CUTOVER_FAILED_OVER, err);
+		return cutover_refuse_before_rejoin(r->agent, name, err);
 	}
 	return kv_fail(err, KV_REFUSED,
 		       "route %s was cut over and will not write again; name "

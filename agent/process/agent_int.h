@@ -118,6 +118,8 @@ struct agent_cut {
 	bool forgotten; /* its keeper is about to remove the cut row */
 	/* The agent's start has found the half-made ledger of a command. */
 	bool was_interrupted;
+	/* Of the last mark at the target that said "running"; 0: none has. */
+	uint64_t running_generation;
 	struct keeper *keeper; /* or NULL; see keeper.h */
 };
 
@@ -218,6 +220,9 @@ struct agent_cut *agent_copy_to_former(struct agent *a,
 				       const struct agent_cut *cut);
 /* NULL: the route is not cut. */
 struct agent_cut *agent_find_cut(struct agent *a, const char *name);
+/* Does the route wait for a rejoin because it was edited, and not because of a
+ * failover? */
+bool agent_cut_is_stopped_by_edit(const struct agent_cut *cut);
 /* The cut row after `cut`, or with NULL the first one. NULL: no more. */
 struct agent_cut *agent_next_cut(struct agent *a, const struct agent_cut *cut);
 /* The cut row as a mark. */

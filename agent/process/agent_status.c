@@ -98,8 +98,9 @@ static void fill_status(const struct agent_route *r, struct route_status *out)
 		return;
 	}
 	if (r->cut) {
-		const struct state_cut *cut =
-		    &agent_find_cut_row(r->agent, r->conf.name)->row;
+		const struct agent_cut *record =
+		    agent_find_cut_row(r->agent, r->conf.name);
+		const struct state_cut *cut = &record->row;
 		const struct agent_route *back = agent_way_back(r);
 
 		*out = (struct route_status){.name = r->conf.name,
@@ -113,6 +114,7 @@ static void fill_status(const struct agent_route *r, struct route_status *out)
 			out->lag_ms = wall - KV_MIN(cut->cut_ms, wall);
 		}
 		out->awaits_rejoin = cut->waiting;
+		out->is_stopped_by_edit = agent_cut_is_stopped_by_edit(record);
 		out->client_changes = back == NULL ? 0 : back->client_changes;
 		out->health.since_ms = cut->cut_ms;
 		out->health = route_health(out, wall);

@@ -85,6 +85,13 @@ struct agent_route *agent_find_running(struct agent *a, const char *name)
 	return r != NULL && agent_way_back(r) != NULL ? agent_way_back(r) : r;
 }
 
+/* A failover would have given the cut row a new generation. */
+bool agent_cut_is_stopped_by_edit(const struct agent_cut *cut)
+{
+	return cut->row.waiting && cut->running_generation != 0 &&
+	       cut->row.generation == cut->running_generation;
+}
+
 static enum way_back_state way_of(const struct state_cut *row)
 {
 	if (state_cut_is_forgotten(row)) {

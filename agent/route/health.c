@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "agent/route/health.h"
+#include "agent/rules/advice/ways_out.h"
 #include "agent/rules/no_keys.h"
 #include "conf/suggest.h"
 #include "store/base/roster.h"
@@ -227,8 +228,9 @@ struct route_health route_health(const struct route_status *s, uint64_t now_ms)
 	if (s->phase == ROUTE_CUT) {
 		find(&h, s->awaits_rejoin, HEALTH_NEEDS_PERSON,
 		     s->phase_since_ms,
-		     "the route has failed over: nothing is mirrored until the "
-		     "old store rejoins");
+		     "%s: nothing is mirrored until the old store rejoins",
+		     s->is_stopped_by_edit ? wait_summary(WAIT_REVERSE_STOPPED)
+					   : "the route has failed over");
 		find(&h, s->client_changes > 0, HEALTH_NEEDS_PERSON, 0,
 		     "other clients have changed %" PRIu64
 		     " key%s at the old store",

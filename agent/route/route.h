@@ -177,7 +177,8 @@ struct route_status {
 	bool awaits_turn;	    /* to reconcile */
 	uint64_t lost_ms;   /* when it last lost most of its keys; 0: never */
 	bool stopped;	    /* read from a state file that no agent runs on */
-	bool awaits_rejoin; /* CUT by a failover */
+	bool awaits_rejoin; /* CUT, and no way back runs */
+	bool is_stopped_by_edit; /* ... although there was no failover */
 	uint64_t
 	    client_changes; /* CUT: keys that others changed at the old store */
 	/* Of the source and the target, if the configuration has changed them

@@ -220,8 +220,11 @@ static bool has_nothing_to_lose(const struct route *r,
 	if (d->cause == STATE_DOUBT_ROLLBACK) {
 		return d->overwrites + d->deletes == 0 || is_refilled(r);
 	}
-	/* An empty target is simply a new one. */
-	return is_about_former_target(r) && r->seed.at_target == 0;
+	/* An empty target is taken for a new one. But it may be the primary,
+	 * rebuilt after a loss, and `rollback: hold` leaves that to a person.
+	 */
+	return is_about_former_target(r) && r->seed.at_target == 0 &&
+	       r->p.conf->rollback != CONF_ROLLBACK_HOLD;
 }
 
 bool route_end_count(struct route *r)

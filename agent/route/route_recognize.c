@@ -11,9 +11,9 @@
  * the ledger, and counts as replaced. Without the ledger, an empty source would
  * seem to threaten no key, and the route would not wait.
  *
- * A way back continues from any store that has the primary mark, so it keeps
- * its ledger for such a source with either value of `rollback`. Without it, the
- * route would also take its own earlier writes for those of other clients.
+ * A way back keeps its ledger for a source that has the mark of its switch,
+ * with either value of `rollback`. Without the ledger, it would take its own
+ * earlier writes for those of other clients.
  *
  * If `dc` or another selector was added or removed, the ledger stays only with
  * proof. Without it, the URI names another tree, and no rebuilt source. */
@@ -158,21 +158,20 @@ static void check_marks(struct route *r)
 	}
 }
 
-/* Is this store the primary, or was it made from the primary's snapshot? */
+/* A rejoin gives the mark a new generation, but keeps its time. */
+static bool is_same_switch(const struct mark *mark, const struct mark *cut_row)
+{
+	return mark->there && mark->time_ms == cut_row->time_ms;
+}
+
+/* Is this store the primary, or made from a snapshot taken since the switch? If
+ * the old store has moved too, the mark looks like a stranger's. */
 static bool has_primary_mark(const struct mark_read *read)
 {
-	const struct mark_findings *found = &read->found;
 	const struct mark *cut_row = &read->marks->cut_row[read->side];
-	uint64_t handed_over =
-	    KV_MAX(found->notice.generation, found->handed_over);
 
-	if (found->mark.there) {
-		return found->mark.way == MARK_RUNNING &&
-		       found->mark.generation > handed_over;
-	}
-	/* The mark has another name for an old store that has moved, too. */
-	return found->stranger.there &&
-	       found->stranger.generation == cut_row->generation;
+	return is_same_switch(&read->found.mark, cut_row) ||
+	       is_same_switch(&read->found.stranger, cut_row);
 }
 
 static void primary_mark_read(struct mark_read *read)

@@ -97,10 +97,15 @@ void reload_await_stores(struct admin_client *c, json_t *answer)
 		while (ask_route(c, name, change) && cli_now_ms() < end_ms) {
 			cli_sleep_ms(POLL_MS);
 		}
-		/* An older agent sends no warnings. 404: the route has ended.
-		 */
-		if (warnings != NULL && drops_ledger(change) &&
-		    c->code != 404) {
+		if (warnings == NULL) {
+			continue; /* an older agent sends none */
+		}
+		if (c->code == 404) {
+			(void)warnings_add(warnings, name,
+					   "the reverse route has stopped; "
+					   "`status` shows which "
+					   "store is primary now");
+		} else if (drops_ledger(change)) {
 			warnings_add_ledger(warnings, name, NULL);
 		}
 	}

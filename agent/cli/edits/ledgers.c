@@ -3,6 +3,7 @@
 
 #include "agent/cli/edits/route_ends.h"
 #include "agent/cli/edits/warnings.h"
+#include "agent/cutover/keeper/keeper.h"
 #include "agent/route/fingerprint.h"
 #include "state/summary.h"
 #include "store/base/log.h"
@@ -186,15 +187,24 @@ static void check_way_back(const struct ledgers *l, const char *route,
 	kv_free(name);
 }
 
-/* If the primary stays, only a rejoin can give the way back a new ledger: see
- * keeper_plan_new_stores(). */
-static bool will_await_rejoin(const struct agent_route *running,
-			      const struct known_ledger *own,
-			      const struct route_ends *ends)
+/* A switched route that keeps its primary stays cut, and only a rejoin gives
+ * its way back a new ledger: see keeper_plan_new_stores(). */
+static void warn_of_other_trees(const struct known_ledger *own,
+				const struct route_ends *ends,
+				const struct agent_route *running,
+				json_t *warnings)
 {
-	return running != NULL && agent_way_back(running) != NULL &&
-	       fingerprint_same_side(slice_str(own->ends.stores),
-				     slice_str(ends->stores), "target");
+	bool keeps_target = fingerprint_same_side(
+	    slice_str(own->ends.stores), slice_str(ends->stores), "target");
+	bool has_switched =
+	    running != NULL &&
+	    (agent_way_back(running) != NULL || agent_awaits_rejoin(running));
+
+	if (has_switched && keeps_target) {
+		warnings_add_rejoin(warnings, own->route);
+	} else {
+		warnings_add_ledger(warnings, own->route, NULL);
+	}
 }
 
 /* `running`: the agent's route of that name, or NULL. */
@@ -204,14 +214,10 @@ static void check_route(const struct ledgers *l, const struct conf_route *conf,
 	const struct known_ledger *own = find(l, conf->name), *old = NULL;
 	bool is_cut = own != NULL && own->is_cut;
 	struct route_ends ends;
-	bool loses_ledger;
 
 	if (!route_ends_of_conf(&ends, l->registry, conf)) {
 		return;
 	}
-	loses_ledger = own != NULL && own->has_keys &&
-		       !fingerprint_same_trees(slice_str(own->ends.stores),
-					       slice_str(ends.stores));
 	if (running == NULL && !is_cut) {
 		old = find_old_route(l, own, conf, &ends);
 	}
@@ -219,10 +225,10 @@ static void check_route(const struct ledgers *l, const struct conf_route *conf,
 		check_way_back(l, conf->name, old, warnings);
 	} else if (old != NULL) {
 		warnings_add_ledger(warnings, conf->name, old->route);
-	} else if (loses_ledger && will_await_rejoin(running, own, &ends)) {
-		warnings_add_rejoin(warnings, conf->name);
-	} else if (loses_ledger) {
-		warnings_add_ledger(warnings, conf->name, NULL);
+	} else if (own != NULL && own->has_keys &&
+		   !fingerprint_same_trees(slice_str(own->ends.stores),
+					   slice_str(ends.stores))) {
+		warn_of_other_trees(own, &ends, running, warnings);
 	}
 	route_ends_free(&ends);
 }

@@ -15,7 +15,7 @@ json_t *warnings_add(json_t *warnings, const char *route, const char *text);
  * already. `old_route` has that ledger; NULL: it is the route's own. */
 void warnings_add_ledger(json_t *warnings, const char *route,
 			 const char *old_route);
-/* Adds that the way back of this route stops until a rejoin. */
+/* Adds that the switched route needs a rejoin. */
 void warnings_add_rejoin(json_t *warnings, const char *route);
 
 /* The command that lists the keys which stay, for the log. A new string. */

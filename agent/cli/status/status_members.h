@@ -105,4 +105,11 @@ static inline bool awaits_rejoin(const json_t *r)
 		      "waiting") == 0;
 }
 
+/* Does it await the rejoin although there was no failover? */
+static inline bool is_stopped_by_edit(const json_t *r)
+{
+	return strcmp(word(json_object_get(r, "advice"), "reason"),
+		      "reverse_stopped") == 0;
+}
+
 #endif /* KV_STATUS_MEMBERS_H */

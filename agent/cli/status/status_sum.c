@@ -37,7 +37,8 @@ static const char *trouble_of(const json_t *r)
 						      : "needs a person";
 	}
 	if (awaits_rejoin(r)) {
-		return "failed over";
+		return is_stopped_by_edit(r) ? "reverse route stopped"
+					     : "failed over";
 	}
 	return is_phase(r, "CUT") ? "old store changed" : phase_of(r);
 }

@@ -154,9 +154,11 @@ static void print_primary(struct out *o, const json_t *r)
 			 time_text(number(p, "since_ms"), when));
 	}
 	if (awaits_rejoin(r)) {
-		out_text(o,
-			 "  the route has failed over: nothing is mirrored\n");
-		out_text(o, "  the old store %s\n", old_store_state(r));
+		if (!is_stopped_by_edit(r)) {
+			out_text(o, "  the route has failed over: nothing is "
+				    "mirrored\n");
+			out_text(o, "  the old store %s\n", old_store_state(r));
+		}
 		status_print_advice(o, json_object_get(r, "advice"));
 	} else if (is_phase(r, "CUT")) {
 		out_text(o, "  the route was cut over and no longer writes\n");

@@ -27,6 +27,7 @@ struct primary_status {
 	bool old_asked;	  /* the agent has probed the other store */
 	bool old_answers; /* ... and it answered the last time */
 	bool is_forced;	  /* see struct mark */
+	bool is_stopped_by_edit;
 };
 
 /* False: the route has had no switch, or is a ROUTE-back. Valid until the loop
@@ -45,6 +46,9 @@ static inline bool agent_awaits_rejoin(const struct agent_route *r)
 static inline enum wait_reason
 primary_wait_reason(const struct primary_status *st)
 {
+	if (st->is_stopped_by_edit) {
+		return WAIT_REVERSE_STOPPED;
+	}
 	return wait_after_failover(st->side == MARK_SOURCE, st->is_forced);
 }
 

@@ -147,6 +147,18 @@ bool keeper_has_new_stores(const struct keeper *k)
 	       proof_of_stores(k) != SAMENESS_UNKNOWN;
 }
 
+static void log_end_of_way_back(const struct keeper *k)
+{
+	const char *reason =
+	    keeps_primary(k)
+		? "`source` or `escape` has changed, which needs a rejoin"
+		: "the new target is not the primary; keep applications away "
+		  "from it";
+
+	LOG_WARN("the reverse route stops", LOG_S("route", k->cut->name),
+		 LOG_S("reason", reason));
+}
+
 bool keeper_plan_new_stores(struct keeper *k)
 {
 	const struct state_cut *row = &k->cut->row;
@@ -167,12 +179,6 @@ bool keeper_plan_new_stores(struct keeper *k)
 	}
 	if (keeps_primary(k)) {
 		next->cut_row.waiting = row->cut_ms != 0;
-		if (state_cut_runs_back(row)) {
-			LOG_WARN(
-			    "the reverse route stops until a rejoin, because "
-			    "`source` or `escape` has changed",
-			    LOG_S("route", k->cut->name));
-		}
 	} else {
 		next->former = agent_copy_to_former(k->agent, k->cut);
 		next->cut_row = cut_row_of(k, MARK_SOURCE, NULL);
@@ -180,6 +186,7 @@ bool keeper_plan_new_stores(struct keeper *k)
 	}
 	if (state_cut_runs_back(row)) {
 		next->cut_row.discard = k->cut->back;
+		log_end_of_way_back(k);
 	}
 	return true;
 }

@@ -246,6 +246,15 @@ static void note_forced(struct keeper *k)
 	}
 }
 
+static void note_running_mark(struct keeper *k)
+{
+	const struct mark *mark = &k->side[MARK_TARGET].read.found.mark;
+
+	if (mark->there && mark->way == MARK_RUNNING) {
+		k->cut->running_generation = mark->generation;
+	}
+}
+
 /* What shows that the old store is alive although its read has failed, or "".
  */
 static const char *why_old_is_alive(const struct keeper *k)
@@ -270,6 +279,7 @@ static void note_answers(struct keeper *k)
 		}
 	}
 	note_forced(k);
+	note_running_mark(k);
 	if (keeper_request(k) == PRIMARY_LOOK) {
 		k->ask->old_answers = k->side[mark_other(k->needed)].answers;
 		(void)snprintf(k->ask->old_refusal, sizeof k->ask->old_refusal,
@@ -284,7 +294,9 @@ static void note_old_store(struct keeper *k)
 	bool was_back = k->old_is_back;
 	char *advice;
 
-	k->old_is_back = row->waiting && k->side[old].answers;
+	k->old_is_back = row->waiting &&
+			 !agent_cut_is_stopped_by_edit(k->cut) &&
+			 k->side[old].answers;
 	if (!k->old_is_back || was_back || k->agent->p.idle) {
 		return;
 	}
@@ -365,6 +377,14 @@ static bool has_lost_mark(const struct keeper *k)
 						  slice_str(BY_STATE_FILE));
 }
 
+/* A renamed route has had no ledger by which to recognize its target. */
+static uint64_t former_generation(const struct keeper *k)
+{
+	const struct mark *former = &k->stores.at.marks.former;
+
+	return former->is_of_other_route ? 0 : former->generation;
+}
+
 void keeper_decide(struct keeper *k)
 {
 	struct direction_in in = {
@@ -376,6 +396,7 @@ void keeper_decide(struct keeper *k)
 	    .needed = k->needed,
 	    .asked = k->ask == NULL ? NULL : &k->ask->mark,
 	    .owns_cut_row = k->stores.at.best_cut == k->cut,
+	    .former_generation = former_generation(k),
 	    .adopts = k->ask != NULL && k->ask->adopts,
 	    .may_follow = may_follow(k),
 	    .may_restore = may_restore(k),

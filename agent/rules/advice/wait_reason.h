@@ -20,7 +20,8 @@
 	X(OLD_STORE_CHANGED, old_store_changed) \
 	X(FAILED_OVER, failed_over) \
 	X(FORCED_FAILOVER, forced_failover) \
-	X(FAILED_BACK, failed_back)
+	X(FAILED_BACK, failed_back) \
+	X(REVERSE_STOPPED, reverse_stopped)
 /* clang-format on */
 
 enum wait_reason {

@@ -184,6 +184,15 @@ static const struct way accept_new_source = {
 	.needs = FACT_HAS_HOLD_ID,
 	.steps = RELEASE_STEPS};
 
+static const struct way fill_lost_primary = {
+	.name = "start_over",
+	.when = "If {source} is the old store, and {target} is empty or outdated, copy to it again",
+	.effect = WAY_OVERWRITES_TARGET,
+	.needs = FACT_HAS_HOLD_ID,
+	.steps = {{"kvmirror ctl release {route} --hold {hold}{options}", 0},
+		  {RESUME, FACT_IS_PAUSED},
+		  {"Applications may use {target} only after another cutover.", 0}}};
+
 /* A reverse route never lets its target win. */
 static const struct way let_target_win = {
 	.name = "target_wins",
@@ -265,6 +274,17 @@ static const struct way undo_failover_back = {
 	.when = "If the applications never left {target}, and it has lost nothing",
 	.steps = {{"kvmirror failover {route} --force{switch}", 0}}};
 
+static const struct way restart_reverse = {
+	.name = "rejoin",
+	.when = "If {target} is up to date",
+	.effect = WAY_OVERWRITES_SOURCE,
+	.steps = {REJOIN_STEPS}};
+
+static const struct way return_to_old_store = {
+	.name = "failover",
+	.when = "If {target} was restored and lost data, and applications can use {source}",
+	.steps = {{"kvmirror failover {route} --back --force{switch}", 0}}};
+
 /* ---- the reasons ---- */
 
 struct row {
@@ -297,7 +317,7 @@ static const struct row source_rejoined = {
 	{&accept_rejoined}};
 static const struct row maybe_old_store = {
 	"the target may be primary, and the source may be the old store",
-	{&rejoin_renamed, &accept_new_source}};
+	{&rejoin_renamed, &accept_new_source, &fill_lost_primary}};
 static const struct row conflict = {
 	"a conflict has stopped the route",
 	{&let_target_win, &take_targets_values, &take_sources_values}};
@@ -316,6 +336,9 @@ static const struct row forced_failover = {
 static const struct row failed_back = {
 	"{source} is primary after a failover, and nothing is mirrored",
 	{&rejoin_target, &undo_failover_back}};
+static const struct row reverse_stopped = {
+	"a change of source, target or escape has stopped the reverse route",
+	{&restart_reverse, &return_to_old_store}};
 
 /* clang-format on */
 

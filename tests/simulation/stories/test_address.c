@@ -271,10 +271,21 @@ static void another_escape_waits_for_a_rejoin(void **state KV_UNUSED)
 	reload_says(APP_WITH("escape: percent"),
 		    "failover app --rejoin --dry-run");
 	erase(west, "/app/b");
+	restart_briefly(APP_WITH("escape: percent"));
+	run(host_a, "status", 0, "escape has stopped the reverse route");
+	run(host_a, "wait app", 3, "an edit has stopped its reverse route");
 	run(host_a, "failover app --rejoin --dry-run", 0, "");
 	assert_true(has(east, "/app/b", "1"));
 	run(host_a, "failover app --rejoin", 0, "");
 	expect_way_back();
+}
+
+static void another_tree_as_target_needs_no_rejoin(void **state KV_UNUSED)
+{
+	cut_over(APP);
+	reload_says("routes:\n- {name: app, source: 'fake://east:1/app', "
+		    "target: 'fake://west:1/other'}\n",
+		    "app: warning: it starts a new ledger");
 }
 
 static void an_unproven_primary_gets_no_mark(void **state KV_UNUSED)
@@ -436,6 +447,7 @@ int main(int argc, char **argv)
 	    STORY(it_does_so_with_ha),
 	    STORY(a_new_old_store_waits_for_a_rejoin),
 	    STORY(another_escape_waits_for_a_rejoin),
+	    STORY(another_tree_as_target_needs_no_rejoin),
 	    STORY(an_unproven_primary_gets_no_mark),
 	    STORY(a_possible_backup_has_its_values_saved),
 	    STORY(a_possible_backup_causes_no_doubt),

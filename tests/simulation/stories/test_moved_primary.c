@@ -90,26 +90,44 @@ static void it_waits_after_a_kill_at_any_time(void **state KV_UNUSED)
 	expect_doubt_and_refill(host_a);
 }
 
-static void it_waits_after_a_rejoin(void **state KV_UNUSED)
+static void it_waits_with_the_mark_of_the_failover(void **state KV_UNUSED)
 {
+	uint64_t snapshot;
+
 	begin_mirror(OLD);
 	run(host_a, "failover app --force", 0, "");
+	snapshot = west->index;
 	run(host_a, "failover app --rejoin", 0, "");
-	restore_with_loss(west->index);
+	restore_with_loss(snapshot);
 	reload_says(NEW, KEPT);
 	expect_doubt_and_refill(host_a);
 }
 
-static void it_waits_with_an_earlier_cutovers_mark(void **state KV_UNUSED)
+static void it_waits_after_a_failed_read_of_the_mark(void **state KV_UNUSED)
 {
-	uint64_t snapshot;
+	cut_over(OLD);
+	restore_with_loss(west->index);
+	refuse(west, FAKE_READS, MARKS, KV_NOT_REACHABLE);
+	reload_says(NEW, "not identified yet");
+	repair(west);
+	expect_doubt_and_refill(host_a);
+}
+
+static void it_waits_after_a_stop_during_that_read(void **state KV_UNUSED)
+{
+	uint64_t stopped_ms;
 
 	cut_over(OLD);
-	snapshot = west->index;
-	run(host_a, "cutover app --back", 0, "");
-	run(host_a, "cutover app", 0, "");
-	restore_with_loss(snapshot);
-	reload_says(NEW, KEPT);
+	restore_with_loss(west->index);
+	stop_agent(host_a);
+	stall(west, FAKE_READS, MARKS);
+	start_with(host_a, NEW);
+	pass_time(1 * SECONDS);
+	stopped_ms = story_now();
+	stop_agent(host_a);
+	assert_in_range(story_now() - stopped_ms, 0, 1 * SECONDS);
+	repair(west);
+	start_agent(host_a);
 	expect_doubt_and_refill(host_a);
 }
 
@@ -227,13 +245,116 @@ static void nor_is_one_from_a_rehearsal(void **state KV_UNUSED)
 	expect_no_way_back(snapshot);
 }
 
+static void nor_is_one_from_an_earlier_cutover(void **state KV_UNUSED)
+{
+	uint64_t snapshot;
+
+	cut_over(OLD);
+	snapshot = west->index;
+	run(host_a, "cutover app --back", 0, "");
+	expect_no_way_back(snapshot);
+}
+
+/* ---- the ledger is gone when the mark is found ---- */
+
+static void expect_stop_and_return(void)
+{
+	await_text(host_a, "has stopped the reverse route", PATIENCE_MS);
+	assert_false(says(host_a, "failed over") || says(host_a, "--forget"));
+	run(host_a, "failover app --back --force", 0, "");
+	run(host_a, "failover app --rejoin", 0, "");
+	assert_true(has(west, "/app/a", "newer"));
+	assert_true(has(west, "/app/b", NULL));
+	mirrors_from(host_a, "app", east);
+}
+
+static void edit_and_then_restore(const char *before, const char *after)
+{
+	struct fake_moment snapshot;
+
+	cut_over(before);
+	snapshot = (struct fake_moment){west->era, west->index};
+	restore_with_loss(0);
+	reload(host_a, after);
+	pass_time(60 * SECONDS);
+	fake_restore_moment(west, snapshot, true);
+	expect_stop_and_return();
+}
+
+static void it_stops_if_the_restore_comes_last(void **state KV_UNUSED)
+{
+	edit_and_then_restore(OLD, NEW);
+}
+
+static void it_does_so_with_ha(void **state KV_UNUSED)
+{
+	edit_and_then_restore(HA OLD, HA NEW);
+}
+
+static void it_does_so_with_rollback_follow(void **state KV_UNUSED)
+{
+	edit_and_then_restore(APP, BETWEEN("east:1", "west:2", "follow"));
+}
+
+static void it_stops_if_the_rights_come_last(void **state KV_UNUSED)
+{
+	cut_over(OLD);
+	restore_with_loss(west->index);
+	refuse(west, FAKE_READS, MARKS, KV_DENIED);
+	reload(host_a, NEW);
+	pass_time(60 * SECONDS);
+	repair(west);
+	expect_stop_and_return();
+}
+
+static void it_stops_if_escape_changes_too(void **state KV_UNUSED)
+{
+	cut_over(OLD);
+	restore_with_loss(west->index);
+	reload(host_a, BETWEEN("east:1", "west:2", "hold, escape: percent"));
+	expect_stop_and_return();
+}
+
+/* ---- the primary is rebuilt empty ---- */
+
+static void an_empty_primary_does_not_undo_the_switch(void **state KV_UNUSED)
+{
+	cut_over(OLD);
+	restore_elsewhere(0);
+	reload_says(NEW, "the reverse route has stopped");
+	await_text(host_a, "is empty or outdated", PATIENCE_MS);
+	run(host_a, "wait app --timeout 30s", 1, "");
+	assert_int_equal(count_keys(west, "/app/", ""), 0);
+	release_as_shown();
+	run(host_a, "wait app", 0, "");
+	run(host_a, "cutover app", 0, "");
+	mirrors_from(host_a, "app", west);
+}
+
+/* The former switch must not stop a later one that was made elsewhere. */
+static void a_later_cutover_is_followed(void **state KV_UNUSED)
+{
+	cut_over(OLD);
+	restore_elsewhere(0);
+	reload(host_a, NEW);
+	pass_time(60 * SECONDS);
+	stop_agent(host_a);
+	start_with(host_b, NEW);
+	run(host_b, "wait app", 0, "");
+	run(host_b, "cutover app", 0, "");
+	stop_agent(host_b);
+	start_agent(host_a);
+	mirrors_from(host_a, "app", west);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	    STORY(it_waits_after_a_reload),
 	    STORY(it_waits_after_a_kill_at_any_time),
-	    STORY(it_waits_after_a_rejoin),
-	    STORY(it_waits_with_an_earlier_cutovers_mark),
+	    STORY(it_waits_with_the_mark_of_the_failover),
+	    STORY(it_waits_after_a_failed_read_of_the_mark),
+	    STORY(it_waits_after_a_stop_during_that_read),
 	    STORY(it_waits_if_both_stores_have_moved),
 	    STORY(it_waits_after_a_take_over),
 	    STORY(it_waits_with_only_the_journal),
@@ -244,6 +365,14 @@ int main(int argc, char **argv)
 	    STORY(a_snapshot_without_a_mark_is_not_copied),
 	    STORY(nor_is_one_that_has_switched_back),
 	    STORY(nor_is_one_from_a_rehearsal),
+	    STORY(nor_is_one_from_an_earlier_cutover),
+	    STORY(it_stops_if_the_restore_comes_last),
+	    STORY(it_does_so_with_ha),
+	    STORY(it_does_so_with_rollback_follow),
+	    STORY(it_stops_if_the_rights_come_last),
+	    STORY(it_stops_if_escape_changes_too),
+	    STORY(an_empty_primary_does_not_undo_the_switch),
+	    STORY(a_later_cutover_is_followed),
 	};
 
 	story_take_arguments(argc, argv);

@@ -248,6 +248,31 @@ static void fail_back(void)
 	write_both();
 }
 
+static void move_primary_to_old_backup(void)
+{
+	uint64_t backup;
+
+	begin_mirror(APP);
+	backup = west->index;
+	run(host_a, "cutover app", 0, "");
+	put(west, KEY, "newer");
+	run(host_a, "wait app-back", 0, "");
+	kill_agent(host_a);
+	fake_restore(west, backup, true);
+	machine_write_conf(
+	    host_a, "routes:\n- {name: app, source: 'fake://east:1/app', "
+		    "target: 'fake://west:2/app'}\n");
+	start_agent(host_a);
+}
+
+static void change_escape(void)
+{
+	cut_over(APP);
+	reload(host_a, APP_WITH("escape: percent"));
+	pass_time(5 * SECONDS);
+	write_both();
+}
+
 static void rename_old_store(void)
 {
 	begin_mirror(APP);
@@ -358,6 +383,7 @@ static struct trial {
 	{WAIT_SOURCE_REJOINED, WAIT_NONE, "release", 0, rejoin_by_other_route, "newer", "newer", NULL},
 	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "rejoin", 0, rename_old_store, "west", "west", NULL},
 	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "release", 1, rename_old_store, "east", "east", NULL},
+	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "start_over", 2, move_primary_to_old_backup, "newer", "newer", NULL},
 
 	{WAIT_CONFLICT, WAIT_NONE, "target_wins", 0, stop_at_conflict, "east", "west", set_target_wins},
 	{WAIT_CONFLICT, WAIT_NONE, "take_target", 1, stop_at_conflict, "west", "west", copy_to_east},
@@ -376,6 +402,8 @@ static struct trial {
 	{WAIT_FORCED_FAILOVER, WAIT_NONE, "rejoin", 1, rehearse, "west", "west", NULL},
 	{WAIT_FAILED_BACK, WAIT_NONE, "rejoin", 0, fail_back, "east", "east", NULL},
 	{WAIT_FAILED_BACK, WAIT_FAILED_OVER, "failover", 1, fail_back, "east", "west", NULL},
+	{WAIT_REVERSE_STOPPED, WAIT_NONE, "rejoin", 0, change_escape, "west", "west", NULL},
+	{WAIT_REVERSE_STOPPED, WAIT_FAILED_BACK, "failover", 1, change_escape, "east", "west", NULL},
     /* clang-format on */
 };
 

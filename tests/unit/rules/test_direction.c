@@ -175,6 +175,33 @@ static void test_stories(void **state)
 	}
 }
 
+/* The route has left a switch of generation 5 behind with its previous target.
+ */
+static enum direction_action at_new_target(struct side target)
+{
+	const struct side source = {.answer = ANSWERED};
+	struct direction_in in = {.former_generation = 5, .may_follow = true};
+
+	target.answer = ANSWERED;
+	set_sides(&in, &source, &target);
+	return direction(&in).action;
+}
+
+static void a_former_switch_starts_no_way_back(void **state)
+{
+	const struct side older = {.has.mark = RUNNING(4)};
+	const struct side same = {.has.mark = RUNNING(5)};
+	const struct side newer = {.has.mark = RUNNING(6)};
+	const struct side rejoined = {.has.mark = RUNNING(5),
+				      .cut_row = WAITING(4)};
+
+	(void)state;
+	assert_int_equal(at_new_target(older), ACTION_ADOPT);
+	assert_int_equal(at_new_target(same), ACTION_ADOPT);
+	assert_int_equal(at_new_target(newer), ACTION_FOLLOW);
+	assert_int_equal(at_new_target(rejoined), ACTION_FOLLOW);
+}
+
 static bool is_in_doubt(struct side source, struct side target)
 {
 	struct direction_in in = {0};
@@ -587,6 +614,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_stories),
+	    cmocka_unit_test(a_former_switch_starts_no_way_back),
 	    cmocka_unit_test(a_stranger_counts_until_something_newer_does),
 	    cmocka_unit_test(the_newest_switch_decides),
 	    cmocka_unit_test(keeping_makes_all_three_remember),
