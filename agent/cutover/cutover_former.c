@@ -98,10 +98,9 @@ enum cutover_result rejoin_check_escape(struct cutover *c)
 	return cutover_abort(
 	    c, CUTOVER_ABORTED,
 	    "`escape: percent` was added after the switch, so %" PRIu64
-	    " %s with %% in the name "
-	    "would no longer be updated. Remove the setting, and rename or "
-	    "exclude the keys "
-	    "that ZooKeeper cannot hold. To rejoin anyway, add --force",
+	    " %s with %% in the name would no longer be updated. Remove the "
+	    "setting, and rename or exclude the keys that ZooKeeper cannot "
+	    "hold. To rejoin anyway, add --force",
 	    f->unescaped_names, plural(f->unescaped_names, "znode", "znodes"));
 }
 

@@ -179,8 +179,7 @@ struct cutover_former {
 	struct unfit unfit;
 	struct state_dropped dropped;
 	bool ran_without_escape;
-	/* Names in the old store that `escape: percent` would not have written.
-	 */
+	/* Names in the old store that `escape: percent` cannot decode. */
 	uint64_t unescaped_names;
 };
 
@@ -541,8 +540,7 @@ enum cutover_result cutover_check_verdict(struct cutover *c);
 void cutover_begin_former(struct cutover *c);
 /* Names the values that the last pass has kept, see unfit.h. */
 void cutover_describe_unfit(struct cutover *c);
-/* A rejoin calls this for each key of the old store, before it loads the state.
- */
+/* A rejoin calls this for each key of the old store. */
 void cutover_note_old_key(struct cutover *c, const struct store_pair *old);
 enum cutover_result rejoin_check_escape(struct cutover *c);
 

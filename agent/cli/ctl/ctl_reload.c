@@ -101,10 +101,10 @@ void reload_await_stores(struct admin_client *c, json_t *answer)
 			continue; /* an older agent sends none */
 		}
 		if (c->code == 404) {
-			(void)warnings_add(warnings, name,
-					   "the reverse route has stopped; "
-					   "`status` shows which "
-					   "store is primary now");
+			(void)warnings_add(
+			    warnings, name,
+			    "the reverse route has stopped; `status` shows "
+			    "which store is primary now");
 		} else if (drops_ledger(change)) {
 			warnings_add_ledger(warnings, name, NULL);
 		}

@@ -56,12 +56,11 @@ void warnings_add_ledger(json_t *warnings, const char *route,
 
 void warnings_add_rejoin(json_t *warnings, const char *route)
 {
-	char *text =
-	    kv_asprintf("with another `source` or `escape`, nothing is copied "
-			"back until the "
-			"old store rejoins. Preview that with kvmirror "
-			"failover %s --rejoin --dry-run%s",
-			LONG_ROUTE_WORD(route), suggest_switch_options());
+	char *text = kv_asprintf(
+	    "with another `source` or `escape`, nothing is copied back "
+	    "until the old store rejoins. Preview that with "
+	    "kvmirror failover %s --rejoin --dry-run%s",
+	    LONG_ROUTE_WORD(route), suggest_switch_options());
 
 	(void)warnings_add(warnings, route, text);
 	kv_free(text);

@@ -377,12 +377,17 @@ static bool has_lost_mark(const struct keeper *k)
 						  slice_str(BY_STATE_FILE));
 }
 
-/* A renamed route has had no ledger by which to recognize its target. */
+/* With `rollback: follow`, a restored primary is copied in any case. A renamed
+ * route has had no ledger by which to recognize its target. */
 static uint64_t former_generation(const struct keeper *k)
 {
 	const struct mark *former = &k->stores.at.marks.former;
 
-	return former->is_of_other_route ? 0 : former->generation;
+	if (k->stores.conf.rollback != CONF_ROLLBACK_HOLD ||
+	    former->is_of_other_route) {
+		return 0;
+	}
+	return former->generation;
 }
 
 void keeper_decide(struct keeper *k)

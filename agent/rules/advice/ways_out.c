@@ -184,15 +184,6 @@ static const struct way accept_new_source = {
 	.needs = FACT_HAS_HOLD_ID,
 	.steps = RELEASE_STEPS};
 
-static const struct way fill_lost_primary = {
-	.name = "start_over",
-	.when = "If {source} is the old store, and {target} is empty or outdated, copy to it again",
-	.effect = WAY_OVERWRITES_TARGET,
-	.needs = FACT_HAS_HOLD_ID,
-	.steps = {{"kvmirror ctl release {route} --hold {hold}{options}", 0},
-		  {RESUME, FACT_IS_PAUSED},
-		  {"Applications may use {target} only after another cutover.", 0}}};
-
 /* A reverse route never lets its target win. */
 static const struct way let_target_win = {
 	.name = "target_wins",
@@ -282,7 +273,8 @@ static const struct way restart_reverse = {
 
 static const struct way return_to_old_store = {
 	.name = "failover",
-	.when = "If {target} was restored and lost data, and applications can use {source}",
+	.when = "If {target} is empty or outdated, and applications can return to {source}",
+	.unless = FACT_IS_REVERSE,
 	.steps = {{"kvmirror failover {route} --back --force{switch}", 0}}};
 
 /* ---- the reasons ---- */
@@ -317,7 +309,7 @@ static const struct row source_rejoined = {
 	{&accept_rejoined}};
 static const struct row maybe_old_store = {
 	"the target may be primary, and the source may be the old store",
-	{&rejoin_renamed, &accept_new_source, &fill_lost_primary}};
+	{&rejoin_renamed, &accept_new_source, &return_to_old_store}};
 static const struct row conflict = {
 	"a conflict has stopped the route",
 	{&let_target_win, &take_targets_values, &take_sources_values}};

@@ -250,16 +250,18 @@ static bool is_saved(const struct direction_in *in, struct decision last)
 	       cut_row->generation >= last.mark->generation;
 }
 
-/* May the store with this mark have been restored at a new address, from an
- * earlier rehearsal or from the route's previous target? No ledger would show a
- * way back what it has lost. */
+/* May the store that `d` makes primary have been restored from a backup, of an
+ * earlier rehearsal or of a target that the route has left? No ledger would
+ * show a way back what it has lost. */
 static bool may_be_from_backup(const struct direction_in *in, struct decision d)
 {
-	if (may_have_forgotten(in, mark_other(d.side))) {
-		return true;
-	}
-	return d.side == MARK_TARGET && !best_cut_row(in).mark->there &&
-	       d.mark->generation <= in->former_generation;
+	bool was_left = d.side == MARK_TARGET && !in->owns_cut_row &&
+			in->former_generation != 0 &&
+			d.mark->generation <= in->former_generation;
+	bool may_be_forgotten = d.mark == mark_at(in, d.side) &&
+				may_have_forgotten(in, mark_other(d.side));
+
+	return was_left || may_be_forgotten;
 }
 
 /* Finds a decision that is newer than the route's own cut row. */
@@ -269,8 +271,7 @@ static bool find_news(const struct direction_in *in, struct choice *news)
 	bool is_known = in->owns_cut_row && is_saved(in, last);
 
 	*news = (struct choice){ACTION_FOLLOW, last.side, last.mark};
-	if (last.mark == mark_at(in, last.side) &&
-	    last.mark->way == MARK_RUNNING && may_be_from_backup(in, last)) {
+	if (last.mark->way == MARK_RUNNING && may_be_from_backup(in, last)) {
 		news->action = ACTION_ADOPT;
 	}
 	return in->may_follow && last.mark->there && !is_known;

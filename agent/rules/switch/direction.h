@@ -75,8 +75,8 @@ struct direction_in {
 	/* The best cut row may be that of another route between these
 	 * stores. */
 	bool owns_cut_row;
-	/* Of the switch that the route left behind when it got another target;
-	 * 0: there is none. */
+	/* Of the switch that the route left behind when it got another target.
+	 * Only a newer one starts a way back. 0: any does. */
 	uint64_t former_generation;
 	bool adopts;	    /* LOOK: see ACTION_ADOPT */
 	bool may_follow;    /* the route can change places */

@@ -1,8 +1,6 @@
 /* story_team.c: starts and stops agents with `ha`, and asks which one leads. */
 #include "story_team.h"
 
-#include <stdio.h>
-
 #include <signal.h>
 
 #include "store/base/log.h"
@@ -58,18 +56,6 @@ void begin_with_standby(const char *conf, const char *standby_conf)
 	start_with(host_b, standby_conf);
 	await_text(host_b, "STANDBY", TTL);
 	pass_time(TTL);
-}
-
-void release_as_shown(void)
-{
-	const char *shown = strstr(status_at(host_a), "--hold ");
-	char id[32], command[64];
-
-	PRE(shown != NULL);
-	assert_int_equal(sscanf(shown, "--hold %31s", id), 1);
-	(void)snprintf(command, sizeof command, "ctl release app --hold %s",
-		       id);
-	run(host_a, command, 0, "");
 }
 
 unsigned led_by(struct machine *m)

@@ -20,8 +20,6 @@ const char *status_at(struct machine *m);
 bool says(struct machine *m, const char *text);
 void await_text(struct machine *m, const char *text, uint64_t limit_ms);
 unsigned led_by(struct machine *m);
-/* Releases the hold of route app that host_a shows. */
-void release_as_shown(void);
 
 /* How often an agent has begun to lead a route. */
 extern unsigned terms;

@@ -278,22 +278,41 @@ static void edit_and_then_restore(const char *before, const char *after)
 	reload(host_a, after);
 	pass_time(60 * SECONDS);
 	fake_restore_moment(west, snapshot, true);
-	expect_stop_and_return();
 }
 
 static void it_stops_if_the_restore_comes_last(void **state KV_UNUSED)
 {
 	edit_and_then_restore(OLD, NEW);
+	expect_stop_and_return();
 }
 
 static void it_does_so_with_ha(void **state KV_UNUSED)
 {
 	edit_and_then_restore(HA OLD, HA NEW);
+	expect_stop_and_return();
 }
 
-static void it_does_so_with_rollback_follow(void **state KV_UNUSED)
+static void rollback_follow_does_not_stop(void **state KV_UNUSED)
 {
 	edit_and_then_restore(APP, BETWEEN("east:1", "west:2", "follow"));
+	mirrors_from(host_a, "app", west);
+	assert_true(count_keys(disk, "/a", "newer") > 0);
+}
+
+static void it_stops_if_the_edit_is_taken_back(void **state KV_UNUSED)
+{
+	struct fake_moment snapshot;
+
+	cut_over(OLD);
+	snapshot = (struct fake_moment){west->era, west->index};
+	restore_with_loss(0);
+	reload(host_a, NEW);
+	await_text(host_a, "HELD", PATIENCE_MS);
+	kill_agent(host_a);
+	fake_restore_moment(west, snapshot, true);
+	west->first_port = 1;
+	start_with(host_a, OLD);
+	expect_stop_and_return();
 }
 
 static void it_stops_if_the_rights_come_last(void **state KV_UNUSED)
@@ -325,7 +344,8 @@ static void an_empty_primary_does_not_undo_the_switch(void **state KV_UNUSED)
 	await_text(host_a, "is empty or outdated", PATIENCE_MS);
 	run(host_a, "wait app --timeout 30s", 1, "");
 	assert_int_equal(count_keys(west, "/app/", ""), 0);
-	release_as_shown();
+	run(host_a, "failover app --back --force", 0, "");
+	run(host_a, "failover app --rejoin", 0, "");
 	run(host_a, "wait app", 0, "");
 	run(host_a, "cutover app", 0, "");
 	mirrors_from(host_a, "app", west);
@@ -368,7 +388,8 @@ int main(int argc, char **argv)
 	    STORY(nor_is_one_from_an_earlier_cutover),
 	    STORY(it_stops_if_the_restore_comes_last),
 	    STORY(it_does_so_with_ha),
-	    STORY(it_does_so_with_rollback_follow),
+	    STORY(rollback_follow_does_not_stop),
+	    STORY(it_stops_if_the_edit_is_taken_back),
 	    STORY(it_stops_if_the_rights_come_last),
 	    STORY(it_stops_if_escape_changes_too),
 	    STORY(an_empty_primary_does_not_undo_the_switch),

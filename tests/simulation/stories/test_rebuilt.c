@@ -1,5 +1,7 @@
 /* test_rebuilt.c: with `rollback: hold`, a source that is rebuilt at a new
  * address is treated like one that was wiped at the old address. */
+#include <stdio.h>
+
 #include "story_team.h"
 
 #define LINK(name, source, target, settings)                   \
@@ -37,6 +39,18 @@ static void expect_doubt(struct machine *m)
 	await_text(m, "would overwrite 1 key and delete", PATIENCE_MS);
 	assert_true(says(m, "went back or was replaced"));
 	assert_true(has(west, "/app/a", "1") && has(west, "/app/b", "1"));
+}
+
+static void release_as_shown(void)
+{
+	const char *shown = strstr(status_at(host_a), "--hold ");
+	char id[32], command[64];
+
+	PRE(shown != NULL);
+	assert_int_equal(sscanf(shown, "--hold %31s", id), 1);
+	(void)snprintf(command, sizeof command, "ctl release app --hold %s",
+		       id);
+	run(host_a, command, 0, "");
 }
 
 /* ---- the route waits ---- */

@@ -383,7 +383,7 @@ static struct trial {
 	{WAIT_SOURCE_REJOINED, WAIT_NONE, "release", 0, rejoin_by_other_route, "newer", "newer", NULL},
 	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "rejoin", 0, rename_old_store, "west", "west", NULL},
 	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "release", 1, rename_old_store, "east", "east", NULL},
-	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "start_over", 2, move_primary_to_old_backup, "newer", "newer", NULL},
+	{WAIT_MAYBE_OLD_STORE, WAIT_FAILED_BACK, "failover", 2, move_primary_to_old_backup, "newer", "1", NULL},
 
 	{WAIT_CONFLICT, WAIT_NONE, "target_wins", 0, stop_at_conflict, "east", "west", set_target_wins},
 	{WAIT_CONFLICT, WAIT_NONE, "take_target", 1, stop_at_conflict, "west", "west", copy_to_east},

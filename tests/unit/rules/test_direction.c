@@ -180,7 +180,9 @@ static void test_stories(void **state)
 static enum direction_action at_new_target(struct side target)
 {
 	const struct side source = {.answer = ANSWERED};
-	struct direction_in in = {.former_generation = 5, .may_follow = true};
+	struct direction_in in = {.former_generation = 5,
+				  .owns_cut_row = target.cut_row.there,
+				  .may_follow = true};
 
 	target.answer = ANSWERED;
 	set_sides(&in, &source, &target);
