@@ -137,6 +137,7 @@ struct route_scan {
 	uint64_t rescues;    /* of these, the values that are not superseded */
 	bool destroys_data;  /* one of these keys is not on a lease */
 	bool follows_forget; /* FINISH: it is the first since --forget */
+	uint64_t purge_to;   /* FINISH: for state_commit.purge_tombstones */
 	char unowned[SEED_UNOWNED_MAX]; /* of the last scan that ended */
 };
 

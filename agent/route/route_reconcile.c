@@ -22,6 +22,7 @@
 #include "agent/route/route_int.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/write/history.h"
+#include "agent/write/reverse.h"
 #include "state/commit.h"
 #include "store/base/log.h"
 
@@ -356,7 +357,7 @@ static void finish_work(void *ctx)
 	struct state_commit c = {.route = r->env.route,
 				 .checkpoint = &r->scan.cp,
 				 .end_held = true,
-				 .purge_tombstones = r->scan.cp.index};
+				 .purge_tombstones = r->scan.purge_to};
 
 	if (r->scan.follows_forget &&
 	    route_order_sharers(r->env.state, &r->load, &r->scan.err) !=
@@ -451,6 +452,8 @@ void route_begin_finish(struct route *r)
 	if (r->previous != STAGE_FINISH) {
 		end_reconcile(r);
 	}
+	r->scan.purge_to =
+	    reverse_needs_tombstones(&r->env) ? 0 : r->scan.cp.index;
 	submit(r, finish_work, finish_done);
 }
 

@@ -179,6 +179,12 @@ int64_t reverse_route(const struct route_env *env)
 					 : env->pair.reverse_route;
 }
 
+bool reverse_needs_tombstones(const struct route_env *env)
+{
+	return env->pair.active &&
+	       (env->open.n_intents > 0 || admission_is_settling(env));
+}
+
 bool reverse_row(const struct route_env *env, const struct batch_item *it,
 		 struct state_row *out)
 {
@@ -204,7 +210,8 @@ bool reverse_row(const struct route_env *env, const struct batch_item *it,
 		return true;
 	}
 	if (it->row.kind == STATE_ROW_GONE && env->pair.reverse != NULL &&
-	    out->source_index <= env->pair.reverse->pos.cp.index) {
+	    out->source_index <= env->pair.reverse->pos.cp.index &&
+	    !reverse_needs_tombstones(env->pair.reverse)) {
 		/* The echo was reported already: no tombstone is needed. */
 		out->kind = STATE_ROW_NONE;
 		return true;

@@ -85,6 +85,12 @@ int64_t reverse_route(const struct route_env *env);
 bool reverse_row(const struct route_env *env, const struct batch_item *it,
 		 struct state_row *out);
 
+/* Must the route keep even the tombstones that it has passed? A batch's intents
+ * end together, so one that is done can stay open for the sake of another key.
+ * Only its key's row shows that it is done. Without that row, the next start
+ * would take a client's change for that write, and undo it. */
+bool reverse_needs_tombstones(const struct route_env *env);
+
 /* Call this for each item whose row was saved. Notes the key for either route
  * whose watch may miss its delete (unreported_deletes.h). */
 void reverse_note_unreported(struct route_env *env,

@@ -161,6 +161,21 @@ bool admission_blocks_others(const struct route_env *env)
 	return false;
 }
 
+bool admission_is_settling(const struct route_env *env)
+{
+	const struct list *applies = &env->admission.applies;
+
+	for (struct list *l = applies->next; l != applies; l = l->next) {
+		const struct apply *a =
+		    kv_container_of(l, struct apply, admission.link);
+
+		if (a->role == ROLE_SETTLES) {
+			return true;
+		}
+	}
+	return false;
+}
+
 bool admission_is_writing(const struct route_env *env, struct slice key)
 {
 	const struct list *applies = &env->admission.applies;

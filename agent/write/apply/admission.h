@@ -36,6 +36,8 @@ void admission_leave(struct apply *a);
 
 /* Does a batch of another route wait for an admitted batch of this one? */
 bool admission_blocks_others(const struct route_env *env);
+/* Has the route a batch of recovered or parked keys? */
+bool admission_is_settling(const struct route_env *env);
 /* Is one of the route's batches writing this key of the target? */
 bool admission_is_writing(const struct route_env *env, struct slice key);
 

@@ -369,6 +369,17 @@ static void gather_rereads(struct apply *a, struct slice *rereads)
 	}
 }
 
+static bool may_purge_tombstones(const struct apply *a)
+{
+	/* The env learns only after the save that these stay open. */
+	bool leaves_intents = a->env->pair.active && a->save->open_until_ms > 0;
+
+	if (leaves_intents || reverse_needs_tombstones(a->env)) {
+		return false;
+	}
+	return a->batch->move && !a->stopped && !a->save->part;
+}
+
 void apply_save_start(struct apply *a)
 {
 	struct batch *b = a->batch;
@@ -389,7 +400,7 @@ void apply_save_start(struct apply *a)
 	apply_shared_save(a, &a->save->arena, c);
 	a->save->cp = a->env->pos.cp; /* gathering has changed the counters */
 	c->purge_tombstones =
-	    b->move && !a->stopped && !a->save->part ? a->env->pos.cp.index : 0;
+	    may_purge_tombstones(a) ? a->env->pos.cp.index : 0;
 	a->request = REQUEST_SAVE;
 	job_submit_grouped(a->env->worker, &a->save_job, save_work, save_done,
 			   state_group(a->env->state), apply_job_start(a));

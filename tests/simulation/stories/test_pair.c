@@ -1,4 +1,5 @@
-/* test_pair.c: one store of a pair is restored. East is preferred. */
+/* test_pair.c: deleted keys of a pair must not return, after a restore of one
+ * store or after a kill. East is preferred. */
 #include <stdio.h>
 
 #include "agent/report/json.h"
@@ -252,6 +253,87 @@ static void waiting_keys_do_not_hide_an_empty_source(void **state KV_UNUSED)
 	assert_true(has(west, "/app/c", "newer"));
 }
 
+static void kill_at(const char *point)
+{
+	await_point(point);
+	kill_agent(host_a);
+}
+
+/* Leaves route `back` with intents for the delete of /a at west and for a new
+ * key. They stay open while that put may land. */
+static void kill_with_open_delete(bool is_echo)
+{
+	east->kind.caps.write_timeout_ms = 10 * SECONDS;
+	begin_mirror(FOLLOWS);
+	settle();
+	if (is_echo) {
+		erase(east, "/app/a");
+		kill_at("apply.saved");
+	} else {
+		kill_agent(host_a);
+		put(west, "/app/c", "in a batch of its own");
+		erase(west, "/app/a");
+	}
+	put(west, "/app/new", "1");
+	start_agent(host_a);
+	if (!is_echo) {
+		await_point("apply.intent_saved");
+	}
+	kill_at("apply.intent_saved");
+}
+
+/* The checkpoint of `back` passes that delete. Then route `app` is killed
+ * between a put of /a and its save, and a client deletes the key again. */
+static void expect_later_delete_to_last(void)
+{
+	put(west, "/app/b", "2");
+	AWAIT(both_have("/app/b", "2") && both_have("/app/a", NULL));
+	pass_time(1 * SECONDS);
+
+	put(east, "/app/a", "brief");
+	AWAIT(has(west, "/app/a", "brief"));
+	kill_agent(host_a);
+	erase(east, "/app/a");
+	start_agent(host_a);
+	pass_time(MINUTE);
+	assert_true(both_have("/app/a", NULL));
+}
+
+static void an_old_echo_does_not_undo_a_delete(void **state KV_UNUSED)
+{
+	kill_with_open_delete(true);
+	start_agent(host_a);
+	expect_later_delete_to_last();
+}
+
+static void nor_does_an_old_delete_of_its_own(void **state KV_UNUSED)
+{
+	kill_with_open_delete(false);
+	start_agent(host_a);
+	expect_later_delete_to_last();
+}
+
+static void nor_does_one_that_is_recovered_twice(void **state KV_UNUSED)
+{
+	kill_with_open_delete(true);
+	start_agent(host_a);
+	pass_time(2 * SECONDS);
+	put(west, "/app/c", "2");
+	pass_time(2 * SECONDS);
+	kill_agent(host_a);
+	start_agent(host_a);
+	pass_time(2 * SECONDS);
+	expect_later_delete_to_last();
+}
+
+static void nor_does_one_before_a_comparison(void **state KV_UNUSED)
+{
+	kill_with_open_delete(true);
+	start_agent(host_a);
+	run(host_a, "ctl reconcile back", 0, "");
+	expect_later_delete_to_last();
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -265,6 +347,10 @@ int main(int argc, char **argv)
 	    STORY(all_keys_wait_if_a_list_is_full),
 	    STORY(without_hold_only_listed_keys_wait),
 	    STORY(a_busy_pair_in_doubt_compares_once),
+	    STORY(an_old_echo_does_not_undo_a_delete),
+	    STORY(nor_does_an_old_delete_of_its_own),
+	    STORY(nor_does_one_that_is_recovered_twice),
+	    STORY(nor_does_one_before_a_comparison),
 	};
 
 	story_take_arguments(argc, argv);
