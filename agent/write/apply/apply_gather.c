@@ -71,9 +71,8 @@ static struct state_row saved_row(const struct apply *a,
 {
 	struct state_row row = it->row;
 
-	if (row.kind == STATE_ROW_GONE && !a->save->part &&
-	    row.source_index <= a->env->pos.cp.index &&
-	    !reverse_needs_tombstones(a->env)) {
+	if (row.kind == STATE_ROW_GONE && !a->save->keeps_tombstones &&
+	    row.source_index <= a->env->pos.cp.index) {
 		row.kind = STATE_ROW_NONE;
 	}
 	return row;

@@ -18,6 +18,7 @@ struct apply_save {
 	/* Not all of the batch is done: the checkpoint's index in the state
 	 * stays as it is. */
 	bool part;
+	bool keeps_tombstones; /* even those that the checkpoint has passed */
 	/* Nothing is saved but which writes were not carried out. */
 	bool only_undone;
 	/* See note_unnamed(): the greatest index of the items. */

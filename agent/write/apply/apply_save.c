@@ -369,15 +369,15 @@ static void gather_rereads(struct apply *a, struct slice *rereads)
 	}
 }
 
-static bool may_purge_tombstones(const struct apply *a)
+static bool must_keep_tombstones(const struct apply *a)
 {
-	/* The env learns only after the save that these stay open. */
-	bool leaves_intents = a->env->pair.active && a->save->open_until_ms > 0;
+	uint64_t now = sched_now(a->env->sched);
 
-	if (leaves_intents || reverse_needs_tombstones(a->env)) {
-		return false;
+	if (a->save->part || reverse_needs_tombstones(a->env)) {
+		return true;
 	}
-	return a->batch->move && !a->stopped && !a->save->part;
+	/* The env learns of this batch's open intents only after the save. */
+	return a->env->pair.active && open_until(a, now) > now;
 }
 
 void apply_save_start(struct apply *a)
@@ -388,6 +388,7 @@ void apply_save_start(struct apply *a)
 
 	save_open(a, &g);
 	c = &a->save->commit;
+	a->save->keeps_tombstones = must_keep_tombstones(a);
 	for (size_t i = 0; i < b->n; i++) {
 		if (b->items[i].step == ITEM_DONE) {
 			gather_item(a, &b->items[i], &g, c);
@@ -399,8 +400,9 @@ void apply_save_start(struct apply *a)
 		      c->n_close_intents == a->save->n_older + b->n_intent_ids);
 	apply_shared_save(a, &a->save->arena, c);
 	a->save->cp = a->env->pos.cp; /* gathering has changed the counters */
-	c->purge_tombstones =
-	    may_purge_tombstones(a) ? a->env->pos.cp.index : 0;
+	if (b->move && !a->stopped && !a->save->keeps_tombstones) {
+		c->purge_tombstones = a->env->pos.cp.index;
+	}
 	a->request = REQUEST_SAVE;
 	job_submit_grouped(a->env->worker, &a->save_job, save_work, save_done,
 			   state_group(a->env->state), apply_job_start(a));

@@ -334,6 +334,25 @@ static void nor_does_one_before_a_comparison(void **state KV_UNUSED)
 	expect_later_delete_to_last();
 }
 
+static void nor_does_one_whose_answer_was_lost(void **state KV_UNUSED)
+{
+	east->kind.caps.write_timeout_ms = 10 * SECONDS;
+	begin_mirror(FOLLOWS);
+	settle();
+	kill_agent(host_a);
+	put(west, "/app/c", "in a batch of its own");
+	erase(west, "/app/a");
+	put(west, "/app/new", "1");
+	start_agent(host_a);
+	AWAIT(has(east, "/app/c", "in a batch of its own"));
+	east->fate = FATE_DONE;
+	refuse(east, FAKE_WRITES, "/app/", KV_UNKNOWN_OUTCOME);
+	AWAIT(has(east, "/app/a", NULL) && has(east, "/app/new", "1"));
+	repair(east);
+	pass_time(2 * SECONDS);
+	expect_later_delete_to_last();
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -351,6 +370,7 @@ int main(int argc, char **argv)
 	    STORY(nor_does_an_old_delete_of_its_own),
 	    STORY(nor_does_one_that_is_recovered_twice),
 	    STORY(nor_does_one_before_a_comparison),
+	    STORY(nor_does_one_whose_answer_was_lost),
 	};
 
 	story_take_arguments(argc, argv);
