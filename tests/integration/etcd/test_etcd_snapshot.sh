@@ -142,7 +142,10 @@ damage_is_refused() {
 
 	size=$(stat -c %s snap.db)
 	cp snap.db bad.db
-	printf x | dd of=bad.db bs=1 seek=$((size / 2)) conv=notrunc status=none
+	# Add 1 to a byte. It may be random, so a fixed one might change nothing.
+	dd if=snap.db bs=1 skip=$((size / 2)) count=1 status=none | tr '\0-\377' '\1-\377\0' |
+		dd of=bad.db bs=1 seek=$((size / 2)) conv=notrunc status=none
+	equal "damaged bytes" 1 "$(cmp -l snap.db bad.db | wc -l)"
 	bad_file_is_refused "one byte" "its checksum is wrong"
 	expect_error "inspect" 1 "its checksum is wrong" inspect file:bad.db
 	for size in $((size - 1)) $((size - 32 - 4096)) $((size - 4096)) 8192 100; do
