@@ -5,6 +5,9 @@
 # A folder is made once, when a version is released, and never again: what a
 # user has on disk does not change either.
 #
+# Marks contain the host name, so run it with a neutral one:
+#   unshare --map-root-user --uts sh -c 'hostname released && bash make.sh ...'
+#
 #   source.db, target.db  stores (the embedded one); all routes have their keys
 #                         there, below a prefix of their own
 #   run.yaml, run.db      a configuration and its state, with everything that a
