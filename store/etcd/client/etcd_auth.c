@@ -7,13 +7,19 @@
  *            `--> no answer, or no leader: tries the next server
  *
  * Authenticate is slow, as the server computes a bcrypt hash. A token is used
- * until its connection ends, or until a server does not know it any more.
+ * until its connection ends, or until a server does not know it any more. A JWT
+ * is also refused after any change of a user or role.
  */
 #include <string.h>
 
 #include "store/base/log.h"
 #include "store/base/text/shown.h"
 #include "store/etcd/client/etcd_client.h"
+
+bool etcd_client_lacks_token(const struct etcd_client *c)
+{
+	return c->user.text != NULL && c->token == NULL && !c->auth_off;
+}
 
 void etcd_client_drop_token(struct etcd_client *c, uint64_t gen)
 {

@@ -215,6 +215,14 @@ static void call_refused(struct etcd_call *call)
 	struct etcd_fault f = etcd_fault_find(g->code, g->text, call->mutates);
 
 	call->remedy = f.remedy;
+	if (f.remedy == ETCD_REMEDY_REFRESH) {
+		call->sent = false; /* the server has done nothing */
+		etcd_client_drop_token(c, call->token_gen);
+		if (call->refreshes++ < ETCD_REFRESHES_MAX) {
+			requeue(call);
+			return;
+		}
+	}
 	if (c->user.text != NULL && !call->reauthenticated &&
 	    has_other_token(call, &f)) {
 		call->reauthenticated = true;
@@ -517,7 +525,7 @@ static void pump(struct etcd_client *c)
 	if (!grpc_is_usable(c->kv)) {
 		return; /* kv_down_cb follows */
 	}
-	if (c->user.text != NULL && c->token == NULL && !c->auth_off) {
+	if (etcd_client_lacks_token(c)) {
 		etcd_auth_maybe_start(c);
 		return;
 	}
@@ -587,6 +595,7 @@ void etcd_call_start(struct etcd_client *c, struct etcd_call *call)
 	kv_err_clear(&call->err);
 	call->remedy = ETCD_REMEDY_NONE;
 	call->reply = NULL;
+	call->refreshes = 0;
 	call->sent = call->reauthenticated = call->repeated = false;
 	memset(&call->grpc, 0, sizeof call->grpc);
 	list_init(&call->link);

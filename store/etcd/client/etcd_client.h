@@ -25,6 +25,10 @@
 /* The most watches that share a connection. */
 #define ETCD_LINE_RIDERS 100
 
+/* How often a call or a watch is repeated for ETCD_REMEDY_REFRESH. Each login
+ * costs the server a bcrypt hash, so after that the caller must back off. */
+#define ETCD_REFRESHES_MAX 10
+
 #define ETCD_KEEP_ALIVE "/etcdserverpb.Lease/LeaseKeepAlive"
 
 /* A revision that a server had reached, and the connection that showed it. */
@@ -111,6 +115,7 @@ struct etcd_call {
 	size_t attempts; /* so many more connections may fail */
 	uint64_t born;	 /* the client's `dials` when the call started */
 	uint64_t token_gen;
+	unsigned refreshes;
 	bool reauthenticated;
 	bool repeated;
 };
@@ -152,6 +157,8 @@ void etcd_client_note(struct etcd_client *c, size_t at,
 /* The cluster had an outage that has not broken the connection. Further calls
  * get a new one. */
 void etcd_client_end_epoch(struct etcd_client *c);
+/* Must the client log in before its next call? */
+bool etcd_client_lacks_token(const struct etcd_client *c);
 /* Call this when the server has refused the token number `gen`. Drops it,
  * unless there is another one already. */
 void etcd_client_drop_token(struct etcd_client *c, uint64_t gen);

@@ -28,6 +28,12 @@ struct row {
 #define KINE                                                                  \
 	KV_BACKEND_NOT_SUPPORTED, KV_BACKEND_NOT_SUPPORTED, ETCD_REMEDY_NONE, \
 	    ETCD_KINE_ADVICE
+/* The rest of a row for a request that is older than the last change of any
+ * user or role. A JWT has the age of its login. Other requests are refused only
+ * if a change overtakes them. This says nothing about the credentials. */
+#define OUTDATED                                                 \
+	KV_NOT_REACHABLE, KV_NOT_REACHABLE, ETCD_REMEDY_REFRESH, \
+	    ETCD_OUTDATED_ADVICE
 
 static const struct row rows[] = {
     {1, NULL, KV_TIMED_OUT, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_NONE, NULL},
@@ -36,6 +42,8 @@ static const struct row rows[] = {
     {2, "context deadline exceeded", KV_TIMED_OUT, KV_UNKNOWN_OUTCOME,
      ETCD_REMEDY_ROTATE, NULL},
     {2, "unsupported transaction", KINE},
+    /* Before etcd 3.4.19 and 3.5.2. */
+    {2, "auth: revision in header is old", OUTDATED},
     {2, NULL, KV_TIMED_OUT, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_ROTATE, NULL},
     {3, "too many operations", KV_TOO_LARGE, KV_TOO_LARGE, ETCD_REMEDY_FEWER,
      "the server's --max-txn-ops"},
@@ -45,7 +53,7 @@ static const struct row rows[] = {
      NULL},
     {3, "key is not provided", KV_INVALID_KEY, KV_INVALID_KEY, ETCD_REMEDY_NONE,
      NULL},
-    {3, "auth store is old", KV_DENIED, KV_DENIED, ETCD_REMEDY_TOKEN, NULL},
+    {3, "auth store is old", OUTDATED},
     {3, "user name is empty", KV_DENIED, KV_DENIED, ETCD_REMEDY_TOKEN,
      "set the options user and password"},
     {3, "authentication failed", KV_DENIED, KV_DENIED, ETCD_REMEDY_NONE,
@@ -186,8 +194,11 @@ struct etcd_fault etcd_fault_find(int code, const char *text, bool mutates)
 	return f;
 }
 
-static unsigned tags_of(int code, const char *text)
+static unsigned tags_of(struct etcd_fault f, int code, const char *text)
 {
+	if (f.remedy == ETCD_REMEDY_REFRESH) {
+		return KV_TAG_CLIENT_REFUSED | KV_TAG_REMEDY;
+	}
 	if (code == 401 || code == 403 || code == 429 ||
 	    strstr(text, "too many requests") != NULL) {
 		return KV_TAG_CLIENT_REFUSED;
@@ -200,7 +211,7 @@ int etcd_fault_err(struct etcd_fault f, int code, const char *text,
 {
 	const struct row *row = find_row(code, text);
 	const char *advice = row == NULL ? NULL : row->advice;
-	unsigned tags = tags_of(code, text);
+	unsigned tags = tags_of(f, code, text);
 
 	if (code == HTTP_CLIENT_REFUSED) {
 		return kv_fail_tagged(

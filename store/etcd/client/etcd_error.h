@@ -11,17 +11,20 @@
 	"this server is kine (as in k3s), which lacks the ranges and "       \
 	"transactions that kvmirror needs; use an etcd server, or copy the " \
 	"SQL database behind kine"
+#define ETCD_OUTDATED_ADVICE "the server's users or roles keep changing"
 
 /* What this backend can try before it returns the error. Except with NONE and
  * ROTATE, the server has done nothing. */
 enum etcd_remedy {
 	ETCD_REMEDY_NONE,
-	ETCD_REMEDY_TOKEN,  /* get another token, then repeat the call */
-	ETCD_REMEDY_ROTATE, /* use another server for the next calls */
-	ETCD_REMEDY_FEWER,  /* send fewer operations in a request */
-	ETCD_REMEDY_APART,  /* the user has no right to one of the keys: send
-			       the others separately */
-	ETCD_REMEDY_SMALLER /* send fewer bytes in a request */
+	ETCD_REMEDY_TOKEN,   /* get another token, then repeat the call */
+	ETCD_REMEDY_REFRESH, /* users or roles have changed: like TOKEN, but
+			       it may be needed several times */
+	ETCD_REMEDY_ROTATE,  /* use another server for the next calls */
+	ETCD_REMEDY_FEWER,   /* send fewer operations in a request */
+	ETCD_REMEDY_APART,   /* the user has no right to one of the keys: send
+				the others separately */
+	ETCD_REMEDY_SMALLER  /* send fewer bytes in a request */
 };
 
 struct etcd_fault {

@@ -167,16 +167,8 @@ static bool contains(const char *text, const char *part)
 	return text != NULL && strstr(text, part) != NULL;
 }
 
-/* The server refused the watch, perhaps because it does not know the token any
- * more. Starts again with another token, but only once. False: the refusal
- * stands. */
-static bool maybe_reauthenticate(struct etcd_watch *ew)
+static void restart_with_new_token(struct etcd_watch *ew)
 {
-	if (ew->e->client->user.text == NULL || ew->reauthenticated ||
-	    ew->phase == WATCH_LIVE) {
-		return false;
-	}
-	ew->reauthenticated = true;
 	etcd_client_drop_token(ew->e->client, ew->token_gen);
 	sched_timer_stop(&ew->opening);
 	stop_call(ew);
@@ -188,7 +180,36 @@ static bool maybe_reauthenticate(struct etcd_watch *ew)
 		ew->next = NULL;
 		(void)etcd_changes(ew->w, next);
 	}
+}
+
+/* The server refused the watch, perhaps because it does not know the token any
+ * more. Starts again with another token, but only once. False: the refusal
+ * stands. */
+static bool maybe_reauthenticate(struct etcd_watch *ew)
+{
+	if (ew->e->client->user.text == NULL || ew->reauthenticated ||
+	    ew->phase == WATCH_LIVE) {
+		return false;
+	}
+	ew->reauthenticated = true;
+	restart_with_new_token(ew);
 	return true;
+}
+
+/* Users or roles have changed since the stream's token was issued, or a refused
+ * call had just dropped the token. A live watch meets this at a barrier. */
+static void on_outdated(struct etcd_watch *ew)
+{
+	struct kv_err err;
+
+	if (ew->refreshes++ < ETCD_REFRESHES_MAX) {
+		restart_with_new_token(ew);
+		return;
+	}
+	(void)kv_fail_tagged(&err, KV_NOT_REACHABLE,
+			     KV_TAG_CLIENT_REFUSED | KV_TAG_REMEDY,
+			     "etcd: watch refused: " ETCD_OUTDATED_ADVICE);
+	etcd_watch_fail(ew, &err);
 }
 
 /* Behind the proxy, a watch of one key has asked for more than that key. Asks
@@ -214,6 +235,9 @@ static void on_canceled(struct etcd_watch *ew,
 		(void)kv_fail(&err, KV_HISTORY_LOST,
 			      "etcd: revisions before %lld were compacted away",
 			      (long long)m->compact_revision);
+	} else if (contains(why, "auth store is old") || ew->lacks_token) {
+		on_outdated(ew);
+		return;
 	} else if (contains(why, "permission denied") ||
 		   contains(why, "auth") ||
 		   contains(why, "user name is empty")) {

@@ -35,6 +35,9 @@
  * A response that is too large to be taken as a whole leads from LIVE back to
  * CREATING. The server is then asked to send fragments.
  *
+ * If the server refuses the stream's token, the watch starts again at IDLE, and
+ * keeps its position.
+ *
  * Every phase can lead to ENDED. The complete transactions that were received
  * are still returned, then `err`.
  */
@@ -63,6 +66,8 @@ struct etcd_watch {
 	struct store_origin origin;
 	struct sched_timer opening; /* limits DIALING and CREATING */
 	bool reauthenticated;
+	unsigned refreshes; /* see ETCD_REFRESHES_MAX */
+	bool lacks_token;   /* the stream was opened between two tokens */
 	uint64_t token_gen;
 
 	struct etcd_call call; /* a read for HEAD, CHECKING or a proof */

@@ -82,6 +82,7 @@ static void create_watch(struct etcd_watch *ew)
 	s->done = etcd_watch_done_cb;
 	s->received = etcd_window_received_cb;
 	ew->token_gen = ew->e->client->token_gen;
+	ew->lacks_token = etcd_client_lacks_token(ew->e->client);
 	ew->phase = WATCH_CREATING;
 	if (ew->create == NULL ||
 	    grpc_start(etcd_line_grpc(&ew->rider), s) != KV_OK) {
