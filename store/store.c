@@ -8,6 +8,7 @@
 #include "store/internal/backup.h"
 #include "store/internal/garbled.h"
 #include "store/internal/member.h"
+#include "store/internal/rights.h"
 #include "store/internal/unreadable.h"
 #include "store/watch/hub.h"
 
@@ -353,6 +354,11 @@ const char *store_why_unreadable(const struct store *st, struct slice key)
 		return st->why_unreadable(st, key);
 	}
 	return store_is_garbled(key) ? STORE_GARBLED_REASON : NULL;
+}
+
+unsigned store_logins(const struct store *st)
+{
+	return st->logins;
 }
 
 bool store_does_not_parse(const struct store *st, struct slice key)

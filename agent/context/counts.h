@@ -79,8 +79,8 @@ struct route_counts {
 	uint64_t written;	/* keys */
 	uint64_t written_bytes; /* of keys, values and attributes */
 	uint64_t value_bytes;	/* of the values that were put */
-	/* Writes that wait for room: at the target, or for the value that they
-	 * would replace. */
+	/* Writes that wait for room or rights at the target, or for room for
+	 * the value that they would replace. */
 	uint64_t no_room;
 	uint64_t saved_values; /* see replaced.h */
 	uint64_t batches;      /* writes that the target has answered */

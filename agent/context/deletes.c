@@ -148,7 +148,7 @@ static bool is_every_key(const struct route_env *env, uint64_t missing)
  * number may be too high, as it also counts excluded, quarantined and yielded
  * keys. So it never begins a hold: upkeep/held.c first counts the copies that
  * would really be deleted. */
-void delete_judge_list(struct route_env *env, uint64_t missing)
+static bool may_delete_list(struct route_env *env, uint64_t missing)
 {
 	struct delete_load load = {.ours = missing,
 				   .keys = env->lists.keys,
@@ -157,17 +157,28 @@ void delete_judge_list(struct route_env *env, uint64_t missing)
 	struct state_hold alone = {.keys = present_keys(env)};
 	char reason[KV_ERR_TEXT_MAX];
 
+	if (ask_fuse(env, &load, count_recent(env, mirrored_keys(env)),
+		     env->pos.cp.hold.reconciling ? &env->pos.cp.hold : &alone,
+		     reason, sizeof reason) != STATE_HOLD_NONE) {
+		return false;
+	}
+	env->fuse.pending += missing;
+	return true;
+}
+
+void delete_judge_list(struct route_env *env, uint64_t missing)
+{
 	begin_hold(env);
 	if (env->pos.cp.hold.reconciling && env->fuse.tripped) {
 		return; /* the scan's deletes may still be in the backlog */
 	}
-	env->fuse.tripped =
-	    ask_fuse(env, &load, count_recent(env, mirrored_keys(env)),
-		     env->pos.cp.hold.reconciling ? &env->pos.cp.hold : &alone,
-		     reason, sizeof reason) != STATE_HOLD_NONE;
-	if (!env->fuse.tripped) {
-		env->fuse.pending += missing;
-	}
+	env->fuse.tripped = !may_delete_list(env, missing);
+}
+
+enum delete_why delete_judge_audit(struct route_env *env, uint64_t missing)
+{
+	begin_hold(env);
+	return may_delete_list(env, missing) ? DELETE_ABSENT : DELETE_DOUBTED;
 }
 
 bool delete_judge_scan(struct route_env *env, const struct delete_load *load,

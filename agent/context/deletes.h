@@ -95,7 +95,11 @@ enum state_hold_cause delete_must_wait(struct route_env *env,
  * env->fuse.tripped for them. */
 void delete_judge_list(struct route_env *env, uint64_t missing);
 
-/* The same for the deletes that a scan has found. True: they wait. `reason` is
+/* An audit has found so many keys missing. Returns the reason for their
+ * deletes, which go or wait together. */
+enum delete_why delete_judge_audit(struct route_env *env, uint64_t missing);
+
+/* Judges the deletes that a scan has found. True: they wait. `reason` is
  * set unless earlier deletes had tripped the fuse. */
 bool delete_judge_scan(struct route_env *env, const struct delete_load *load,
 		       char *reason, size_t cap);

@@ -32,6 +32,7 @@
 #include "agent/context/key_table.h"
 #include "agent/context/lease_warning.h"
 #include "agent/context/recent_writes.h"
+#include "agent/context/revealed.h"
 #include "agent/context/revived.h"
 #include "agent/context/unreported_deletes.h"
 #include "agent/journal/journal.h"
@@ -201,6 +202,13 @@ struct env_fuse {
 	bool is_released;
 };
 
+/* Owner: unchecked.c. */
+struct env_unchecked {
+	struct key_table keys;
+	size_t n_keys;
+	struct arena arena; /* for their intents */
+};
+
 /* Writes whose answer was lost. Owner: open_writes.c. */
 struct env_open {
 	/* Until when any write without an answer may still reach the target,
@@ -215,6 +223,7 @@ struct env_open {
 	struct env_open_intent *intents;
 	size_t n_intents;
 	size_t cap_intents;
+	struct env_unchecked unchecked;
 	/* Source keys whose older changes must be ignored, see
 	 * env_overtaken_add(). */
 	struct key_table overtaken;
@@ -352,7 +361,8 @@ struct route_env {
 	struct env_log logged;
 	/* How many entries the lists of the state have. Owner: env_lists.c. */
 	struct state_list_counts lists;
-	struct revived revived; /* owner: revived.c */
+	struct revived revived;	  /* owner: revived.c */
+	struct revealed revealed; /* owner: revealed.c */
 	/* Keys whose delete the watch may never report. Owner:
 	 * unreported_deletes.c. */
 	struct unreported_deletes unreported;
@@ -504,6 +514,9 @@ struct slice env_source_key(const struct route_env *env, struct slice key,
 /* ENV_HIDDEN with the source's own reason, in the arena, if it gives one. */
 const char *env_why_hidden(const struct store *source, struct slice key,
 			   const char *otherwise, struct arena *arena);
+/* For a key that the source does not let be read: is it worth asking again? Not
+ * for a garbled name, or a file, which its watch reports when it is mended. */
+bool env_rights_hide(const struct route_env *env, struct slice source_key);
 
 /* ... when the target does not let the key be read. */
 #define ENV_TARGET_HIDDEN "the target does not let it be read"

@@ -17,6 +17,11 @@ const char *env_why_hidden(const struct store *source, struct slice key,
 	return arena_memdup(arena, err.text, strlen(err.text) + 1);
 }
 
+bool env_rights_hide(const struct route_env *env, struct slice source_key)
+{
+	return store_why_unreadable(env->source, source_key) == NULL;
+}
+
 void env_map_and_check(enum mapping_mode mapping, const struct store *source,
 		       const struct store *target, struct slice source_key,
 		       struct content content, struct arena *arena,

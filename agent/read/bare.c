@@ -17,8 +17,7 @@ static bool source_is_as_saved(const struct merge_item *item)
 
 static bool target_is_as_saved(const struct merge_item *item)
 {
-	return merge_is_mirrored(item) && !item->target->unreadable &&
-	       !is_others_at_target(item) &&
+	return merge_is_mirrored(item) && !is_others_at_target(item) &&
 	       item->target->version.a == item->row->version_a &&
 	       item->target->version.b == item->row->version_b;
 }
@@ -33,7 +32,8 @@ bool bare_fill(const struct merge_item *item, struct reconcile_in *in)
 		}
 		in->source.hash = item->row->hash;
 	}
-	if (item->target == NULL || !item->target_is_bare) {
+	if (item->target == NULL || !item->target_is_bare ||
+	    item->target->unreadable) {
 		return true;
 	}
 	if (target_is_as_saved(item)) {

@@ -367,7 +367,8 @@ static bool is_left_out(const struct diff *d, const struct merge_item *item)
 			    item->source == NULL)) {
 		return false;
 	}
-	return item->refused != NULL ||
+	/* An unreadable key is excused only once it is in quarantine. */
+	return (item->refused != NULL && item->cause == STATE_CAUSE_UNFIT) ||
 	       diff_is_excused(item->row, item->source != NULL);
 }
 

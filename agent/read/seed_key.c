@@ -6,9 +6,9 @@
  *        |             `--------> delete ----------> s->put (backlog)
  *        `--> the scan is not enough to decide ----> s->reads
  *
- * A key goes to s->reads when its value was not read, when it was lent
- * (seed_lend.c), or when another route may be writing it at the moment. Both
- * stores are then read again for this key alone. */
+ * A key goes to s->reads when its value was not read, when a listing may hide
+ * it, when it was lent (seed_lend.c), or when another route may be writing it
+ * at the moment. Both stores are then read again for this key alone. */
 #include <stdio.h>
 
 #include "agent/read/adopt.h"
@@ -16,7 +16,9 @@
 #include "agent/read/seed_int.h"
 #include "agent/write/apply/decide.h"
 #include "agent/write/apply/open_writes.h"
+#include "agent/write/apply/unchecked.h"
 #include "agent/write/shared.h"
+#include "store/internal/rights.h"
 
 /* Rows that are saved together, without writes. */
 #define SEED_ROWS 2000
@@ -175,8 +177,9 @@ static void add_row(struct seed *s, const struct merge_item *mi,
 	if (out->verdict != RECONCILE_STOP) {
 		decide_no_write(it, in, out);
 		/* Without a row there is nothing to drop. */
-		it->has_row =
-		    mi->row != NULL || out->row_kind != STATE_ROW_NONE;
+		if (mi->row == NULL && out->row_kind == STATE_ROW_NONE) {
+			it->has_row = false;
+		}
 	}
 	if (out->verdict == RECONCILE_QUARANTINE) {
 		it->refused = arena_memdup(&s->rows->arena, mi->refused,
@@ -450,6 +453,26 @@ static bool lacks_value(const struct seed *s, const struct merge_item *mi,
 	       decide_save_need(s->env, in, out, false) != SAVE_NOT;
 }
 
+/* Does the verdict rest on a listing that lacks a key of the ledger, perhaps
+ * only because it may not be read? A delete is confirmed later in any case. */
+static bool may_be_hidden(const struct route_env *env,
+			  const struct merge_item *mi,
+			  const struct reconcile_out *out)
+{
+	if (mi->row == NULL || mi->row->kind == STATE_ROW_GONE ||
+	    out->verdict == RECONCILE_NOTHING ||
+	    out->verdict == RECONCILE_DELETE) {
+		return false;
+	}
+	if (mi->target == NULL && store_listings_hide_keys(env->target) &&
+	    !env_has_new_target(env)) {
+		return true;
+	}
+	return mi->source == NULL && !mi->skipped &&
+	       store_listings_hide_keys(env->source) &&
+	       out->row_kind != mi->row->kind;
+}
+
 static bool is_unowned(const struct merge_item *item)
 {
 	if (item->target == NULL || item->target->directory ||
@@ -499,10 +522,12 @@ static bool is_equal(const struct reconcile_in *in)
 	return kv_hash_eq(&in->source.hash, &in->target.hash);
 }
 
-/* Has the key of a pair been waiting since a restore? See revived.h. */
+/* Has the key been waiting for a read (unchecked.h), or in a pair since a
+ * restore (revived.h)? */
 static bool is_waiting(const struct seed *s, const struct merge_item *item)
 {
-	return s->env->pair.active && state_row_is_revived(item->row);
+	return unchecked_has(s->env, item->item_key) ||
+	       (s->env->pair.active && state_row_is_revived(item->row));
 }
 
 bool seed_item(void *ctx, const struct merge_item *item)
@@ -562,6 +587,8 @@ bool seed_item(void *ctx, const struct merge_item *item)
 			apply_verdict(s, item, &in, &out);
 		} else if (lacks_value(s, item, &in, &out)) {
 			add_read_for_value(s, item, &in);
+		} else if (may_be_hidden(s->env, item, &out)) {
+			add_read(s, item);
 		} else {
 			apply_verdict(s, item, &in, &out);
 		}

@@ -4,6 +4,7 @@
 
 #include "agent/context/deletes.h"
 #include "agent/context/position.h"
+#include "agent/write/apply/unchecked.h"
 #include "agent/write/history.h"
 #include "agent/write/replaced/replaced.h"
 
@@ -55,6 +56,7 @@ void env_clear(struct route_env *env)
 	kv_free(env->logged.conflicts.what);
 	kv_free(env->logged.quarantines.what);
 	key_table_clear(&env->open.puts);
+	unchecked_clear(env);
 	kv_free(env->open.intents);
 	key_table_clear(&env->pair.open_keys);
 	key_table_clear(&env->pair.reverse_open_keys);
@@ -62,5 +64,6 @@ void env_clear(struct route_env *env)
 	key_table_clear(&env->watch.numbers);
 	key_table_clear(&env->open.overtaken);
 	key_table_clear(&env->revived.deleted.keys);
+	revealed_clear(&env->revealed);
 	recent_writes_reset(&env->history.recent);
 }

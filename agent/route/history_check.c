@@ -16,6 +16,7 @@
 #include "agent/rules/newest.h"
 #include "agent/write/history.h"
 #include "store/base/job.h"
+#include "store/internal/rights.h"
 
 enum { SOURCE, TARGET };
 
@@ -464,7 +465,9 @@ static void judge_source_keys(struct history_check *c)
 				  change_is_covered(k->pair, c->saved_to) &&
 				  !c->env->pair.active;
 
-		if (k->finding == ROW_OLDER || was_missed) {
+		if (was_missed && store_may_withhold_changes(c->env->source)) {
+			doubt_source(c);
+		} else if (k->finding == ROW_OLDER || was_missed) {
 			c->source_history = HISTORY_REPLACED;
 		}
 	}

@@ -10,7 +10,8 @@
  *   the newest rows of the ledger --> read their keys at source and target
  *     HISTORY_REPLACED  another identity, an index that went back, or a known
  *                       key with a version that it cannot have
- *     HISTORY_DOUBTED   no known key is as the ledger has it
+ *     HISTORY_DOUBTED   no known key is as the ledger has it, or a source that
+ *                       can withhold changes has one that it never reported
  *     HISTORY_SAME      neither
  *
  * After a gap, that is not enough for the source: its newest keys may be

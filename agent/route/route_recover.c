@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "agent/route/route_int.h"
+#include "agent/write/apply/unchecked.h"
 #include "agent/write/reread.h"
 #include "agent/write/reverse.h"
 #include "agent/write/shared.h"
@@ -198,6 +199,7 @@ static void recovered(struct route *r)
 
 void route_begin_recover(struct route *r)
 {
+	unchecked_clear(&r->env); /* they are among those that were loaded */
 	if (shared_is(&r->env)) {
 		queue_handed_keys(r);
 	} else if (r->load.n_rereads > 0) {

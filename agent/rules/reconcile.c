@@ -23,6 +23,9 @@
  * A directory that the application has at the target (store_pair.directory)
  * is not foreign, is never deleted, and gets a value without a conflict.
  *
+ * A key that either store does not let be read is unknown. It is quarantined,
+ * and keeps its row until it can be read.
+ *
  * The way back, pairs and shared targets follow, each in a section of its own.
  * They decide the cases in which they differ, and leave the rest to the mirror.
  */
@@ -143,11 +146,11 @@ static bool has_right_lease(const struct reconcile_in *in)
 }
 
 /* Does an unchanged version prove that the value is ours, although the hashes
- * differ? Yes for a key that cannot be read, and for one that was put leased
- * and is read without its lease: its hash cannot be compared. */
+ * differ? Yes for a key that was put leased and is read without its lease: its
+ * hash cannot be compared. */
 static bool version_is_enough(const struct reconcile_in *in)
 {
-	return in->target.unreadable || (in->row->leased && !in->keep_leases);
+	return in->row->leased && !in->keep_leases;
 }
 
 /* Did we write the target's value, or a route from which we take the key? An
@@ -298,6 +301,19 @@ static struct reconcile_out write_verdict(const struct reconcile_in *in,
 	return out;
 }
 
+/* One side cannot be read. The row keeps its version and hash, so that it can
+ * show later whose value the target has. It becomes stale, because the source
+ * may have a change that the target lacks. */
+static struct reconcile_out wait_until_readable(const struct reconcile_in *in)
+{
+	struct reconcile_out out =
+	    verdict(RECONCILE_QUARANTINE,
+		    is_mirrored(in) ? STATE_ROW_STALE : row_kind(in));
+
+	out.keeps_row = true;
+	return out;
+}
+
 /* Leaves alone a key that belongs to another client. If the source lacks the
  * key and the ledger has a row, the row becomes a tombstone. Without it, an
  * older change that is reported again could put the key once the client has
@@ -381,15 +397,25 @@ static struct reconcile_out decide_yielded(const struct reconcile_in *in)
 	return by_policy(in, RECONCILE_PUT);
 }
 
+/* Did the target once have the source's value? A stale row is of an older one,
+ * unless the key was merely unreadable for a while. If it lost its version
+ * meanwhile, it is of a target that has been replaced. */
+static bool had_source_value(const struct reconcile_in *in)
+{
+	bool has_version = in->row->version_a != 0 || in->row->version_b != 0;
+
+	return row_kind(in) == STATE_ROW_OWNED ||
+	       (has_version && kv_hash_eq(&in->row->hash, &in->source.hash));
+}
+
 /* A mirrored key that somebody changed or deleted at the target. `drift` is for
- * targets that had the source's value. If the row is STALE, they never had it.
- */
+ * targets that had the source's value. */
 static struct reconcile_out decide_drift(const struct reconcile_in *in)
 {
 	if (reconcile_has_new_target(in) && !in->target.present) {
 		return write_verdict(in, RECONCILE_PUT);
 	}
-	if (in->drift == CONF_DRIFT_KEEP && row_kind(in) == STATE_ROW_OWNED &&
+	if (in->drift == CONF_DRIFT_KEEP && had_source_value(in) &&
 	    source_seems_unchanged(in)) {
 		return verdict(RECONCILE_KEEP, STATE_ROW_YIELDED);
 	}
@@ -446,10 +472,11 @@ static struct reconcile_out decide_extra(const struct reconcile_in *in)
 	bool ours = is_ours(in);
 
 	if (in->target.unreadable) {
-		/* Without a version, a delete could not be guarded. The key is
-		 * not ours either: what we wrote was readable when we wrote it.
-		 */
-		return verdict(RECONCILE_FOREIGN, STATE_ROW_NONE);
+		/* No row says that it is ours: see is_target_unknown(). Without
+		 * an index, it may not even exist. */
+		return in->target.index == 0
+			   ? decide_absent(in)
+			   : verdict(RECONCILE_FOREIGN, STATE_ROW_NONE);
 	}
 	if (is_targets_own(in)) {
 		return decide_absent(in);
@@ -482,6 +509,14 @@ static struct reconcile_out decide_extra(const struct reconcile_in *in)
 	return verdict(RECONCILE_FOREIGN, STATE_ROW_NONE);
 }
 
+/* Is the ledger's row outdated by something other than a client's change at the
+ * target? Then what was read there has to be saved now. */
+static bool row_needs_target(const struct reconcile_in *in)
+{
+	return in->n_intents > 0 || reconcile_has_new_target(in) ||
+	       share_was_other_routes(in->share);
+}
+
 /* The source has a value that cannot be copied. The target keeps what it has;
  * the row says whose that is. */
 static struct reconcile_out decide_unfit(const struct reconcile_in *in)
@@ -490,6 +525,9 @@ static struct reconcile_out decide_unfit(const struct reconcile_in *in)
 	bool was_adopted = kind == STATE_ROW_OWNED &&
 			   kv_hash_eq(&in->row->hash, &in->source.hash);
 
+	if (in->source.unreadable && !row_needs_target(in)) {
+		return wait_until_readable(in);
+	}
 	if (was_adopted && is_there_already(in)) {
 		return decide_equal(in);
 	}
@@ -866,12 +904,28 @@ static struct reconcile_out decide(const struct reconcile_in *in)
 					     : decide_pair(in);
 }
 
+/* Does the decision depend on a key that the target does not let be read? */
+static bool is_target_unknown(const struct reconcile_in *in)
+{
+	bool has_row =
+	    row_kind(in) != STATE_ROW_NONE && row_kind(in) != STATE_ROW_GONE;
+	bool may_be_ours = has_row || in->n_intents > 0;
+
+	if (in->share == SHARE_OUTRANKED || state_row_is_revived(in->row)) {
+		return false; /* nothing is written in any case */
+	}
+	return in->target.unreadable && (in->source.present || may_be_ours);
+}
+
 struct reconcile_out reconcile(const struct reconcile_in *in)
 {
 	struct reconcile_in proven;
 	struct reconcile_out out;
 	struct state_row row;
 
+	if (is_target_unknown(in)) {
+		return wait_until_readable(in);
+	}
 	if (in->row == NULL || !state_row_is_claim(in->row)) {
 		return decide(in);
 	}

@@ -2,8 +2,10 @@
  * change of them. */
 #include "agent/write/reread.h"
 
-void reread_add(struct batch *b, struct slice key, struct slice source_key,
-		unsigned asked)
+#include "agent/rules/filter.h"
+
+struct batch_item *reread_add(struct batch *b, struct slice key,
+			      struct slice source_key, unsigned asked)
 {
 	struct batch_item *it = batch_item(b, key, source_key, NULL);
 
@@ -12,11 +14,50 @@ void reread_add(struct batch *b, struct slice key, struct slice source_key,
 	/* The row is looked up before both stores are read. */
 	it->look_again = true;
 	it->why = DELETE_FOUND;
+	return it;
+}
+
+struct batch_item *reread_add_seen(const struct route_env *env, struct batch *b,
+				   struct slice source_key,
+				   const struct store_pair *pair)
+{
+	struct content content = content_none();
+	struct batch_item *it;
+	struct env_key mapped;
+
+	env_map_and_check(env->mapping, env->source, env->target, source_key,
+			  content, &b->arena, &mapped);
+	if (mapped.refused == NULL) {
+		return reread_add(b, mapped.key, source_key, 0);
+	}
+	/* The target cannot even be asked for this name. As for a change of
+	 * such a key, only its entry in the quarantine comes or goes. */
+	it = batch_item(b, mapped.item, source_key, NULL);
+	it->step = ITEM_DONE;
+	if (pair != NULL && !filter_skips(env->conf, pair->leased)) {
+		content.unreadable = pair->unreadable;
+		env_map_and_check(env->mapping, env->source, env->target,
+				  source_key, content, &b->arena, &mapped);
+		it->listed = LISTED_QUARANTINED;
+		it->refused = mapped.refused;
+		it->cause = mapped.cause;
+		it->source_index = pair->index;
+	}
+	return it;
+}
+
+struct batch *reread_make_room(struct route_env *env, struct batch *b)
+{
+	if (b != NULL && b->n < env->pace.batch_ops) {
+		return b;
+	}
+	reread_hand_over(env, b);
+	return batch_new(sched_now(env->sched));
 }
 
 void reread_hand_over(struct route_env *env, struct batch *b)
 {
-	if (env->pair.rests) {
+	if (b == NULL || env->pair.rests) {
 		batch_free(b); /* the state still knows its keys */
 		return;
 	}

@@ -17,11 +17,21 @@
 
 /* Adds a key that is to be read. `asked`: how many times the two routes of a
  * pair have left it to each other. */
-void reread_add(struct batch *b, struct slice key, struct slice source_key,
-		unsigned asked);
+struct batch_item *reread_add(struct batch *b, struct slice key,
+			      struct slice source_key, unsigned asked);
+
+/* The same for a key that was just read at the source, whatever its name is.
+ * `pair` NULL: the source lacks it. */
+struct batch_item *reread_add_seen(const struct route_env *env, struct batch *b,
+				   struct slice source_key,
+				   const struct store_pair *pair);
+
+/* Returns a batch with room for another key: `b`, which may be NULL, or a new
+ * one after `b` was handed over. */
+struct batch *reread_make_room(struct route_env *env, struct batch *b);
 
 /* Gives the route a batch, which it reads as soon as it can. It owns the batch
- * from here on. */
+ * from here on. NULL does nothing. */
 void reread_hand_over(struct route_env *env, struct batch *b);
 
 /* Is there any key to be read? */

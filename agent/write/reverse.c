@@ -224,10 +224,19 @@ bool reverse_row(const struct route_env *env, const struct batch_item *it,
 static uint64_t changed_at(const struct batch_item *it)
 {
 	if (it->row.kind == STATE_ROW_STALE &&
-	    it->listed == LISTED_QUARANTINED) {
+	    it->listed == LISTED_QUARANTINED && !it->read_absent) {
 		return KV_MAX(it->row.source_index, it->read_index);
 	}
 	return it->row.kind == STATE_ROW_OWNED ? it->row.source_index : 0;
+}
+
+/* Such a key is read again in any case, until it is readable or gone. Its index
+ * may be that of the read, which a watch would never catch up with. */
+static bool is_retried(const struct route_env *env, const struct batch_item *it)
+{
+	return it->listed == LISTED_QUARANTINED &&
+	       it->cause == STATE_CAUSE_SOURCE_HIDDEN &&
+	       env_rights_hide(env, it->source_key);
 }
 
 static bool came_without_watch(const struct batch_item *it)
@@ -241,7 +250,7 @@ void reverse_note_unreported(struct route_env *env, const struct batch_item *it)
 	struct route_env *reverse = env->pair.reverse;
 	struct state_row row;
 
-	if (it->source_key.n == 0) {
+	if (it->source_key.n == 0 || is_retried(env, it)) {
 		return;
 	}
 	/* The key was read at a later state than the watch has reached; or it

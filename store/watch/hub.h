@@ -59,7 +59,8 @@
 struct feed {
 	struct store_watch w; /* the backend's view of it */
 	struct store_next next;
-	bool pulling; /* `next` is under way */
+	bool pulling;	    /* `next` is under way */
+	bool is_distrusted; /* see store_distrust_watches() */
 	/* Everything up to this index was returned. May be later than the last
 	 * batch's index: see silence.c. */
 	uint64_t reached;

@@ -8,6 +8,7 @@
  *   - If it is the only member of its hub, it takes over the feed, and the hub
  *     ends.
  */
+#include "store/internal/rights.h"
 #include "store/watch/hub.h"
 
 /* ---- subscribers with their own feeds ------------------------------------ */
@@ -41,6 +42,21 @@ bool hub_others_watch_alone(struct store *st, struct slice dir,
 		}
 	}
 	return false;
+}
+
+void store_distrust_watches(struct store *st)
+{
+	for (struct list *l = st->watches.next; l != &st->watches;
+	     l = l->next) {
+		struct subscriber *sub =
+		    subscriber_of(kv_container_of(l, struct store_watch, link));
+		struct feed *feed =
+		    sub->hub != NULL ? sub->hub->feed : sub->feed;
+
+		if (feed != NULL) {
+			feed->is_distrusted = true;
+		}
+	}
 }
 
 /* ---- joining ------------------------------------------------------------- */
@@ -116,7 +132,8 @@ static bool join_hub(struct hub *hub, struct subscriber *sub)
 	struct feed *own = sub->feed;
 	struct store_batch *at;
 
-	if (!may_join(sub) || !same_origin(&hub->origin, &sub->origin) ||
+	if (!may_join(sub) || hub->feed->is_distrusted ||
+	    !same_origin(&hub->origin, &sub->origin) ||
 	    !find_position(hub, sub, &at)) {
 		return false;
 	}
@@ -202,7 +219,8 @@ static struct subscriber *find_best_feed(struct subscriber *self)
 		struct subscriber *sub = subscriber_of(w);
 
 		if (watches_alone(w, self->w.dir) && may_join(sub) &&
-		    sub->feed->pulling && sub->position < best->position &&
+		    sub->feed->pulling && !sub->feed->is_distrusted &&
+		    sub->position < best->position &&
 		    same_origin(&sub->origin, &self->origin) &&
 		    at_present(&sub->origin, sub->position)) {
 			best = sub;
@@ -214,6 +232,7 @@ static struct subscriber *find_best_feed(struct subscriber *self)
 static bool is_hub_of(const struct hub *hub, const struct subscriber *sub)
 {
 	return slice_eq(hub_dir(hub), sub->w.dir) &&
+	       !hub->feed->is_distrusted &&
 	       same_origin(&hub->origin, &sub->origin);
 }
 
@@ -270,7 +289,8 @@ void hub_regroup(struct subscriber *sub, uint64_t want)
 	}
 	hub = find_hub(sub);
 	if (hub == NULL) {
-		if (!hub_others_watch_alone(sub->w.store, sub->w.dir, sub)) {
+		if (sub->feed->is_distrusted ||
+		    !hub_others_watch_alone(sub->w.store, sub->w.dir, sub)) {
 			return;
 		}
 		hub = create_hub(find_best_feed(sub));

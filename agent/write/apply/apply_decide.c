@@ -10,6 +10,7 @@
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/decide.h"
 #include "agent/write/apply/open_writes.h"
+#include "agent/write/apply/unchecked.h"
 #include "agent/write/history.h"
 #include "agent/write/shared.h"
 #include "store/internal/refused.h"
@@ -366,6 +367,7 @@ static void apply_verdict(struct apply *a, struct batch_item *it,
 		stop_at_conflict(a, it);
 		return;
 	case RECONCILE_QUARANTINE:
+		it->source_index = KV_MAX(it->source_index, in->source.index);
 		decide_no_write(it, in, &out);
 		done_or_wait(a, it, &in->target);
 		return;
@@ -455,7 +457,8 @@ static void skip_source(struct batch_item *it, const struct store_pair *source,
 	}
 }
 
-/* Sets it->refused if the target cannot have the source's key. */
+/* Sets it->refused if the target cannot have the source's key, or does not let
+ * its own be read. */
 static void check_refusal(struct apply *a, struct batch_item *it,
 			  const struct store_pair *source,
 			  const struct store_pair *target)
@@ -464,13 +467,13 @@ static void check_refusal(struct apply *a, struct batch_item *it,
 	struct env_key mapped;
 
 	it->refused = NULL;
-	if (source == NULL) {
-		return;
+	if (source != NULL) {
+		env_map_and_check(env->mapping, env->source, env->target,
+				  source->key, content_of_pair(source),
+				  &a->batch->arena, &mapped);
+		it->refused = mapped.refused;
+		it->cause = mapped.cause;
 	}
-	env_map_and_check(env->mapping, env->source, env->target, source->key,
-			  content_of_pair(source), &a->batch->arena, &mapped);
-	it->refused = mapped.refused;
-	it->cause = mapped.cause;
 	if (it->refused == NULL && target != NULL && target->unreadable) {
 		it->refused = store_has_refused_name(env->target, it->key)
 				  ? STORE_REFUSED_REASON
@@ -514,6 +517,7 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	struct reconcile_in in;
 	struct state_row row;
 
+	unchecked_recall(env, a->batch, it);
 	decide_input(env, &read, &in);
 	in.target.released = named_is_released(&a->read[APPLY_TARGET], it->key);
 	in.intents = it->tries.intents;
@@ -534,10 +538,11 @@ static void decide_item(struct apply *a, struct batch_item *it,
 		    KV_MAX(it->source_index, it->row.source_index);
 	}
 	check_refusal(a, it, source, target);
-	if (it->refused != NULL) {
+	if (source != NULL && it->refused != NULL) {
 		in.obstacle = OBSTACLE_UNFIT;
 	}
 	apply_shared_read(it, &in);
+	tries_note_read(it, &in.target);
 	tries_judge_puts(env, it, &in.target);
 	if (it->relevance == ITEM_EXCLUDED) {
 		drop_excluded(a, it, &in);

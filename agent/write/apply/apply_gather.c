@@ -52,6 +52,9 @@ static void fill_quarantined(struct route_env *env, const struct batch_item *it,
 	q->source_index = it->source_index;
 	q->wall_ms = sched_wall(env->sched);
 	q->stale = it->has_row && it->row.kind == STATE_ROW_STALE;
+	if (q->cause == STATE_CAUSE_TARGET_HIDDEN) {
+		env->counts.no_room++;
+	}
 	if (env->logged.not_copied != NULL) {
 		env->logged.not_copied(env, q->key, false, q->reason);
 	}
@@ -178,6 +181,14 @@ static void gather_held(struct route_env *env, const struct batch_item *it,
 	}
 }
 
+/* An item that leaves a delete to the watch settles nothing: the watch may have
+ * reported it already, and the target refused it. */
+static bool ends_quarantine(const struct batch_item *it)
+{
+	return it->source_key.n > 0 && it->relevance == ITEM_RELEVANT &&
+	       it->hold != HOLD_KEEP;
+}
+
 /* Adds to the commit all that an item which is done has to save. */
 void gather_item(struct apply *a, struct batch_item *it, struct gather *g,
 		 struct state_commit *c)
@@ -205,8 +216,7 @@ void gather_item(struct apply *a, struct batch_item *it, struct gather *g,
 	}
 	if (it->listed == LISTED_QUARANTINED) {
 		fill_quarantined(env, it, &g->quarantine[c->n_quarantine++]);
-	} else if (env->lists.quarantine > 0 && it->source_key.n > 0 &&
-		   it->relevance == ITEM_RELEVANT) {
+	} else if (env->lists.quarantine > 0 && ends_quarantine(it)) {
 		g->unquarantine[c->n_unquarantine++] = it->source_key;
 	}
 	if (it->listed == LISTED_FOREIGN) {

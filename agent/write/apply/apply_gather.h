@@ -27,6 +27,11 @@ struct apply_save {
 	 * the state; NULL: none. */
 	struct batch *rereads;
 	int64_t reread_id;
+	int64_t keep_id; /* of commit.keep_intents */
+	/* Source keys that may have been hidden until now. The worker keeps
+	 * those that were. */
+	struct slice *revealed;
+	size_t n_revealed;
 	/* How many of commit.close_intents are older ones. They come first. */
 	size_t n_older;
 	/* Until then the batch's own intents stay open; 0: they end now. */

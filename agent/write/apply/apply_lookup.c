@@ -11,6 +11,7 @@
  */
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/open_writes.h"
+#include "agent/write/apply/unchecked.h"
 #include "agent/write/shared.h"
 #include "agent/write/snapshot_day.h"
 #include "store/base/point.h"
@@ -192,7 +193,7 @@ static void decide_by_row(struct apply *a, struct batch_item *it)
 	if (is_too_old(env, it)) {
 		it->relevance = ITEM_REPEATED;
 		batch_item_done(it);
-	} else if (lacks_version(row)) {
+	} else if (lacks_version(row) || unchecked_has(env, it->key)) {
 		it->step = ITEM_READ;
 	} else if (it->tries.n_intents > 0 &&
 		   (it->is_delete || it->refused != NULL)) {

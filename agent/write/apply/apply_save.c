@@ -13,10 +13,12 @@
 #include "agent/context/position.h"
 #include "agent/write/apply/apply_gather.h"
 #include "agent/write/apply/open_writes.h"
+#include "agent/write/apply/unchecked.h"
 #include "agent/write/reread.h"
 #include "agent/write/reverse.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
+#include "store/internal/rights.h"
 
 /* How long intents stay open when another batch has taken over some of their
  * keys. That batch has to be saved by then. */
@@ -36,6 +38,29 @@ static int keep_position(const struct apply *a, struct apply_save *s,
 	return rv;
 }
 
+/* Runs on the worker. Keeps those of s->revealed that the quarantine lists as
+ * hidden, before the commit changes their entries. */
+static int find_revealed(const struct apply *a, struct apply_save *s,
+			 struct kv_err *err)
+{
+	size_t n = s->n_revealed;
+	int rv = KV_OK;
+
+	s->n_revealed = 0;
+	for (size_t i = 0; rv == KV_OK && i < n; i++) {
+		struct state_quarantined *entry;
+
+		rv = state_quarantine_get(a->env->state, a->env->route,
+					  s->revealed[i], &s->arena, &entry,
+					  err);
+		if (rv == KV_OK && entry != NULL &&
+		    entry->cause == STATE_CAUSE_SOURCE_HIDDEN) {
+			s->revealed[s->n_revealed++] = s->revealed[i];
+		}
+	}
+	return rv;
+}
+
 /* Runs on the worker. */
 static void save_work(struct worker_job *job)
 {
@@ -44,6 +69,9 @@ static void save_work(struct worker_job *job)
 
 	kv_err_clear(&a->job_err);
 	if (s->part && keep_position(a, s, &a->job_err) != KV_OK) {
+		return;
+	}
+	if (find_revealed(a, s, &a->job_err) != KV_OK) {
 		return;
 	}
 	POINT("apply.save");
@@ -136,12 +164,18 @@ static void note_saved(struct apply *a)
 	for (size_t i = 0; s->open_until_ms > 0 && i < b->n_intent_ids; i++) {
 		env_open_intent_add(env, b->intent_ids[i], s->open_until_ms);
 	}
+	if (!keeps_intents(a)) {
+		unchecked_note_saved(env, b, s->keep_id);
+	}
 	if (s->rereads != NULL) {
 		batch_add_intent_id(s->rereads, s->reread_id);
 		reverse_hand_over(env, s->rereads);
 		s->rereads = NULL;
 	}
 	apply_shared_saved(a, &s->commit);
+	for (size_t i = 0; i < s->n_revealed; i++) {
+		revealed_add(&env->revealed, s->revealed[i]);
+	}
 	for (size_t i = 0; i < b->n; i++) {
 		const struct batch_item *it = &b->items[i];
 
@@ -230,39 +264,47 @@ static void save_open(struct apply *a, struct gather *g)
 	c->route = a->env->route;
 	c->reverse = reverse_route(a->env);
 	c->reread_id = &s->reread_id;
+	c->keep_id = &s->keep_id;
 	c->wall_ms = sched_wall(a->env->sched);
 	c->checkpoint = &s->cp;
 	s->cp = a->env->pos.cp;
 	s->part = apply_is_aborting(a) || a->request == REQUEST_CONFLICTS;
 }
 
-/* The batch's intents end, and those that are still needed are saved again. A
- * write that the target refused was not done. If its intent stayed, the same
- * write by somebody else would look like ours. */
-static void keep_needed(struct apply *a, struct state_commit *c, int64_t *ids)
+static bool is_kept(const struct apply *a, const struct batch_item *it,
+		    bool has_stopped)
+{
+	if (has_stopped && (needs_intents(a, it) || it->tries.open_puts > 0)) {
+		return true;
+	}
+	return unchecked_is_new(it);
+}
+
+/* Saves those intents of the batch again that are still needed. A write that
+ * the target refused was not done. If its intent stayed, the same write by
+ * somebody else would look like ours. */
+static void keep_needed(struct apply *a, struct state_commit *c,
+			bool has_stopped)
 {
 	const struct batch *b = a->batch;
 	struct state_intent *keep;
 	size_t n = 0;
 
 	for (size_t i = 0; i < b->n; i++) {
-		n += b->items[i].tries.n_intents;
+		if (is_kept(a, &b->items[i], has_stopped)) {
+			n += b->items[i].tries.n_intents;
+		}
 	}
 	keep = arena_alloc(&a->save->arena, (n + 1) * sizeof *keep);
 	for (size_t i = 0; i < b->n; i++) {
 		const struct batch_item *it = &b->items[i];
+		bool is_needed = is_kept(a, it, has_stopped);
 
-		for (size_t k = 0;
-		     k < it->tries.n_intents &&
-		     (needs_intents(a, it) || it->tries.open_puts > 0);
-		     k++) {
+		for (size_t k = 0; is_needed && k < it->tries.n_intents; k++) {
 			keep[c->n_keep_intents++] = it->tries.intents[k];
 		}
 	}
 	c->keep_intents = keep;
-	for (size_t i = 0; i < b->n_intent_ids; i++) {
-		ids[c->n_close_intents++] = b->intent_ids[i];
-	}
 }
 
 /* Until when do the batch's intents stay open? As long as a put that is guarded
@@ -325,20 +367,19 @@ static void gather_intents(struct apply *a, struct state_commit *c,
 	struct route_env *env = a->env;
 	struct batch *b = a->batch;
 	uint64_t now = sched_now(env->sched);
-	uint64_t until = open_until(a, now);
+	bool has_stopped = keeps_intents(a);
+	uint64_t until = has_stopped ? 0 : open_until(a, now);
 
 	c->n_close_intents = env_open_intents_due(env, ids, GATHER_OLDER);
 	a->save->n_older = c->n_close_intents;
-	if (keeps_intents(a)) {
+	if (has_stopped &&
+	    (a->role == ROLE_SETTLES || b->lent || apply_is_aborting(a))) {
 		/* Other batches may need the intents of recovered keys, and of
 		 * keys that they took over. Those of a batch that is given up
 		 * are settled when the route loads its state again. */
-		if (a->role != ROLE_SETTLES && !b->lent &&
-		    !apply_is_aborting(a)) {
-			keep_needed(a, c, ids);
-		}
 		return;
 	}
+	keep_needed(a, c, has_stopped);
 	for (size_t i = 0; i < b->n_intent_ids; i++) {
 		if (until <= now) {
 			ids[c->n_close_intents++] = b->intent_ids[i];
@@ -369,6 +410,37 @@ static void gather_rereads(struct apply *a, struct slice *rereads)
 	}
 }
 
+/* Does the item show that the source has its key, and lets it be read? */
+static bool shows_readable_key(const struct batch_item *it)
+{
+	bool is_hidden = it->listed == LISTED_QUARANTINED &&
+			 it->cause == STATE_CAUSE_SOURCE_HIDDEN;
+
+	if (it->step != ITEM_DONE || it->relevance != ITEM_RELEVANT ||
+	    it->source_key.n == 0 || is_hidden) {
+		return false;
+	}
+	return it->read_index != 0 ? !it->read_absent : !it->is_delete;
+}
+
+/* Gathers the keys that may have been hidden until now: see revealed.h. */
+static void gather_revealed(struct apply *a)
+{
+	struct apply_save *s = a->save;
+	const struct batch *b = a->batch;
+
+	if (a->env->lists.classes[STATE_CLASS_UNREADABLE] == 0 ||
+	    !store_withholds_silently(a->env->source)) {
+		return;
+	}
+	s->revealed = arena_alloc(&s->arena, (b->n + 1) * sizeof *s->revealed);
+	for (size_t i = 0; i < b->n; i++) {
+		if (shows_readable_key(&b->items[i])) {
+			s->revealed[s->n_revealed++] = b->items[i].source_key;
+		}
+	}
+}
+
 static bool must_keep_tombstones(const struct apply *a)
 {
 	uint64_t now = sched_now(a->env->sched);
@@ -395,6 +467,7 @@ void apply_save_start(struct apply *a)
 		}
 	}
 	gather_rereads(a, g.rereads);
+	gather_revealed(a);
 	gather_intents(a, c, g.intents);
 	gather_undone(a, c,
 		      c->n_close_intents == a->save->n_older + b->n_intent_ids);

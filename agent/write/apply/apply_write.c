@@ -167,6 +167,13 @@ static bool is_denied_key(const struct apply *a, int status)
 	       store_capabilities(a->env->target)->denies_keys;
 }
 
+/* Does the put take a copy for lost only because a listing lacks it? */
+static bool may_hide_copy(const struct batch_item *it)
+{
+	return it->guard == STORE_GUARD_ABSENT && row_is_ours(&it->row) &&
+	       it->read_index == 0;
+}
+
 /* Handles the result of one operation. Returns whether its guard failed. */
 static bool op_result(struct apply *a, struct batch_item *it,
 		      const struct store_op *op)
@@ -190,7 +197,9 @@ static bool op_result(struct apply *a, struct batch_item *it,
 		op_refused(a, it, op->status);
 		return false;
 	case KV_DENIED:
-		if (is_denied_key(a, op->status)) {
+		if (is_denied_key(a, op->status) && may_hide_copy(it)) {
+			apply_read_instead(a, it);
+		} else if (is_denied_key(a, op->status)) {
 			op_refused(a, it, op->status);
 		}
 		return false;

@@ -206,6 +206,28 @@ void decide_write(struct batch_item *it, const struct reconcile_out *out)
 	it->unbind = out->unbind;
 }
 
+/* Leaves the item's row as it is, apart from its kind and from numbers that may
+ * be of another history. */
+static void keep_row(struct batch_item *it, const struct reconcile_in *in,
+		     enum state_row_kind kind)
+{
+	bool has_new_index =
+	    in->source_history == HISTORY_REPLACED ||
+	    (reconcile_doubts_source(in) && in->source.index != 0);
+
+	it->has_row = kind != STATE_ROW_NONE && kind != STATE_ROW_GONE;
+	it->row.kind = kind;
+	if (has_new_index) {
+		/* A higher one would hide the key's next change. */
+		it->row.source_index =
+		    KV_MIN(it->row.source_index, in->source.index);
+	}
+	if (reconcile_has_new_target(in) && row_is_ours(&it->row)) {
+		it->row.version_a = 0;
+		it->row.version_b = 0;
+	}
+}
+
 void decide_no_write(struct batch_item *it, const struct reconcile_in *in,
 		     const struct reconcile_out *out)
 {
@@ -217,6 +239,10 @@ void decide_no_write(struct batch_item *it, const struct reconcile_in *in,
 		it->listed = LISTED_NOT;
 	}
 	it->spared = out->spared;
+	if (out->keeps_row) {
+		keep_row(it, in, out->row_kind);
+		return;
+	}
 	batch_item_set_row(it, out->row_kind, in->source.index,
 			   in->target.present ? &in->target : NULL);
 	if (out->row_kind == STATE_ROW_LEFT) {

@@ -83,6 +83,16 @@ void tries_recover(struct batch *b, struct batch_item *it,
 	}
 }
 
+void tries_recall(struct batch *b, struct batch_item *it,
+		  const struct state_intent *intents, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		tries_add_intent(b, it, &intents[i]);
+	}
+	it->tries.earlier = WRITES_UNKNOWN;
+	it->tries.check = TRIES_RECALLED;
+}
+
 bool tries_intent_is_over(const struct state_intent *intent,
 			  const struct state_row *row)
 {
@@ -176,6 +186,17 @@ void tries_judge_puts(struct route_env *env, struct batch_item *it,
 	it->tries.recovered = false;
 }
 
+void tries_note_read(struct batch_item *it, const struct reconcile_side *target)
+{
+	struct tries *t = &it->tries;
+
+	if (!target->unreadable || t->earlier == WRITES_ANSWERED) {
+		t->check = TRIES_CHECKED;
+	} else if (t->check != TRIES_RECALLED) {
+		t->check = TRIES_UNCHECKED;
+	}
+}
+
 bool intents_have_delete(const struct state_intent *intents, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
@@ -246,6 +267,7 @@ void tries_take_over(struct batch *b, struct batch_item *it,
 	}
 	it->tries.open_puts = from->open_puts;
 	it->tries.earlier = from->earlier;
+	it->tries.check = from->check;
 	it->tries.undone_from = from->undone_from;
 	it->tries.lost_delete = from->lost_delete;
 }

@@ -20,8 +20,16 @@ enum item_writes {
 	WRITES_OPEN	 /* an answer was lost, and that write may still land */
 };
 
+/* Has the target shown what became of the writes without an answer? */
+enum tries_check {
+	TRIES_CHECKED, /* or there are none */
+	TRIES_UNCHECKED,
+	TRIES_RECALLED /* no, and they are an earlier item's: see unchecked.h */
+};
+
 struct tries {
 	enum item_writes earlier;
+	enum tries_check check;
 	/* Intents of this key that are open: what those writes were to do. */
 	struct state_intent *intents;
 	size_t n_intents;
@@ -61,6 +69,9 @@ void tries_add_intent(struct batch *b, struct batch_item *it,
  * to be over. The item must have its row. */
 void tries_recover(struct batch *b, struct batch_item *it,
 		   const struct state_intent *intent, bool settled);
+/* Adds the intents that an earlier item could not check. */
+void tries_recall(struct batch *b, struct batch_item *it,
+		  const struct state_intent *intents, size_t n);
 /* Does the ledger's row show that the intent's write is over? It does if the
  * row is of a later change, or if it says that this change was carried out. */
 bool tries_intent_is_over(const struct state_intent *intent,
@@ -82,6 +93,8 @@ void tries_close(struct batch_item *it);
 /* ---- READ */
 
 void tries_read_begins(struct route_env *env, struct batch_item *it);
+void tries_note_read(struct batch_item *it,
+		     const struct reconcile_side *target);
 /* Call the first before the key is decided, and the second afterwards, with the
  * ledger's row. */
 void tries_judge_puts(struct route_env *env, struct batch_item *it,

@@ -52,6 +52,7 @@ void zk_origin(const struct zk *zk, struct store_origin *out)
 	out->index = (uint64_t)s->zxid;
 	out->epoch = s->epoch;
 	out->run = s->up ? zk_run_now(s) : 0;
+	zk->st->logins = (uint8_t)(s->digest_n + s->sasl_n);
 }
 
 /* The upper half of a zxid counts the elections, so it is 0 at a server that

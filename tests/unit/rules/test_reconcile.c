@@ -1179,30 +1179,53 @@ static void test_pair_asked(void **state)
 	assert_true(out.conflict);
 }
 
-/* What the target does not let be read is deleted by no policy: it could not be
- * guarded, and would be tried for ever. */
+/* No policy deletes or reports a key that the target does not let be read. A
+ * copy keeps its row, and so does a key that a write of ours may have put. */
 static void test_unreadable_stays(void **state)
 {
 	struct state_row row = {.kind = STATE_ROW_OWNED, .source_index = 5};
+	struct state_intent put = {.source_index = 6, .hash = hash_of('a')};
 
 	(void)state;
-	for (int i = 0; i < 24; i++) {
+	for (int i = 0; i < 12; i++) {
 		struct reconcile_in in = {
 		    .source = {.index = 7},
-		    .target = {.present = true, .unreadable = true},
-		    .row = i % 2 == 0 ? NULL : &row,
-		    .pair = i / 2 % 2 == 1 ? PAIR_SOURCE_WINS : PAIR_NONE,
-		    .delete_policy = (enum conf_delete)(i / 4 % 3),
-		    .conflict = i < 12 ? CONF_SOURCE_WINS : CONF_STOP};
+		    .target = {.present = true, .unreadable = true, .index = 3},
+		    .pair = i % 2 == 1 ? PAIR_SOURCE_WINS : PAIR_NONE,
+		    .delete_policy = (enum conf_delete)(i / 2 % 3),
+		    .conflict = i < 6 ? CONF_SOURCE_WINS : CONF_STOP};
 		struct reconcile_out out = reconcile(&in);
 
 		assert_int_equal(out.verdict, RECONCILE_FOREIGN);
 		assert_int_equal(out.row_kind, STATE_ROW_NONE);
 		assert_false(out.conflict);
+
+		in.intents = &put;
+		in.n_intents = 1;
+		assert_int_equal(reconcile(&in).verdict, RECONCILE_QUARANTINE);
+
+		in.n_intents = 0;
+		in.row = &row;
+		out = reconcile(&in);
+		assert_int_equal(out.verdict, RECONCILE_QUARANTINE);
+		assert_int_equal(out.row_kind, STATE_ROW_STALE);
+		assert_true(out.keeps_row);
+		assert_false(out.conflict);
 	}
 }
 
-/* Its version alone tells that it is still what we wrote. */
+/* Consul refuses to read a name whether or not it has the key. */
+static void test_refused_name_is_not_foreign(void **state)
+{
+	struct reconcile_in in = {
+	    .source = {.index = 7},
+	    .target = {.present = true, .unreadable = true}};
+
+	(void)state;
+	assert_int_equal(reconcile(&in).verdict, RECONCILE_NOTHING);
+}
+
+/* Whatever version an unreadable copy shows, its row stays. */
 static void test_unreadable_is_stale(void **state)
 {
 	struct state_row row = {.kind = STATE_ROW_OWNED,
@@ -1211,15 +1234,36 @@ static void test_unreadable_is_stale(void **state)
 				.hash = hash_of('a')};
 	struct reconcile_in in = {
 	    .source = {.present = true, .index = 7},
-	    .target = {.present = true, .unreadable = true, .version = {9, 0}},
+	    .target = {.present = true, .unreadable = true},
 	    .obstacle = OBSTACLE_UNFIT,
 	    .row = &row};
 
 	(void)state;
-	assert_int_equal(reconcile(&in).verdict, RECONCILE_QUARANTINE);
-	assert_int_equal(reconcile(&in).row_kind, STATE_ROW_STALE);
-	in.target.version.a = 10;
-	assert_int_equal(reconcile(&in).row_kind, STATE_ROW_NONE);
+	for (uint64_t version = 0; version < 20; version += 9) {
+		in.target.version.a = version;
+		assert_int_equal(reconcile(&in).verdict, RECONCILE_QUARANTINE);
+		assert_int_equal(reconcile(&in).row_kind, STATE_ROW_STALE);
+		assert_true(reconcile(&in).keeps_row);
+	}
+}
+
+/* `drift: keep` holds for a client's delete while the key was unreadable, but
+ * not for a copy that went with a replaced target. */
+static void test_drift_while_unreadable(void **state)
+{
+	struct state_row row = {.kind = STATE_ROW_STALE,
+				.source_index = 5,
+				.version_a = 9,
+				.hash = hash_of('a')};
+	struct reconcile_in in = {
+	    .source = {.present = true, .index = 5, .hash = hash_of('a')},
+	    .drift = CONF_DRIFT_KEEP,
+	    .row = &row};
+
+	(void)state;
+	assert_int_equal(reconcile(&in).verdict, RECONCILE_KEEP);
+	row.version_a = 0;
+	assert_int_equal(reconcile(&in).verdict, RECONCILE_PUT);
 }
 
 /* A source that says nothing of a key, not even whether it exists: what was
@@ -1326,7 +1370,9 @@ int main(void)
 	    cmocka_unit_test(test_pair_does_not_trust_a_backup),
 	    cmocka_unit_test(test_pair_asked),
 	    cmocka_unit_test(test_unreadable_stays),
+	    cmocka_unit_test(test_refused_name_is_not_foreign),
 	    cmocka_unit_test(test_unreadable_is_stale),
+	    cmocka_unit_test(test_drift_while_unreadable),
 	    cmocka_unit_test(test_hidden_source_keeps_the_row),
 	    cmocka_unit_test(test_file_spares_clients),
 	    cmocka_unit_test(test_table),

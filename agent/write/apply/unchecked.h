@@ -1,0 +1,29 @@
+/* unchecked.h: writes without an answer, of keys that the target does not let
+ * be read.
+ *
+ * A read tells whether such a write was done. Until one succeeds, the key is in
+ * quarantine, and its intents stay open: without them, a value of ours would
+ * look like a client's. Every later item of the key is given these intents.
+ * After a restart they are found in the state, like any others. */
+#ifndef KV_UNCHECKED_H
+#define KV_UNCHECKED_H
+
+#include "agent/write/apply/batch.h"
+
+bool unchecked_has(const struct route_env *env, struct slice key);
+
+/* Gives an item of `b` the unchecked intents of its key, if there are any. */
+void unchecked_recall(const struct route_env *env, struct batch *b,
+		      struct batch_item *it);
+
+/* Has the item intents that must be saved for a later check? */
+bool unchecked_is_new(const struct batch_item *it);
+
+/* The batch is saved, and its new unchecked intents are open under `id`. */
+void unchecked_note_saved(struct route_env *env, const struct batch *b,
+			  int64_t id);
+
+/* Forgets them all. The state still has them. */
+void unchecked_clear(struct route_env *env);
+
+#endif /* KV_UNCHECKED_H */
