@@ -123,7 +123,7 @@ static bool text_arg(struct api_call *c, const char *name, char **out,
 static bool is_within_lag(const struct route_status *st, uint64_t lag_ms)
 {
 	return st->seeded && !st->is_one_tree && !st->is_target_doubted &&
-	       st->lag_ms <= lag_ms;
+	       !st->looks_for_hidden && st->lag_ms <= lag_ms;
 }
 
 void api_synced(struct api_call *c)
@@ -176,6 +176,12 @@ void api_synced(struct api_call *c)
 	} else if (why != NULL) {
 		api_error(c->q, 503, "%s is not known to have caught up: %s",
 			  c->route, why);
+	} else if (st.looks_for_hidden && st.phase == ROUTE_FOLLOWING &&
+		   st.health.level == HEALTH_FINE) {
+		api_error(c->q, 503,
+			  "%s is still checking for changes that its source "
+			  "has not reported",
+			  c->route);
 	} else {
 		api_error(
 		    c->q, 503, "%s is %s, and its target %s %s behind%s%s",

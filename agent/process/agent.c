@@ -51,6 +51,8 @@ void agent_maybe_finish(struct agent *a)
 	turns_clear(&a->proofs);
 	turns_clear(&a->verifies.scheduled);
 	turns_clear(&a->verifies.requested);
+	turns_clear(&a->audits.turns.scheduled);
+	turns_clear(&a->audits.turns.requested);
 	turns_clear(&a->previews);
 	turns_clear(&a->rejoins);
 	turns_clear(&a->old_stores);
@@ -236,6 +238,8 @@ int agent_open(const struct agent_params *p, struct agent **out,
 	turns_init(&a->proofs, p->sched, LAG_PROOFS_MAX);
 	turns_init(&a->verifies.scheduled, p->sched, SCANS_MAX);
 	turns_init(&a->verifies.requested, p->sched, SCANS_MAX);
+	turns_init(&a->audits.turns.scheduled, p->sched, 1);
+	turns_init(&a->audits.turns.requested, p->sched, SCANS_MAX);
 	turns_init(&a->previews, p->sched, SCANS_MAX);
 	turns_init(&a->rejoins, p->sched, SCANS_MAX);
 	turns_init(&a->old_stores, p->sched, SCANS_MAX);

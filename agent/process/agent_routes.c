@@ -309,6 +309,7 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 	    .adopt = r->pass.adopt,
 	    .keep_others = a->p.keep_others,
 	    .verifies = &a->verifies,
+	    .audits = &a->audits,
 	    /* A command is waiting for a pass, so it skips the queue of
 	     * reconciles and has a timeout. */
 	    .turns = !is_pass(r) ? &a->turns : NULL,

@@ -3,7 +3,7 @@
 
 #include "agent/rules/content.h"
 
-static size_t page_bytes(const struct store_page *page)
+size_t paced_page_bytes(const struct store_page *page)
 {
 	size_t bytes = 0;
 
@@ -18,7 +18,7 @@ static void answer_cb(struct store_scan *req)
 {
 	struct paced_scan *p = kv_container_of(req, struct paced_scan, req);
 
-	budget_correct(p->budget, p->taken, page_bytes(req->page));
+	budget_correct(p->budget, p->taken, paced_page_bytes(req->page));
 	p->cb(req);
 }
 

@@ -25,6 +25,8 @@ struct paced_scan {
  * `budget` NULL: no limit. */
 int paced_scan(struct paced_scan *p, struct store *store,
 	       struct budget *budget) KV_MUSTCHECK;
+/* What a page, or NULL, takes of the budget. */
+size_t paced_page_bytes(const struct store_page *page);
 /* As store_cancel: the callback is still called. */
 void paced_cancel(struct paced_scan *p);
 

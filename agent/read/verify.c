@@ -291,7 +291,9 @@ static void read_side(struct verify *v, enum stage stage)
 	for (size_t i = v->n_sure; i < v->n; i++) {
 		const struct diff_entry *e = &v->all[i].e;
 
-		named_add(&v->read, source ? e->source_key : e->key);
+		if (source || !e->only_source) {
+			named_add(&v->read, source ? e->source_key : e->key);
+		}
 	}
 	named_start(&v->read);
 }
@@ -341,23 +343,27 @@ void verify_moved(struct verify *v)
 static bool found_cb(void *ctx, const struct diff_entry *entry)
 {
 	struct verify *v = ctx;
+	bool is_unreadable =
+	    entry->source.unreadable || entry->target.unreadable;
 	struct suspect *s = &v->all[v->n];
 
-	if (entry->kind == DIFF_UNREADABLE) {
-		return true; /* it is quarantined */
-	}
 	PRE(v->n < DIFF_KEYS);
+	v->n++;
+	if (is_unreadable) {
+		*s = v->all[v->n_sure]; /* no round could show more */
+		s = &v->all[v->n_sure++];
+	}
 	*s = (struct suspect){.e = *entry};
+	s->e.kind = is_unreadable ? DIFF_UNREADABLE : entry->kind;
 	s->e.key = slice_dup(&v->arena, entry->key);
 	s->e.source_key = slice_dup(&v->arena, entry->source_key);
-	v->n++;
 	return true;
 }
 
 static void end_part(struct verify *v)
 {
 	v->rounds = 0;
-	if (v->n > 0) {
+	if (v->n > v->n_sure) {
 		begin_round(v);
 	} else {
 		report_part(v);

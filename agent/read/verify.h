@@ -32,9 +32,9 @@ struct verify_part {
 	struct slice upto; /* the last key; empty: the end was reached */
 	bool can_begin;	   /* another verify can begin after it */
 	uint64_t keys;	   /* compared since verify_open */
-	/* Keys that differ. Where the source lacks one, but the ledger has a
-	 * row of it with an index above source_at, it had come back: leave it
-	 * out.
+	/* Keys that differ, or that cannot be read and are in no list. Where
+	 * the source lacks one, but the ledger has a row of it with an index
+	 * above source_at, it had come back: leave it out.
 	 */
 	const struct diff_entry *found;
 	size_t n;

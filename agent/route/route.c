@@ -37,7 +37,9 @@ static void free_route(struct route *r)
 	shared_leave(&r->env);
 	backup_clear(&r->files.backup);
 	restore_clear(&r->files.restore);
+	auditor_clear(&r->auditor);
 	held_clear(&r->held);
+	hidden_clear(&r->hidden);
 	known_clear(&r->known);
 	room_clear(&r->room);
 	vacated_clear(&r->vacated);
@@ -280,6 +282,7 @@ static void init_upkeep(struct route *r)
 	r->copy = (struct copy){.u = u, .seed = &r->seed};
 	counters_init(&r->counters, u);
 	r->held = (struct held){.u = u, .once = &r->recover};
+	r->hidden.u = u;
 	r->known.u = u;
 	r->lag = (struct lag){.u = u, .incidents = &r->incidents};
 	r->lease.u = u;
@@ -301,6 +304,11 @@ static void init_upkeep(struct route *r)
 	r->verify.lag = &r->lag;
 	r->verify.left_out = &r->left_out;
 	verifier_init(&r->verify, r->p.verifies);
+	r->auditor = (struct auditor){.u = u,
+				      .verify = &r->verify,
+				      .hidden = &r->hidden,
+				      .all = r->p.audits};
+	auditor_init(&r->auditor);
 }
 
 int route_open(const struct route_params *p, struct route **out,
@@ -378,7 +386,8 @@ bool route_has_as_of(struct route *r, uint64_t when_ms)
 			 !reverse_doubts_target(&r->env);
 	bool is_saved = backup_has_as_of(&r->files.backup, when_ms);
 
-	return has_caught_up && is_intact && is_saved;
+	return has_caught_up && is_intact && is_saved &&
+	       !route_looks_for_hidden(r);
 }
 
 int route_raise_counters(struct route *r, struct route_raise *raise,

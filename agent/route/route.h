@@ -139,6 +139,9 @@ struct route_status {
 	/* Of a dry run, or NULL. Valid until the next turn of the loop. */
 	const struct forecast *forecast;
 	bool has_unlisted; /* see forecast_is_unlisted() */
+	/* It has yet to look for changes that rights may have hidden. With
+	 * `owes_audit`, keys are known to have been hidden. */
+	bool looks_for_hidden, owes_audit;
 	struct verify_status verify;
 	uint64_t scanned; /* keys that the reconcile has compared */
 	uint64_t written; /* keys written since start */
@@ -261,6 +264,7 @@ struct route_params {
 	 * NULL: no limit. */
 	struct turns *turns;
 	struct verify_turns *verifies; /* likewise */
+	struct audit_turns *audits;    /* likewise */
 	/* Likewise, limits the memory for their changes. */
 	struct permits *permits;
 	struct key_table *snapshot_days; /* or NULL; see struct env_history */

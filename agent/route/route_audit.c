@@ -9,6 +9,9 @@
  *   a change that the watch missed     the source is doubted
  *   an old key that the ledger lacks   likewise: a restore may have revived it
  *   none of these                      the route continues
+ *
+ * A following route is audited, too, for changes that ZooKeeper has withheld
+ * (agent/upkeep/rights/audit.h). A clean result here saves that second listing.
  */
 #include "agent/context/topic.h"
 #include "agent/route/route_int.h"
@@ -38,11 +41,24 @@ bool route_needs_audit(const struct route *r, bool reconciles)
 	return r->check.is_unproven && (reconciles || !watch_audits(r));
 }
 
+/* The resumed watch reports deletes, and the changes after the checkpoint. */
+static bool is_left_to_watch(const struct route_audit *a,
+			     const struct merge_item *item)
+{
+	if (item->source == NULL) {
+		return !item->skipped;
+	}
+	return !item->source->unreadable && item->source->index > a->checkpoint;
+}
+
 static bool note_key(void *ctx, const struct merge_item *item)
 {
 	struct route *r = ctx;
 	struct route_audit *a = &r->scan.audit;
 
+	if (!is_left_to_watch(a, item) && missed_in_listing(&r->env, item)) {
+		a->is_clean = false;
+	}
 	if (item->source == NULL ||
 	    !change_is_covered(item->source, a->checkpoint)) {
 		return true;
@@ -90,6 +106,7 @@ static void close_merge(void *ctx)
 	struct route *r = ctx;
 
 	if (r->scan.audit.merge != NULL) {
+		merge_progress(r->scan.audit.merge, &r->scan.audit.read);
 		merge_close(r->scan.audit.merge, merge_closed, r);
 		r->scan.audit.merge = NULL;
 	}
@@ -131,6 +148,7 @@ void route_begin_audit(struct route *r)
 		 LOG_U("keys", env->lists.keys));
 	*a = (struct route_audit){
 	    .merge = merge_open(&p),
+	    .is_clean = true,
 	    .checkpoint = env->pos.cp.complete ? env->pos.saved : 0};
 	scope_begin(&r->run, &a->work, close_merge, r);
 	merge_start(a->merge);

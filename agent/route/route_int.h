@@ -36,6 +36,8 @@
 #include "agent/upkeep/mark_watch.h"
 #include "agent/upkeep/prefix.h"
 #include "agent/upkeep/progress.h"
+#include "agent/upkeep/rights/audit.h"
+#include "agent/upkeep/rights/hidden.h"
 #include "agent/upkeep/room.h"
 #include "agent/upkeep/stall.h"
 #include "agent/upkeep/target.h"
@@ -114,6 +116,10 @@ struct route_audit {
 	uint64_t checkpoint; /* 0: the ledger is incomplete */
 	uint64_t unknown_keys;
 	bool has_missed_change;
+	/* It has found nothing that an audit beside following would look into.
+	 */
+	bool is_clean;
+	struct merge_progress read; /* when it has ended */
 };
 
 /* The passes over all keys. See route_reconcile.c. */
@@ -252,10 +258,12 @@ struct route {
 	struct scope_work machines[ROUTE_MACHINES];
 
 	struct upkeep u;
+	struct auditor auditor;
 	struct copy copy;
 	struct counters counters;
 	struct route_files files;
 	struct held held;
+	struct hidden_keys hidden;
 	struct known known;
 	struct lag lag;
 	struct lease lease;
@@ -336,6 +344,8 @@ void route_step(struct route *r);
 void route_set_phase(struct route *r, enum route_phase phase);
 /* Saves the status for other processes. */
 void route_save_status(struct route *r);
+/* Has the route yet to look for changes that rights may have hidden? */
+bool route_looks_for_hidden(const struct route *r);
 /* Has a person paused the route? It must not write to the target then. */
 bool route_is_paused(const struct route *r);
 /* Is there no pause in these orders, or has it ended? */
@@ -479,6 +489,8 @@ void route_stream_init(struct route *r);
 /* Opens the watch after the index `after`; 0: from now on. */
 void route_open_watch(struct route *r, enum follow_mode mode, uint64_t after);
 void route_begin_follow(struct route *r);
+/* Replaces the watch of a following route by a new one. */
+void route_renew_watch(struct route *r);
 /* Opens the watch again if it was lost, from where it stopped. */
 void route_reopen_watch(struct route *r);
 /* If an answer of the target showed that it may have another history, restarts

@@ -219,6 +219,7 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 		return;
 	}
 	f->needs_audit = route_needs_audit(r, f->reconciles);
+	r->scan.audit.is_clean = false;
 	r->restart.why_class = why_class_of(r);
 	r->env.pos.cp.is_settings_pass = why != NULL && is_settings_pass(r);
 	/* The watch has met something that a restore would explain, such as a

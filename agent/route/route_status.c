@@ -183,6 +183,12 @@ static uint64_t reported_lag_ms(const struct route *r)
 	return lag;
 }
 
+bool route_looks_for_hidden(const struct route *r)
+{
+	return auditor_need(&r->auditor) != AUDIT_REGULAR ||
+	       !hidden_has_looked(&r->hidden);
+}
+
 void route_status(const struct route *r, struct route_status *out)
 {
 	memset(out, 0, sizeof *out);
@@ -213,6 +219,8 @@ void route_status(const struct route *r, struct route_status *out)
 	out->skipped = r->seed.skipped;
 	out->forecast = r->seed.forecast;
 	out->has_unlisted = filter_log_has_unlisted(&r->seed.filters, &r->env);
+	out->looks_for_hidden = route_looks_for_hidden(r);
+	out->owes_audit = auditor_need(&r->auditor) == AUDIT_OWED;
 	out->past = store_past(r->env.source);
 	out->restored = restore_result(&r->files.restore);
 	out->dropped = r->env.pos.cp.dropped;

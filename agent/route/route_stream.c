@@ -6,6 +6,7 @@
 #include "agent/write/history.h"
 #include "store/base/log.h"
 #include "store/internal/confirm.h"
+#include "store/internal/rights.h"
 
 /* Missing keys at the target lead to a check of its history at most this often,
  * because anybody may delete keys there. */
@@ -38,6 +39,12 @@ void route_reopen_watch(struct route *r)
 		follow_pause(
 		    &r->follow); /* nothing more may enter the backlog */
 	}
+}
+
+void route_renew_watch(struct route *r)
+{
+	store_distrust_watches(r->env.source);
+	follow_renew(&r->follow);
 }
 
 static void restart_with_new_target(struct route *r, const char *why)
@@ -103,6 +110,16 @@ static void warn_of_no_keys(const struct route *r)
 	}
 }
 
+/* What the route has read, if it has just compared the whole source with the
+ * ledger; else NULL. */
+static const struct merge_progress *last_listing(const struct route *r)
+{
+	if (r->previous == STAGE_FINISH) {
+		return &r->seed.progress;
+	}
+	return r->scan.audit.is_clean ? &r->scan.audit.read : NULL;
+}
+
 void route_begin_follow(struct route *r)
 {
 	route_end_turn(r);
@@ -122,6 +139,8 @@ void route_begin_follow(struct route *r)
 	counters_keep(&r->counters);
 	backup_follow(&r->files.backup);
 	room_follow(&r->room);
+	hidden_follow(&r->hidden, r->previous == STAGE_FINISH);
+	auditor_follow(&r->auditor, last_listing(r));
 	target_watch_follow(&r->target);
 	left_out_watch_count(&r->left_out);
 	warn_of_no_keys(r);
@@ -245,6 +264,14 @@ static void on_lost(struct follow *f, const struct kv_err *err)
 	route_trouble(r, err);
 }
 
+static void on_closed(struct follow *f)
+{
+	struct route *r = f->ctx;
+
+	r->trouble.watch_lost = true;
+	route_reopen_watch(r);
+}
+
 static void on_trouble(struct follow *f, const struct kv_err *err)
 {
 	route_trouble(f->ctx, err);
@@ -278,6 +305,7 @@ void route_stream_init(struct route *r)
 	r->follow.confirmed = on_up_to_date;
 	r->follow.moved = on_moved;
 	r->follow.lost = on_lost;
+	r->follow.closed = on_closed;
 	r->follow.trouble = on_trouble;
 	r->follow.conflict = on_conflict;
 	r->follow.aborted = on_aborted;

@@ -192,6 +192,9 @@ static void take_wants(struct route *r)
 	if (w.index != 0) {
 		follow_want(&r->follow, w.index);
 	}
+	if (w.renew_watch) {
+		route_renew_watch(r);
+	}
 	if (w.ends_stage) {
 		r->work = failed ? WORK_FAILED : WORK_DONE;
 	}
@@ -331,6 +334,8 @@ void route_step(struct route *r)
 	follow_stop_pulls(&r->follow, held_maybe_judge(&r->held));
 	backup_step(&r->files.backup);
 	vacated_maybe_check(&r->vacated);
+	hidden_step(&r->hidden);
+	auditor_step(&r->auditor);
 	if (rests_in_hold(r)) {
 		verifier_note_hold(&r->verify);
 	}

@@ -4,7 +4,8 @@
 #include "agent/write/reread.h"
 
 #define ROOM_FIRST_MS 10000
-#define ROOM_LAST_MS ((uint64_t)5 * 60 * 1000)
+/* Two of these pass until all keys are copied: a try, and then a reconcile. */
+#define ROOM_LAST_MS 50000
 #define ALL_FIRST_MS ((uint64_t)3600 * 1000)
 #define ALL_LAST_MS (24 * ALL_FIRST_MS)
 #define PAGE_ROWS 1024
@@ -98,6 +99,7 @@ static void find_done(void *ctx)
 		start_timer(m); /* the next save reports the error */
 	} else if (m->n == 0) {
 		m->tried = false; /* room_maybe_retry starts the timer again */
+		m->refused = m->u->env->counts.no_room;
 	} else if (m->tried && m->u->env->counts.no_room == m->refused) {
 		upkeep_want(m->u)->reconcile =
 		    "the target has free space again";
@@ -120,13 +122,20 @@ static void find(void *ctx)
 	}
 }
 
+/* Unreadable keys do not count: see rights/hidden.h. */
+static bool has_keys_left_out(const struct state_list_counts *lists)
+{
+	return lists->quarantine > lists->classes[STATE_CLASS_UNREADABLE] ||
+	       lists->yielded > 0;
+}
+
 static void retry_all(void *ctx)
 {
 	struct room *m = ctx;
 	struct upkeep *u = m->u;
 
 	if (upkeep_may_work(u) && !u->trouble &&
-	    (u->env->lists.quarantine > 0 || u->env->lists.yielded > 0)) {
+	    has_keys_left_out(&u->env->lists)) {
 		m->all_delay_ms = KV_MIN(m->all_delay_ms * 2, ALL_LAST_MS);
 		upkeep_want(u)->reconcile = "retrying keys that were left out";
 	} else {

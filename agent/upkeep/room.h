@@ -6,8 +6,9 @@
  * at growing intervals, a few of these keys are read and written again
  * (reread.h). If they are written, the route reconciles, which tries them all.
  *
- * For other quarantined keys, and for yielded ones, the route reconciles after
- * an hour. That time doubles while such keys remain. */
+ * Keys that cannot be read have retries of their own (rights/hidden.h). For
+ * other quarantined keys, and for yielded ones, the route reconciles after an
+ * hour. That time doubles while such keys remain. */
 #ifndef KV_UPKEEP_ROOM_H
 #define KV_UPKEEP_ROOM_H
 

@@ -26,6 +26,7 @@ struct upkeep_wants {
 	bool gives_up;	 /* `error` ends the route */
 	const char *reconcile; /* why one is needed, or NULL */
 	bool check_history;
+	bool renew_watch;
 	bool take_sign; /* see history_take_sign() */
 	uint64_t index; /* the watch should report everything up to here */
 	bool status_changed;
@@ -71,6 +72,35 @@ static inline struct upkeep_wants *upkeep_want(struct upkeep *u)
 {
 	scope_wake(u->run);
 	return &u->wants;
+}
+
+/* Is everything up to this index of the source at the target? Not while a key
+ * must be read again that the source may have lost by then. */
+static inline bool upkeep_has_passed(const struct upkeep *u, uint64_t index)
+{
+	uint64_t reached = follow_reached(u->stream);
+
+	return upkeep_streams(u) && reached >= index &&
+	       !unreported_is_due(&u->env->unreported, reached);
+}
+
+/* Has the watch report everything up to that index. If it is silent, it is
+ * otherwise confirmed only every few seconds. */
+static inline void upkeep_hurry_watch(struct upkeep *u, uint64_t index)
+{
+	if (upkeep_streams(u) && follow_reached(u->stream) < index &&
+	    index > KV_MAX(u->stream->want, u->wants.index)) {
+		upkeep_want(u)->index = index;
+	}
+}
+
+/* Is the stream done with a batch that it got by reread_hand_over()? Only its
+ * address is used, and it may be NULL. */
+static inline bool upkeep_is_reread(const struct upkeep *u,
+				    const struct batch *b)
+{
+	return b == NULL ||
+	       (list_empty(&u->env->rereads) && !follow_carries(u->stream, b));
 }
 
 /* Reports the result of a stage that a part carries out. */

@@ -58,18 +58,10 @@ static void hand_over_vacated(struct vacated *v)
 				      NULL) != KV_OK) {
 			continue;
 		}
-		if (b == NULL) {
-			b = batch_new(sched_now(env->sched));
-		}
+		b = reread_make_room(env, b);
 		reread_add(b, key, source_key, 0);
-		if (b->n >= env->pace.batch_ops) {
-			reread_hand_over(env, b);
-			b = NULL;
-		}
 	}
-	if (b != NULL) {
-		reread_hand_over(env, b);
-	}
+	reread_hand_over(env, b);
 }
 
 /* After an error the next round tries again. target.h reports a target that

@@ -37,43 +37,21 @@ static bool is_struggling(const struct verifier *v)
 
 /* ---- has the route passed an index? ---- */
 
-/* A silent watch is confirmed only every few seconds. That is too slow for the
- * many rounds that an absent key takes where deletes are not reported. */
-static void hurry_watch(struct upkeep *u, uint64_t index)
-{
-	if (upkeep_streams(u) &&
-	    index > KV_MAX(u->stream->want, u->wants.index) &&
-	    !store_capabilities(u->env->source)->told_deletes) {
-		upkeep_want(u)->index = index;
-	}
-}
-
-/* Not while a key must be read again that the source may have lost by then. */
+/* Where deletes are not reported, an absent key takes many rounds. They must
+ * not each wait until a silent watch is confirmed. */
 static bool has_passed(struct verifier *v, uint64_t index, bool hurry)
 {
-	uint64_t reached = follow_reached(v->u->stream);
-
-	if (hurry && reached < index) {
-		hurry_watch(v->u, index);
+	if (hurry && !store_capabilities(v->u->env->source)->told_deletes) {
+		upkeep_hurry_watch(v->u, index);
 	}
-	return upkeep_streams(v->u) && reached >= index &&
-	       !unreported_is_due(&v->u->env->unreported, reached);
-}
-
-/* Is the stream done with the keys that it got to repair? */
-static bool repair_is_over(const struct verifier *v)
-{
-	const struct batch *b = v->repair;
-
-	return b == NULL || (list_empty(&v->u->env->rereads) &&
-			     !follow_carries(v->u->stream, b));
+	return upkeep_has_passed(v->u, index);
 }
 
 static bool passed_cb(void *ctx, uint64_t index, bool hurry)
 {
 	struct verifier *v = ctx;
 
-	return has_passed(v, index, hurry) && repair_is_over(v);
+	return has_passed(v, index, hurry) && upkeep_is_reread(v->u, v->repair);
 }
 
 static bool passed_back_cb(void *ctx, uint64_t index, bool hurry)
@@ -222,25 +200,42 @@ void verifier_loaded(struct verifier *v)
 
 /* ---- parts ---- */
 
-/* Gives the keys that differ to the stream, as if somebody had left them to
- * this route. */
-static void repair(struct verifier *v, const struct verify_part *part)
+/* A key that cannot be read goes to the stream even without `repair`, so that
+ * it is quarantined and retried. */
+static bool needs_stream(const struct verifier *v, const struct diff_entry *e)
 {
+	return e->kind == DIFF_UNREADABLE ||
+	       v->u->env->conf->verify_repair == CONF_REPAIR_YES;
+}
+
+static void add_reread(const struct route_env *env, struct batch *b,
+		       const struct diff_entry *e)
+{
+	struct store_pair hidden = {.unreadable = true};
+
+	if (e->source.unreadable) {
+		reread_add_seen(env, b, e->source_key, &hidden);
+	} else {
+		reread_add(b, e->key, e->source_key, 0);
+	}
+}
+
+/* Gives keys of the part to the stream, as if somebody had left them to this
+ * route. False: there are none to give. */
+static bool repair(struct verifier *v, const struct verify_part *part)
+{
+	struct route_env *env = v->u->env;
 	struct batch *b = NULL;
 
 	for (size_t i = 0; i < part->n; i++) {
-		const struct diff_entry *e = &part->found[i];
-
-		if (b == NULL) {
-			b = batch_new(sched_now(v->u->env->sched));
-		}
-		reread_add(b, e->key, e->source_key, 0);
-		if (b->n >= v->u->env->pace.batch_ops || i == part->n - 1) {
-			v->repair = b;
-			reread_hand_over(v->u->env, b);
-			b = NULL;
+		if (needs_stream(v, &part->found[i])) {
+			b = reread_make_room(env, b);
+			add_reread(env, b, &part->found[i]);
 		}
 	}
+	v->repair = b;
+	reread_hand_over(env, b);
+	return v->repair != NULL;
 }
 
 static enum state_difference_kind saved_kind(enum diff_kind kind)
@@ -268,16 +263,21 @@ static void take_part(struct verifier *v, const struct verify_part *part)
 	    slice_dup(to, part->can_begin ? part->upto : v->saved.place);
 	v->part.upto = slice_dup(to, part->upto);
 	v->part.found = v->found;
-	v->part.n = part->n;
+	v->part.n = 0;
 	for (size_t i = 0; i < part->n; i++) {
 		const struct diff_entry *e = &part->found[i];
+		size_t k = v->part.n;
 
-		v->found[i] =
+		if (e->kind == DIFF_UNREADABLE) {
+			continue;
+		}
+		v->found[k] =
 		    (struct state_difference){.key = slice_dup(to, e->key),
 					      .kind = saved_kind(e->kind),
 					      .wall_ms = now};
-		v->source_keys[i] = slice_dup(to, e->source_key);
-		v->absent_at[i] = e->source.present ? 0 : e->source_at;
+		v->source_keys[k] = slice_dup(to, e->source_key);
+		v->absent_at[k] = e->source.present ? 0 : e->source_at;
+		v->part.n++;
 	}
 }
 
@@ -288,10 +288,8 @@ static void part_cb(void *ctx, const struct verify_part *part)
 	struct verifier *v = ctx;
 	uint64_t keys = part->keys + v->keys_before - v->next.keys;
 
-	if (part->n > 0 && !v->repaired &&
-	    v->u->env->conf->verify_repair == CONF_REPAIR_YES && may_run(v)) {
+	if (!v->repaired && may_run(v) && repair(v, part)) {
 		v->repaired = true;
-		repair(v, part);
 		verify_again(v->run);
 		return;
 	}
@@ -605,16 +603,25 @@ void verifier_cancel(struct verifier *v)
 	verifier_step(v);
 }
 
-void verifier_forget(struct verifier *v)
+bool verifier_has_differences(const struct verifier *v)
 {
 	const uint64_t *n = v->saved.n;
 
-	if (n[STATE_MISSING] + n[STATE_EXTRA] + n[STATE_CHANGED] == 0) {
-		return;
-	}
-	if (!v->u->env->pos.cp.is_settings_pass) {
+	return n[STATE_MISSING] + n[STATE_EXTRA] + n[STATE_CHANGED] > 0;
+}
+
+void verifier_forget(struct verifier *v)
+{
+	if (v->u->env->pos.cp.is_settings_pass) {
+		verifier_repeat(v);
+	} else if (verifier_has_differences(v)) {
 		v->forget = true;
-	} else if (v->u->orders.verify_ms == 0) {
+	}
+}
+
+void verifier_repeat(struct verifier *v)
+{
+	if (verifier_has_differences(v) && v->u->orders.verify_ms == 0) {
 		v->u->orders.verify_ms = sched_wall(v->u->env->sched);
 	}
 }

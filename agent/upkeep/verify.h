@@ -7,7 +7,8 @@
  * verifies of a process take turns (turns/verify_turn.h).
  *
  * It writes nothing to the target. With `repair: yes`, keys that differ go to
- * the stream, which reads them again and decides as usual (reread.h). */
+ * the stream, which reads them again and decides as usual (reread.h). So do
+ * unreadable keys that are not in quarantine yet, with any setting. */
 #ifndef KV_UPKEEP_VERIFY_H
 #define KV_UPKEEP_VERIFY_H
 
@@ -90,8 +91,12 @@ void verifier_step(struct verifier *v);
 void verifier_moved(struct verifier *v);
 /* Ends the comparison for good, as a person wants. */
 void verifier_cancel(struct verifier *v);
+bool verifier_has_differences(const struct verifier *v);
 /* A reconcile has ended, so the list of differences is out of date. */
 void verifier_forget(struct verifier *v);
+/* Keys that the last result lists may have been copied since. If it lists any,
+ * they are compared again. */
+void verifier_repeat(struct verifier *v);
 /* The last result no longer shows that the stores are equal. */
 void verifier_outdate(struct verifier *v);
 /* The same for a route that is held, and so may not follow again for a long

@@ -129,7 +129,7 @@ static void open_merge(struct refill *f)
 				 .worker = f->agent->worker,
 				 .state = f->agent->state,
 				 .route = f->ledger,
-				 .is_beside_route = true,
+				 .user = MERGE_FOR_REFILL,
 				 .source_epoch = &f->origin.epoch,
 				 .source_now = true,
 				 .ends_with_source =

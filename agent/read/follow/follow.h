@@ -105,6 +105,8 @@ struct follow {
 	/* The watch ended with an error and is closed. Batches go on. Open it
 	 * again with follow_open. */
 	void (*lost)(struct follow *f, const struct kv_err *err);
+	/* The same after follow_renew, without an error. */
+	void (*closed)(struct follow *f);
 	/* The target or the state failed. Call follow_retry later. */
 	void (*trouble)(struct follow *f, const struct kv_err *err);
 	/* A conflict under the policy `stop`: the route must stop. */
@@ -133,6 +135,9 @@ void follow_open(struct follow *f, enum follow_mode mode, uint64_t after,
 bool follow_is_open(const struct follow *f);
 /* Closes the watch, if one is open. `lost` is not called; batches go on. */
 void follow_close(struct follow *f);
+
+/* LIVE: closes the watch so that the owner opens another one: see `closed`. */
+void follow_renew(struct follow *f);
 
 /* Asks the watch to answer as soon as everything up to `index` was handed out,
  * even if nothing changed. Without this, a quiet source may not answer for a

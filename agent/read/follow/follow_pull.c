@@ -331,15 +331,30 @@ static void on_watch_ready(struct follow *f, struct store_batch *b)
 	f->ready(f, &origin);
 }
 
-/* Reports the end of a watch that follow_maybe_relist closed. */
-static void report_relist(struct follow *f)
+/* Reports the end of a watch that follow_renew closed. */
+static void report_closed(struct follow *f)
 {
 	struct kv_err err = {0};
 
+	if (!f->env->unreported.lost) {
+		f->closed(f);
+		return;
+	}
 	(void)kv_fail(&err, KV_NOT_REACHABLE,
 		      "too many keys have to be read again; "
 		      "the whole source is compared with the ledger instead");
 	f->lost(f, &err);
+}
+
+void follow_renew(struct follow *f)
+{
+	if (f->mode != FOLLOW_LIVE || f->watch == NULL || f->paused) {
+		return;
+	}
+	follow_close(f);
+	if (!f->pulling) {
+		report_closed(f);
+	}
 }
 
 /* Closes the watch if the list of keys to re-read is incomplete. The next watch
@@ -347,17 +362,12 @@ static void report_relist(struct follow *f)
  * this one may not have shown. */
 void follow_maybe_relist(struct follow *f)
 {
-	if (f->mode != FOLLOW_LIVE || f->watch == NULL || f->paused ||
-	    !f->env->unreported.lost) {
-		return;
-	}
-	follow_close(f);
-	if (!f->pulling) {
-		report_relist(f);
+	if (f->env->unreported.lost) {
+		follow_renew(f);
 	}
 }
 
-/* The watch has answered. If it was closed meanwhile (follow_maybe_relist), the
+/* The watch has answered. If it was closed meanwhile (follow_renew), the
  * answer is dropped: the next watch finds its changes again. */
 static void on_next(struct store_next *req)
 {
@@ -372,7 +382,7 @@ static void on_next(struct store_next *req)
 	}
 	if (f->watch == NULL) {
 		store_batch_free(req->batch);
-		report_relist(f);
+		report_closed(f);
 		follow_step(f);
 		return;
 	}

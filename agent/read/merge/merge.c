@@ -247,6 +247,7 @@ static void free_merge(struct merge *m)
 	excluded_copies_free(&m->excluded);
 	sorter_free(m->source.sorter);
 	merge_key_free(&m->ledger.after);
+	merge_key_free(&m->ledger.dir);
 	merge_key_free(&m->passed);
 	arena_free(&m->ledger.page.arena);
 	arena_free(&m->ledger.ahead.arena);
@@ -335,6 +336,10 @@ struct merge *merge_open(const struct merge_params *p)
 	m->target.epoch = p->target_epoch;
 	m->task.run = task_run;
 	pace_start(&m->pace, sched_now(p->sched));
+	if (p->dir.n > 0) {
+		PRE(p->target == NULL);
+		merge_ledger_enter_dir(m);
+	}
 	if (p->after.n > 0) {
 		merge_key_set(&m->source.after, p->after);
 		merge_key_set(&m->target.after, p->after);

@@ -71,6 +71,10 @@ static inline bool merge_is_mirrored(const struct merge_item *item)
 	       merge_has_row(item, STATE_ROW_STALE);
 }
 
+/* Merges of one route that may run at the same time sort in different tables.
+ */
+enum merge_user { MERGE_FOR_ROUTE, MERGE_FOR_REFILL, MERGE_FOR_AUDIT };
+
 struct merge_params {
 	struct sched *sched;
 	struct store *source;
@@ -83,9 +87,7 @@ struct merge_params {
 	struct state *state;
 	bool sort_only; /* do not read the ledger */
 	int64_t route;	/* its row in the state */
-	/* The route may be sorting at the same time, so sort under another
-	 * number. */
-	bool is_beside_route;
+	enum merge_user user;
 	/* The ledger may have keys that the filters now leave out. */
 	bool has_new_filters;
 	/* The connections (store_origin.epoch) on which the caller has checked
@@ -100,6 +102,9 @@ struct merge_params {
 	/* Begin after this key of the target; empty: at the start. It is
 	 * copied. */
 	struct slice after;
+	/* Without a target: read only what is below this key of the source,
+	 * which must have a name at the target. It stays the caller's. */
+	struct slice dir;
 	bool ends_with_source; /* report nothing after the source's last key */
 	/* Ask the source how many keys it has, see merge_progress. */
 	bool count;
@@ -160,6 +165,8 @@ struct merge_progress {
 	uint64_t total;	 /* about; 0: not known */
 	uint64_t keys_per_s;
 	uint64_t merged; /* as `keys`, but sorting a key does not count */
+	/* What the source has sent: keys and contents, and the keys alone. */
+	uint64_t bytes, key_bytes;
 };
 void merge_progress(const struct merge *m, struct merge_progress *out);
 /* The time left in seconds, at least 1; 0: not known. */

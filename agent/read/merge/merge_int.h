@@ -61,6 +61,7 @@ struct ledger {
 	bool has_ahead;
 	size_t pos;
 	struct key_buf after;
+	struct key_buf dir; /* empty, or all keys begin with it */
 };
 
 /* A key of the source that cannot be read, while keys below it can still
@@ -93,6 +94,7 @@ struct merge {
 	struct excluded_copies excluded;
 	/* See merge_progress.c. */
 	struct tally tally; /* of the pages up to source.page */
+	uint64_t bytes, key_bytes;
 	struct pace pace;
 	void (*closed)(void *ctx);
 	void *closed_ctx;
@@ -143,6 +145,8 @@ bool merge_is_hidden(struct merge *m, struct slice key);
 void merge_hidden_free(struct merge *m);
 
 /* merge_ledger.c */
+/* Limits the rows to those below merge_params.dir. */
+void merge_ledger_enter_dir(struct merge *m);
 /* Is the next row known, or the end? */
 bool merge_ledger_ready(struct merge *m);
 /* The next row; NULL: none is left, or the merge has no ledger. */

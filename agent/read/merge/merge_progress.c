@@ -33,6 +33,8 @@ void merge_progress(const struct merge *m, struct merge_progress *out)
 		out->total = m->tally.total;
 	}
 	out->passed = m->count;
+	out->bytes = m->bytes;
+	out->key_bytes = m->key_bytes;
 	out->keys_per_s = pace_get(&m->pace, sched_now(m->p.sched), out->keys);
 }
 

@@ -40,8 +40,12 @@ static int check_page(struct side *s, const struct kv_err *err,
 
 static void show_source_page(void *side, const struct store_page *page)
 {
-	const struct merge *m = ((struct side *)side)->m;
+	struct merge *m = ((struct side *)side)->m;
 
+	m->bytes += paced_page_bytes(page);
+	for (size_t i = 0; i < page->n; i++) {
+		m->key_bytes += page->pairs[i].key.n;
+	}
 	if (m->p.source_page != NULL && !m->closing) {
 		m->p.source_page(m->p.ctx, page);
 	}
@@ -132,6 +136,7 @@ static void fetch_page(struct side *s)
 		return;
 	}
 	memset(&s->scan, 0, sizeof s->scan);
+	s->scan.req.dir = s->m->p.dir;
 	s->scan.req.after = merge_key_get(&s->after);
 	s->scan.req.max_bytes = MERGE_PAGE_BYTES;
 	s->scan.req.spare_values = s->m->p.skip_values;
@@ -250,6 +255,13 @@ void merge_side_advance(struct side *s)
 	s->gap_at = s->at;
 }
 
+/* The numbers of routes are small and positive. known.c has the negative ones.
+ */
+static int64_t sort_table(const struct merge_params *p)
+{
+	return p->route + ((int64_t)p->user << 40);
+}
+
 struct sorter *merge_open_sorter(struct merge *m)
 {
 	struct sorter_params p = {.sched = m->p.sched,
@@ -258,10 +270,9 @@ struct sorter *merge_open_sorter(struct merge *m)
 				  .mapping = m->p.mapping,
 				  .worker = m->p.worker,
 				  .state = m->p.state,
-				  .route = m->p.is_beside_route ? -m->p.route
-								: m->p.route,
+				  .route = sort_table(&m->p),
 				  .epoch = m->p.source_epoch,
-
+				  .dir = m->p.dir,
 				  .after = merge_key_get(&m->source.after),
 				  .page_bytes = MERGE_PAGE_BYTES,
 				  .count = m->p.count,

@@ -14,6 +14,13 @@ struct verify_turns {
 	struct turns scheduled, requested;
 };
 
+/* Audits (rights/audit.h) take turns in the same way, in queues of their own.
+ */
+struct audit_turns {
+	struct verify_turns turns;
+	unsigned routes; /* that are audited */
+};
+
 /* Fill it with zeros, and set the first five members. */
 struct verify_turn {
 	struct verify_turns *all; /* NULL: there is no limit */
