@@ -10,7 +10,7 @@ set_source_files_properties(sim_sched.c PROPERTIES COMPILE_OPTIONS $<$<CONFIG:De
 add_executable(sim ha/ha_agent.c ha/ha_check.c ha/ha_run.c ha/ha_wrap.c
   route/sim_actors.c route/sim_agent.c route/sim_check.c route/sim_day.c
   route/sim_final.c route/sim_main.c route/sim_orders.c route/sim_plan.c
-  route/sim_run.c route/sim_wrap.c)
+  route/sim_rights.c route/sim_run.c route/sim_wrap.c)
 target_link_libraries(sim PRIVATE sim_core sqlite_setup)
 target_link_options(sim PRIVATE -rdynamic)
 foreach(call begin commit route_open backlog_put backlog_drop backlog_clear sort_put

@@ -565,6 +565,17 @@ static void add_pair(const struct fake_store *fs, struct store_page *page,
 	p->other_lease = fake_is_leased(r->value) && !own;
 }
 
+static void add_hidden(const struct fake_store *fs, struct store_page *page,
+		       size_t *cap, struct slice key, uint64_t index)
+{
+	struct store_pair *p = store_page_add(page, cap, key, slice_str(""));
+
+	PRE(p != NULL);
+	p->index = index;
+	p->unreadable = true;
+	fs->w->counts->hidden_read++;
+}
+
 static void scan_keys(const struct fake_store *fs,
 		      const struct store_scan *scan, struct store_page *page)
 {
@@ -576,8 +587,16 @@ static void scan_keys(const struct fake_store *fs,
 		const struct fake_key *k = fake_find_for(fs, scan->keys[i]);
 		const struct fake_rev *r =
 		    k == NULL ? NULL : fake_at(w, k, page->at);
+		bool is_hidden =
+		    w->hidden.n > 0 &&
+		    fake_is_hidden(
+			w, fake_stored_key(fs->w, fs->prefix, scan->keys[i]));
 
-		if (r != NULL) {
+		if (is_hidden && !w->kind.czxid) {
+			add_hidden(fs, page, &cap, scan->keys[i], 0);
+		} else if (is_hidden && r != NULL) {
+			add_hidden(fs, page, &cap, scan->keys[i], r->index);
+		} else if (r != NULL) {
 			add_pair(fs, page, &cap, r, k->key, scan->names_only);
 		}
 	}
@@ -587,6 +606,24 @@ static bool is_in(const struct store_scan *scan, struct slice key)
 {
 	return key.n > 0 && slice_below(key, scan->dir) &&
 	       (scan->after.n == 0 || slice_cmp(key, scan->after) > 0);
+}
+
+/* Does a listing lack the key, because it or a key above it is hidden? */
+static bool is_unlisted(const struct fake_world *w, struct slice key,
+			uint64_t at)
+{
+	if (!fake_is_hidden(w, key)) {
+		return false;
+	}
+	for (size_t n = w->hidden.n; w->kind.czxid && n < key.n; n++) {
+		const struct fake_key *above =
+		    key.p[n] == '/' ? fake_find(w, slice_of(key.p, n)) : NULL;
+
+		if (above != NULL && fake_at(w, above, at) != NULL) {
+			return true;
+		}
+	}
+	return !w->kind.czxid;
 }
 
 static void scan_tree(struct fake_store *fs, const struct store_scan *scan,
@@ -609,6 +646,10 @@ static void scan_tree(struct fake_store *fs, const struct store_scan *scan,
 		    (hides && fake_is_meta(k->key))) {
 			continue;
 		}
+		if (is_unlisted(w, k->key, page->at)) {
+			w->counts->hidden_unlisted++;
+			continue;
+		}
 		if (page->n >= limit ||
 		    (page->n > 0 &&
 		     bytes + k->key.n + r->value.n > max_bytes)) {
@@ -620,7 +661,12 @@ static void scan_tree(struct fake_store *fs, const struct store_scan *scan,
 			continue;
 		}
 		bytes += k->key.n + r->value.n;
-		add_pair(fs, page, &cap, r, k->key, scan->names_only);
+		if (fake_is_hidden(w, k->key)) {
+			add_hidden(fs, page, &cap, fake_client_key(fs, k->key),
+				   r->index);
+		} else {
+			add_pair(fs, page, &cap, r, k->key, scan->names_only);
+		}
 	}
 	if (w->shuffle && page->n > 1) {
 		struct store_pair first = page->pairs[0];

@@ -217,7 +217,8 @@ static struct store_change *add_change(const struct fake_watch *fw,
 				       struct slice key,
 				       const struct fake_rev *r)
 {
-	struct slice whole = r->closed ? slice_str("") : r->value;
+	bool closed = r->closed || fake_is_hidden(fw->fs->w, key);
+	struct slice whole = closed ? slice_str("") : r->value;
 	struct slice value, attrs;
 	struct store_change *c;
 	bool set;
@@ -233,8 +234,8 @@ static struct store_change *add_change(const struct fake_watch *fw,
 	PRE(set);
 	c->leased = store_tells_leases(fw->fs->st) && fake_is_leased(whole);
 	c->any_lease = fake_is_leased(whole);
-	c->unreadable = r->closed;
-	if (r->present && !r->closed) {
+	c->unreadable = closed;
+	if (r->present && !closed) {
 		c->version = r->version;
 	}
 	fw->fs->w->counts->closed_told += r->closed;
@@ -393,8 +394,8 @@ static const struct store_pair *known_find(const struct fake_watch *fw,
 	return NULL;
 }
 
-/* Known keys that are said to be all of them: are they? Of another era nobody
- * who talks to this server can know. */
+/* Known keys that are said to be all of them: are they? Nobody who talks to
+ * this server can know of another era, or of keys that it has hidden. */
 static void check_complete(const struct fake_watch *fw)
 {
 	const struct fake_world *w = fw->fs->w;
@@ -404,7 +405,7 @@ static void check_complete(const struct fake_watch *fw)
 		const struct fake_key *k = w->keys[i];
 
 		if (!fw->w->known->complete || w->era > 0 ||
-		    !in_dir(fw, k->key) ||
+		    w->kind.caps.denies_keys || !in_dir(fw, k->key) ||
 		    fake_at(w, k, fw->w->after) == NULL) {
 			continue;
 		}
@@ -471,6 +472,16 @@ static bool is_postponed(const struct fake_watch *fw, const struct fake_rev *r)
 	       r->index > fw->listed && r->index % 4 != 0;
 }
 
+/* The first look of a resumed watch compares what it is given, hidden or not.
+ */
+static bool withholds(const struct fake_watch *fw, struct slice stored)
+{
+	bool is_withheld = fw->listed != 0 && fake_is_hidden(fw->fs->w, stored);
+
+	fw->fs->w->counts->hidden_withheld += is_withheld;
+	return is_withheld;
+}
+
 static void queue_puts(struct fake_watch *fw, size_t *cap,
 		       struct store_page **now, size_t *now_cap)
 {
@@ -497,7 +508,8 @@ static void queue_puts(struct fake_watch *fw, size_t *cap,
 		if ((p != NULL && p->index == r->index) || drops(w)) {
 			continue;
 		}
-		if (w->kind.only_newer && r->index <= fw->cursor) {
+		if ((w->kind.only_newer && r->index <= fw->cursor) ||
+		    withholds(fw, k->key)) {
 			continue;
 		}
 		c = add_change(fw, fw->queue, cap, k->key, r);
@@ -530,7 +542,8 @@ static void queue_deletes(struct fake_watch *fw, size_t *cap)
 		struct store_change *c;
 
 		if (k != NULL &&
-		    (fake_now(k)->present || is_postponed(fw, fake_now(k)))) {
+		    (fake_now(k)->present || is_postponed(fw, fake_now(k)) ||
+		     withholds(fw, k->key))) {
 			continue;
 		}
 		c = store_batch_add(fw->queue, cap, fw->known->pairs[i].key,

@@ -103,6 +103,12 @@ const struct fake_rev *fake_at(const struct fake_world *w,
 	return fake_then(key, (struct fake_moment){w->era, index});
 }
 
+bool fake_is_hidden(const struct fake_world *w, struct slice key)
+{
+	return w->hidden.n > 0 && slice_starts(key, w->hidden) &&
+	       !fake_is_meta(key);
+}
+
 bool fake_is_meta(struct slice key)
 {
 	return slice_below(key, slice_str("/.kvmirror"));

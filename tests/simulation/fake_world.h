@@ -138,6 +138,10 @@ struct fake_faults {
 	X(lease_missing)     \
 	X(leased_gone)       \
 	X(closed_told)       \
+	X(hidden_read)       \
+	X(hidden_unlisted)   \
+	X(hidden_withheld)   \
+	X(hidden_denied)     \
 	X(ops_deleted)       \
 	X(kept_equal)        \
 	X(guards_failed)     \
@@ -269,6 +273,9 @@ struct fake_world {
 	struct fake_member members[FAKE_MEMBERS]; /* see fake_set_member */
 	uint64_t no_space_until_ms;
 	uint64_t denied_until_ms;
+	/* The agent may neither read nor write the keys that begin with this;
+	 * empty: there are none. See fake_is_hidden(). */
+	struct slice hidden;
 	struct list stores;	 /* open fake stores */
 	struct list late_writes; /* that may still land */
 
@@ -310,6 +317,11 @@ const struct fake_rev *fake_then(const struct fake_key *key,
 #define FAKE_LEASED '^'
 void fake_split(struct slice whole, struct slice *value, struct slice *attrs);
 bool fake_is_leased(struct slice whole);
+/* Do the agent's rights leave out the key at the moment? With kind.czxid, the
+ * store then behaves as ZooKeeper: it lists the key as unreadable, but nothing
+ * below it, and an open watch is silent about it. Otherwise it behaves as
+ * Consul: only a read by name shows the key, whether it exists or not. */
+bool fake_is_hidden(const struct fake_world *w, struct slice key);
 /* Below the meta prefix, a key holds nothing but its value. */
 bool fake_is_meta(struct slice key);
 

@@ -38,6 +38,10 @@ static int guard_check(const struct fake_world *w, const struct store_op *op)
 	const struct fake_rev *r = k == NULL ? NULL : fake_now(k);
 	bool present = r != NULL && r->present;
 
+	if (fake_is_hidden(w, op->key)) {
+		w->counts->hidden_denied++;
+		return KV_DENIED;
+	}
 	if (op->kind == STORE_OP_DELETE && !present) {
 		return KV_KEY_NOT_FOUND;
 	}

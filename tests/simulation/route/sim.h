@@ -6,6 +6,7 @@
  *   sim_orders.c a person who pauses and resumes the route, and releases
  *   sim_check.c  the guarantees, during the run and after it
  *   sim_day.c    an ordinary day, once the route has converged
+ *   sim_rights.c a store that hides some keys for a while
  *   sim_run.c    a run from its seed to its end
  *   ha.h         --ha: several agents take turns to run the route
  *
@@ -40,6 +41,7 @@ struct sim_key {
 	bool expired;	      /* went at the target with its lease, and was not
 				 written since */
 	bool owe_conflict;    /* a conflict that must be listed */
+	bool withheld;	      /* the source has hidden it for a while */
 	bool resurrected;     /* came back with a restored target */
 	unsigned overwritten; /* somebody else's value was replaced by ours */
 	size_t forgotten;     /* see sim_agent_forget_deletes() */
@@ -77,6 +79,7 @@ struct sim_plan {
 	bool leases;	/* keys are leased, and the route keeps leases */
 	bool skip;	/* keys are leased, and the route leaves them out */
 	bool closes;	/* the source closes keys off */
+	bool source_hides, target_hides; /* see sim_rights.c */
 };
 
 /* Counted over all seeds. X(name). */
@@ -118,6 +121,8 @@ struct sim_plan {
 	X(ahead_of_scan)        \
 	X(source_leases_ended)  \
 	X(source_closes)        \
+	X(rights_lost)          \
+	X(rights_regained)      \
 	X(long_absences)        \
 	X(drained)              \
 	X(watches_beside)       \
@@ -184,6 +189,7 @@ struct sim_plan {
 	X(excused_claim_outgrown)        \
 	X(excused_claim_no_room_or_scan) \
 	X(excused_claim_held)            \
+	X(excused_claim_withheld)        \
 	X(excused_claim_beyond_source)   \
 	X(excused_claim_open_intent)     \
 	X(excused_drain_fault)           \
@@ -251,6 +257,7 @@ struct sim {
 	struct sim_agent agent;
 	struct beside beside;
 	struct sim_person person;
+	struct sim_rand rights;	     /* for sim_rights.c */
 	struct state *state;	     /* that agent's */
 	bool owes_commit;	     /* PLANT_EARLY_REPORT: of the last group */
 	struct state_copy old_state; /* for a power cut */
@@ -362,6 +369,14 @@ void check_disturb(struct sim *sim);
 
 /* sim_day.c */
 void day_pass(struct sim *sim);
+
+/* sim_rights.c */
+void rights_draw(struct sim *sim);
+/* After each step of the storm: may take a right away, or grant it. */
+void rights_act(struct sim *sim);
+void rights_grant_all(struct sim *sim);
+/* For a route that has converged. */
+void rights_check_day(struct sim *sim);
 
 /* sim_orders.c */
 void orders_init(struct sim *sim);

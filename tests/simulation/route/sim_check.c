@@ -402,8 +402,13 @@ static bool is_deleted_later(const struct sim *sim, const struct fake_key *fk,
 	return false;
 }
 
-/* Is the key listed as one that cannot be carried; with `room`, as one that the
- * target had no room for? A reconcile begins with empty lists: until it is
+static bool waits_for_target(enum state_cause cause)
+{
+	return env_is_no_room(cause) || cause == STATE_CAUSE_TARGET_HIDDEN;
+}
+
+/* Is the key listed as one that cannot be carried; with `room`, as one that
+ * waits for the target? A reconcile begins with empty lists: until it is
  * over, they say nothing. */
 static bool is_quarantined(struct sim *sim, const struct sim_key *k, bool room)
 {
@@ -424,7 +429,7 @@ static bool is_quarantined(struct sim *sim, const struct sim_key *k, bool room)
 	found = n > 0 && !routes[0].checkpoint.complete;
 	for (size_t i = 0; i < m; i++) {
 		found = found || (slice_eq(items[i].key, k->source) &&
-				  (!room || env_is_no_room(items[i].cause)));
+				  (!room || waits_for_target(items[i].cause)));
 	}
 	arena_free(&a);
 	return found;
@@ -536,7 +541,8 @@ static bool may_be_behind(struct sim *sim, const struct sim_key *k,
 		       is_outgrown(sim, k, index)) ||
 	       EXCUSED(sim->counts, claim_no_room_or_scan,
 		       is_quarantined(sim, k, true)) ||
-	       EXCUSED(sim->counts, claim_held, check_is_held_key(sim, k));
+	       EXCUSED(sim->counts, claim_held, check_is_held_key(sim, k)) ||
+	       EXCUSED(sim->counts, claim_withheld, k->withheld);
 }
 
 static void check_claim(struct sim *sim, uint64_t index,

@@ -3,6 +3,7 @@
  *   drift: keep   a client edits a copy --> a harmless gap --> a reconcile
  *                 --> the edit is still there
  *   quarantine    a key is deleted during a gap --> it leaves the list
+ *   rights        see sim_rights.c
  *   any route     a gap in which nothing happens --> the route rests
  */
 #include "sim.h"
@@ -221,6 +222,9 @@ void day_pass(struct sim *sim)
 	}
 	if (!run_failed()) {
 		check_quarantine_ends(sim);
+	}
+	if (!run_failed()) {
+		rights_check_day(sim);
 	}
 	if (!run_failed()) {
 		check_rest(sim);

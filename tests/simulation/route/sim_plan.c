@@ -426,6 +426,7 @@ void plan_draw(struct sim *sim)
 	if (sim->ha != NULL) {
 		draw_ha(sim);
 	}
+	rights_draw(sim);
 	draw_keys(sim);
 	sim->sched.fifo = one_in(sim, 4);
 	sim->sched.hurry = one_in(sim, 3) ? 0 : pick(sim, 4, 40);
@@ -433,7 +434,7 @@ void plan_draw(struct sim *sim)
 	      "older=%d eras=%d/%d conflict=%s delete=%s drift=%s "
 	      "fuse=%d/%llu atomic=%d ordered=%d max_ops=%u timeout=%u "
 	      "percent=%d filters=%zu/%zu disk=%d attrs=%d "
-	      "leases=%d/%u skip=%d closes=%d",
+	      "leases=%d/%u skip=%d closes=%d hides=%d/%d",
 	      sim->plan.n_keys, sim->plan.storm_steps, sim->plan.told,
 	      sim->plan.one_shot, sim->plan.second_writer,
 	      sim->plan.older_state, sim->plan.source_eras,
@@ -446,7 +447,8 @@ void plan_draw(struct sim *sim)
 	      sim->target.kind.caps.write_timeout_ms, sim->plan.percent,
 	      sim->conf.n_include, sim->conf.n_exclude, sim->plan.full_disk,
 	      sim->plan.attrs, sim->plan.leases, sim->conf.lease_ttl,
-	      sim->plan.skip, sim->plan.closes);
+	      sim->plan.skip, sim->plan.closes, sim->plan.source_hides,
+	      sim->plan.target_hides);
 }
 
 /* Another filter, for a restart: what is outside from now on is let go, and is

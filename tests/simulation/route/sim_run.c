@@ -117,6 +117,7 @@ static void storm(struct sim *sim)
 			actors_act(sim);
 		}
 		orders_act(sim);
+		rights_act(sim);
 		step(sim);
 		(sim->ha != NULL ? ha_storm : storm_life)(sim);
 	}
@@ -380,6 +381,7 @@ static void add_counters(struct sim *sim)
 static void rest(struct sim *sim)
 {
 	actors_rest(sim);
+	rights_grant_all(sim);
 	trace("---- the source rests");
 	if (sim->ha != NULL) {
 		ha_rest(sim);

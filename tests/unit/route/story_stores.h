@@ -101,6 +101,10 @@ static void set_store(struct fake_world *f, const char *name, const char *value)
 {
 	SETTING("runs", f->kind.runs, bool)
 	SETTING("czxid", f->kind.czxid, bool)
+	SETTING("resumable", f->kind.caps.resumable, bool)
+	SETTING("told_deletes", f->kind.caps.told_deletes, bool)
+	SETTING("denies_keys", f->kind.caps.denies_keys, bool)
+	SETTING("only_newer", f->kind.only_newer, bool)
 	SETTING("silent", f->kind.silent, bool)
 	SETTING("loses_history", f->kind.loses_history, bool)
 	SETTING("is_rewritten", f->kind.is_rewritten, bool)
@@ -142,6 +146,10 @@ static void do_store(struct fake_world *f, struct statement *st)
 		fake_lease_end(f->leases);
 	} else if (says(st, "deny", 1)) {
 		fake_close(f, slice_str(st->word[1]));
+	} else if (says(st, "hide", 1)) {
+		f->hidden = region_dup(f->region, slice_str(st->word[1]));
+	} else if (says(st, "show", 0)) {
+		f->hidden = slice_of(NULL, 0);
 	} else if (says(st, "begin", 0)) {
 		fake_begin(f);
 		story.in_transaction = f;
