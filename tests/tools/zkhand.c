@@ -20,6 +20,9 @@
  *   leave PATH RIGHTS  others may do that alone: letters of rwcda
  *   sasl PATH NAME   anybody has all rights, and the SASL user NAME
  *   only PATH NAME   nobody but the SASL user NAME has any right
+ *   allow PATH [RIGHTS USER:HASH]  closes off PATH and all below it, except
+ *                    for these rights of that digest
+ *   inherit PATH VALUE  as put, but new znodes get the ACL of their parent
  *   fill PATH N SIZE children k0 .. of SIZE bytes
  *   ephemeral PATH VALUE  lives until the end of the input
  *   quit             ends here, whatever input may come
@@ -189,6 +192,13 @@ static bool write_command(struct hand *h, const char *verb, const char *path,
 		(void)snprintf(id, sizeof id, "%s", rest);
 		(*verb == 's' ? zk_hand_grant : zk_hand_give)(h->zh, path,
 							      scheme, id);
+	} else if (strcmp(verb, "allow") == 0) {
+		char rights[8] = "", id[256] = "";
+
+		(void)sscanf(rest, "%7s %255s", rights, id);
+		zk_hand_allow(h->zh, path, id, rights);
+	} else if (strcmp(verb, "inherit") == 0) {
+		zk_hand_put_inheriting(h->zh, path, rest, strlen(rest));
 	} else if (strcmp(verb, "ephemeral") == 0) {
 		(void)zk_hand_make(h->zh, path, rest, strlen(rest),
 				   ZOO_EPHEMERAL);
