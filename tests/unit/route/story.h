@@ -16,6 +16,7 @@ static struct {
 	struct route_command command;
 	unsigned commands, answers;
 	char log[65536];
+	bool is_log_full;
 } story;
 
 /* The address of a member that the world and the lab both have. */

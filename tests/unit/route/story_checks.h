@@ -54,6 +54,7 @@ static unsigned times_logged(const char *text)
 	unsigned n = 0;
 
 	assert_non_null(story.lab);
+	assert_false(story.is_log_full);
 	for (const char *p = story.log; (p = strstr(p, text)) != NULL; p++) {
 		n++;
 	}
@@ -203,6 +204,7 @@ static const char *status_value(const char *name)
 	FIELD(foreign)
 	FIELD(quarantine)
 	FIELD(conflicts_open)
+	FIELD(looks_for_hidden)
 	FIELD(paused)
 	FIELD(paused_since_ms)
 	FIELD(paused_until_ms)
@@ -255,6 +257,7 @@ static const char *value_of(const char *name)
 	NUMBER("state.intents", open_intents())
 	TEXT("state.lease", saved_lease()->id)
 	NUMBER("state.lease_ttl", saved_lease()->ttl_ms)
+	NUMBER("audit.began_ms", the_route()->auditor.began_ms)
 	NUMBER("source.index", PART(source)->index)
 	NUMBER("target.index", PART(target)->index)
 	NUMBER("target.held_writes", PART(target)->held_writes)

@@ -709,6 +709,51 @@ static void a_new_watch_waits_for_the_last_pull(void **state KV_UNUSED)
 	end(l);
 }
 
+static void run_for(struct lab *l, uint64_t ms)
+{
+	uint64_t until_ms = l->sched.now_ms + ms;
+
+	while (l->sched.now_ms < until_ms) {
+		lab_step(l);
+	}
+}
+
+/* The source is like ZooKeeper. */
+static void an_audit_finds_withheld_changes(void **state)
+{
+	struct lab_kind kind = {
+	    .atomic = true, .pair = true, .conflict = CONF_STOP};
+	struct lab *l = begin(&kind);
+	struct fake_kind *source = &l->source.kind;
+
+	(void)state;
+	source->caps.resumable = source->caps.denies_keys = true;
+	source->czxid = source->runs = source->only_newer = true;
+	lab_put(&l->source, "/app/put", "1", FAKE_OWNER);
+	lab_put(&l->source, "/app/deleted", "1", FAKE_OWNER);
+	lab_start(l);
+	assert_true(lab_rest(l));
+	lab_put(&l->target, "/theirs", "1", FAKE_FOREIGN);
+	assert_true(lab_rest(l));
+
+	l->source.hidden = slice_str("/app/");
+	lab_put(&l->source, "/app/put", "2", FAKE_OWNER);
+	lab_put(&l->source, "/app/new", "2", FAKE_OWNER);
+	lab_delete(&l->source, "/app/deleted", FAKE_OWNER);
+	run_for(l, 10000);
+	assert_true(lab_has(&l->target, "/app/put", "1"));
+	l->source.hidden = slice_of(NULL, 0);
+
+	run_for(l, 60000);
+	assert_true(lab_has(&l->target, "/app/put", "2"));
+	assert_true(lab_has(&l->target, "/app/new", "2"));
+	assert_null(lab_now(&l->target, slice_str("/app/deleted")));
+	assert_true(lab_has(&l->source, "/theirs", "1"));
+	assert_int_equal(phase_of(l->route), ROUTE_FOLLOWING);
+	assert_int_equal(phase_of(l->back.route), ROUTE_FOLLOWING);
+	end(l);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -728,6 +773,7 @@ int main(void)
 	    cmocka_unit_test(the_route_that_ends_last_saves_its_write),
 	    cmocka_unit_test(a_pause_keeps_how_far_the_source_was_read),
 	    cmocka_unit_test(a_new_watch_waits_for_the_last_pull),
+	    cmocka_unit_test(an_audit_finds_withheld_changes),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

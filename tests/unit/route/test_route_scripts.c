@@ -132,6 +132,8 @@ static void log_cb(void *ctx, const char *line, size_t n)
 	if (used + n < sizeof story.log) {
 		memcpy(story.log + used, line, n);
 		story.log[used + n] = '\0';
+	} else {
+		story.is_log_full = true;
 	}
 }
 
@@ -160,6 +162,7 @@ static bool run_lab_word(struct lab *lab, const struct statement *st)
 {
 	if (says(st, "start", 0)) {
 		story.log[0] = '\0';
+		story.is_log_full = false;
 		lab_start(lab);
 	} else if (says(st, "settle", 0)) {
 		assert_true(lab_rest(lab));

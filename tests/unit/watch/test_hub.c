@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "store/internal/rights.h"
 #include "store/watch/hub.h"
 #include "tests/lib/loop.h"
 #include "tests/lib/play_store.h"
@@ -221,6 +222,22 @@ static void all_share_one_watch(void **state)
 	}
 	/* All have read it: nothing is kept. */
 	assert_int_equal(the_hub(w)->n, 0);
+}
+
+/* A watch that may have lost sight of some keys takes no new users. */
+static void nobody_joins_a_distrusted_watch(void **state)
+{
+	struct world *w = *state;
+
+	open_all(w);
+	store_distrust_watches(w->st);
+	for (size_t i = 0; i < MOST; i++) {
+		store_watch_close(w->users[i].watch);
+		turn(w);
+		assert_int_equal(open_user(w, i, 0), KV_OK);
+		pull_all(w, 0, MOST);
+		assert_int_equal(play(w)->n_watches, i + 1 < MOST ? 2 : 1);
+	}
 }
 
 static void a_lone_watch_is_no_hub(void **state)
@@ -566,6 +583,7 @@ int main(void)
 #define I(f) cmocka_unit_test_setup_teardown(f, setup_inferred, teardown)
 	const struct CMUnitTest tests[] = {
 	    T(all_share_one_watch),
+	    T(nobody_joins_a_distrusted_watch),
 	    T(a_lone_watch_is_no_hub),
 	    T(other_directories_and_keys_stand_alone),
 	    T(one_that_is_left_is_no_hub),

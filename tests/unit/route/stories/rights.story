@@ -1,0 +1,156 @@
+# A store hides keys for a while, as after an edit of its ACLs.
+
+define zookeeper_source
+lab relists; source set resumable 1; source set denies_keys 1
+source set czxid 1; source set runs 1; source set only_newer 1
+
+define mirror
+source put /app/a 1; source put /app/b 1; source put /open 1
+start; settle; wait 1s; let reconciles = counters.reconciles
+
+define withhold VERB KEY
+source hide /app/; source $1 $2; wait 10s; source show
+
+define withhold_put KEY
+source hide /app/; source put $1 2; wait 10s; source show
+
+define expect_calm
+expect counters.reconciles = $reconciles and phase = FOLLOWING
+expect health = fine and quarantine = 0 and counters.conflicts = 0
+
+# ---- the source withholds changes
+
+== a lone put arrives within a minute
+zookeeper_source; mirror; withhold_put /app/a; expect /app/a = 1
+wait 55s; expect /app/a = 2; expect_calm
+
+== so does a lone new key
+zookeeper_source; mirror; withhold_put /app/new; expect /app/new = none
+wait 55s; expect /app/new = 2; expect_calm
+
+== so does a lone delete
+zookeeper_source; mirror; withhold delete /app/a; expect /app/a = 1
+wait 55s; expect /app/a = none and /app/b = 1; expect_calm
+
+== keys in quarantine do not stop the audit
+zookeeper_source; source put /large 1234567890123456789012345678901234567890; source put /secret 1
+source begin; source deny /secret; source commit
+mirror; expect quarantine = 2
+withhold_put /app/a; withhold delete /app/b; wait 1m
+expect /app/a = 2 and /app/b = none and quarantine = 2
+
+== a key that does not fit leaves the quarantine after a withheld delete
+zookeeper_source; source put /app/large 1234567890123456789012345678901234567890
+mirror; expect quarantine = 1
+withhold delete /app/large; wait 2m; expect_calm
+
+== withheld deletes obey max_delete
+zookeeper_source; set max_delete 5; source put /app/k00..19 1; mirror
+withhold delete /app/k00..09; wait 1m
+expect held_keys = 10 and count:/app/k = 20
+
+== an audit leaves a client's change alone under drift: keep
+zookeeper_source; set drift keep; mirror; target put /app/b theirs
+withhold_put /app/a; wait 5m; expect /app/a = 2 and /app/b = theirs
+
+== a resumed route has caught up only after its audit
+zookeeper_source; mirror; withhold_put /app/new
+# The checkpoint passes the change, so the next watch does not report it.
+source put /open 2; settle; crash; start
+until phase = FOLLOWING; expect /app/new = none and looks_for_hidden = 1
+until looks_for_hidden = 0; expect /app/new = 2; expect_calm
+
+define churn
+source put /k00 2; step 3; source put /k19 2; step 3; source delete /k10
+step 7; source put /k10 3; wait 100
+
+== on a busy tree, a change that is on its way is not missed
+zookeeper_source; source put /k00..19 1; mirror
+repeat 1800 churn; settle; expect audit.began_ms > 180s
+expect log:'did not report' = 0 and count:/k = 20; expect_calm
+let before = audit.began_ms; until audit.began_ms != $before; wait 1s
+withhold_put /app/a; expect /app/a = 1; wait 1m
+expect /app/a = 2 and log:'did not report' = 1
+
+== an audit that finds nothing writes nothing
+zookeeper_source; mirror; let last = target.index
+let since = phase_since_ms; wait 10m; expect audit.began_ms > 10m
+expect target.index = $last and phase_since_ms = $since; expect_calm
+
+== a large tree is audited less often
+zookeeper_source; source put /k000..999 1; mirror
+wait 4m; expect audit.began_ms = 0
+wait 1m; expect audit.began_ms > 0
+
+== a source that reports every change is not audited
+lab relists; mirror; wait 10m; expect audit.began_ms = 0
+
+# ---- the source hides a subtree
+
+define mirror_beside_hidden
+zookeeper_source; source put /sec 1; source put /sec/a 1; source put /sec/b/c 1
+source hide /sec; mirror; expect quarantine = 1 and count:/sec = 0
+
+== a subtree that is granted late arrives whole
+mirror_beside_hidden; wait 130m
+source show; wait 1m; expect count:/sec = 3; expect_calm
+
+== a write to its top does not make the route fine without it
+mirror_beside_hidden; wait 1s; source show; source put /sec 2
+until health = fine; expect count:/sec = 3; expect_calm
+
+define come_and_go
+source put /sec1 1; wait 20s; source delete /sec1; wait 20s
+
+== hidden keys that come and go cause no comparison
+mirror_beside_hidden; repeat 30 come_and_go
+expect counters.reconciles = $reconciles
+
+# ---- the target hides copies
+
+define compare
+ctl reconcile; until counters.reconciles > $reconciles; settle
+let reconciles = counters.reconciles
+
+define hide_copies STYLE
+lab; target set denies_keys 1; target set told_deletes 0; target set czxid $1
+mirror; target hide /app/
+
+== the changes of hidden copies wait, also through a reconcile
+vary style 0..1; hide_copies $style
+source put /app/a 2; source delete /app/b; wait 5s
+compare; expect quarantine = 2 and foreign = 0
+target show; wait 2m
+expect /app/a = 2 and /app/b = none and counters.conflicts = 0
+expect quarantine = 0 and health = fine
+
+== a copy that stays hidden causes no comparison
+vary style 0..1; hide_copies $style
+compare; wait 130m
+expect counters.reconciles = $reconciles and quarantine = 2
+
+== a client's change of a hidden copy is a conflict
+vary style 0..1; hide_copies $style
+target put /app/a theirs; source put /app/a 2
+compare; target show; wait 2m
+expect /app/a = 2 and counters.conflicts = 1
+
+== verify quarantines what it cannot read
+vary style 0..1; hide_copies $style
+ctl verify; until verify.ended_ms != 0; settle; expect health != fine
+target show; wait 3m; expect health = fine and verify.found = 0
+
+define crash_after_put KEY
+lab; target set denies_keys 1; target set told_deletes 0; mirror
+source put $1 2; until $1 = 2; crash; target hide /app/
+start; until quarantine = 1; expect state.intents > 0
+
+== a write without an answer stays ours while its key is hidden
+crash_after_put /app/a; source put /app/a 3; wait 1m; target show; wait 2m
+expect /app/a = 3 and counters.conflicts = 0 and quarantine = 0
+
+== so a new key that is deleted meanwhile does not stay
+vary restarts 0..1; crash_after_put /app/new; source delete /app/new; wait 1m
+repeat $restarts crash; repeat $restarts start
+wait 1m; target show; wait 2m; expect /app/new = none and quarantine = 0
+source put /open 2; settle; expect state.intents = 0
