@@ -58,6 +58,9 @@ void delete_probe_done(struct consul_watch *cw)
 	if (cw->plan_n > 1) {
 		qsort_r(cw->plan, cw->plan_n, sizeof *cw->plan, by_index, cw);
 	}
+	if (cw->plan_n == 0 && cw->list_index > cw->found_to) {
+		cw->unexplained_ms = now;
+	}
 	cw->found_to = cw->round_index;
 	cw->has_indexes = false;
 	cw->mostly_changed = cw->plan_n > cw->known.n / 2;
@@ -158,7 +161,8 @@ static const char *check_created(const struct consul_watch *cw,
 	if (*changed) {
 		return NULL;
 	}
-	if (!cw->has_indexes) {
+	/* A watch that does not resume has listed the tree itself. */
+	if (!cw->has_indexes || cw->w->after == 0) {
 		return "a key appeared with an old index";
 	}
 	/* When the caller does not know all keys, an old one may be missing in
@@ -183,9 +187,11 @@ static const char *check_known(const struct consul_watch *cw, uint64_t was,
 	return NULL;
 }
 
-/* A key with a garbled or refused name stays in the list. It is reported once,
- * as a put whose value cannot be read. False: the watch has failed. */
-static bool take_bad_name(struct consul_watch *cw, const struct consul_item *it)
+/* The list has a key that cannot be read: its name is garbled or refused, or
+ * the token has just lost the right. It is reported once, as a put without a
+ * value. False: the watch has failed. */
+static bool take_unreadable(struct consul_watch *cw,
+			    const struct consul_item *it)
 {
 	struct consul_name *name = &cw->fresh.names[it->pos];
 	bool is_new =
@@ -204,6 +210,12 @@ static bool take_bad_name(struct consul_watch *cw, const struct consul_item *it)
 	return true;
 }
 
+static void fail_readable_again(struct consul_watch *cw, struct slice key)
+{
+	watch_fail_lost(
+	    cw, "a key that the token could not read can be read again", key);
+}
+
 /* Takes the check of a key that the list has. False: the watch has failed. */
 static bool take_listed(struct consul_watch *cw, const struct consul_item *it)
 {
@@ -214,23 +226,18 @@ static bool take_listed(struct consul_watch *cw, const struct consul_item *it)
 	uint64_t at;
 	bool changed;
 
-	if (it->state == ITEM_HIDDEN &&
-	    (it->refused || store_is_garbled(it->key))) {
-		return take_bad_name(cw, it);
+	if (it->state == ITEM_HIDDEN) {
+		return take_unreadable(cw, it);
 	}
-	if (it->state == ITEM_MISSING || it->state == ITEM_HIDDEN) {
-		/* The key was deleted, or the token lost the right to read it,
-		 * after the list was made. The next list lacks it. */
+	if (it->state == ITEM_MISSING) {
+		/* The key was deleted after the list was made. */
 		name->index = made ? NAME_DEAD : name->index;
 		cw->todo[it->pos] |= TODO_VANISHED;
 		cw->unsure = true;
-		cw->found_hidden = cw->found_hidden || it->state == ITEM_HIDDEN;
 		return true;
 	}
 	if (name->index == NAME_HIDDEN) {
-		watch_fail_lost(
-		    cw, "a key that the token could not read can be read again",
-		    it->key);
+		fail_readable_again(cw, it->key);
 		return false;
 	}
 	/* An index from the caller's list need not be one that the key had. */
@@ -289,6 +296,14 @@ static bool was_gone_before(const struct consul_watch *cw,
 	       cw->round_index == cw->found_to;
 }
 
+/* Does the list lack a key that existed when it was made? */
+static bool was_left_out(const struct consul_watch *cw,
+			 const struct consul_item *it)
+{
+	return it->gone && it->state == ITEM_HERE &&
+	       it->index <= cw->round_index;
+}
+
 static bool take_gone(struct consul_watch *cw, const struct consul_item *it)
 {
 	bool reported = cw->gone.names[it->pos].index == NAME_HIDDEN;
@@ -296,6 +311,10 @@ static bool take_gone(struct consul_watch *cw, const struct consul_item *it)
 
 	if (it->state == ITEM_MISSING && was_gone_before(cw, it)) {
 		return true;
+	}
+	if (was_left_out(cw, it)) {
+		fail_readable_again(cw, it->key);
+		return false;
 	}
 	if (it->state == ITEM_MISSING) {
 		cw->gone_n++;
@@ -343,6 +362,18 @@ static void guess_next(struct consul_watch *cw, size_t most)
 	ahead_start(cw, TODO_CHECK, from, cw->guessed_to);
 }
 
+/* Does the check show that the token had other rights for the list? */
+static bool contradicts_list(const struct consul_watch *cw,
+			     const struct consul_item *it)
+{
+	bool has_bad_name = it->refused || store_is_garbled(it->key);
+
+	if (it->gone) {
+		return was_left_out(cw, it);
+	}
+	return it->state == ITEM_HIDDEN && !has_bad_name;
+}
+
 static void on_checked(struct fetch *f)
 {
 	struct consul_watch *cw =
@@ -361,6 +392,10 @@ static void on_checked(struct fetch *f)
 	for (size_t i = 0; i < cw->n_items; i++) {
 		const struct consul_item *it = &cw->items[i];
 
+		if (!cw->forced && contradicts_list(cw, it)) {
+			watch_round_repeat(cw);
+			return;
+		}
 		if (!(it->gone ? take_gone(cw, it) : take_listed(cw, it))) {
 			return;
 		}

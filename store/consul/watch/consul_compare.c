@@ -221,7 +221,6 @@ static void compare(struct consul_watch *cw)
 	cw->check_hidden = now - cw->hidden_ms >= HTTP_WAIT_LONG_MS;
 	cw->hidden_ms = cw->check_hidden ? now : cw->hidden_ms;
 	names_free(&cw->gone);
-	cw->found_hidden = false;
 	cw->unsure = false;
 	cw->gone_n = 0;
 	cw->known_n = 0;
@@ -408,6 +407,15 @@ static void on_index(struct http_call *call)
 		return;
 	}
 	names_start(cw, false, on_forced_names);
+}
+
+void watch_round_repeat(struct consul_watch *cw)
+{
+	PRE(!cw->forced);
+	names_free(&cw->kept); /* `known` still has these */
+	cw->plan_n = 0;
+	ahead_clear(cw);
+	watch_round_start(cw, true);
 }
 
 void watch_round_start(struct consul_watch *cw, bool forced)

@@ -33,7 +33,7 @@ void quiet_check(struct consul_watch *cw)
  */
 static bool needs_lists(const struct consul_watch *cw)
 {
-	if (cw->unsure || cw->found_hidden || cw->kept.n > 0) {
+	if (cw->unsure || cw->kept.n > 0) {
 		return true;
 	}
 	for (size_t i = 0; i < cw->known.n; i++) {
@@ -85,13 +85,24 @@ static void on_quiet(struct sched_timer *t)
 	} /* otherwise the answer is arriving */
 }
 
+/* May the tree have keys whose names the watch has never seen? Only a list
+ * shows that they have become readable. */
+static bool suspects_hidden_keys(const struct consul_watch *cw)
+{
+	uint64_t now = sched_now(cw->c->st->sched);
+
+	return cw->unexplained_ms != 0 &&
+	       now - cw->unexplained_ms < WATCH_LIST_MS;
+}
+
 void quiet_start(struct consul_watch *cw)
 {
 	struct sched *s = cw->c->st->sched;
 
 	/* When many calls wait, waits are short anyway. */
 	if (cw->list_bytes <= WATCH_LIST_BYTES || cw->one_key ||
-	    needs_lists(cw) || cw->call.wait_ms < HTTP_WAIT_LONG_MS ||
+	    needs_lists(cw) || suspects_hidden_keys(cw) ||
+	    cw->call.wait_ms < HTTP_WAIT_LONG_MS ||
 	    sched_now(s) - cw->listed_ms > WATCH_LIST_MS) {
 		return;
 	}

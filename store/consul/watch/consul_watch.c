@@ -595,21 +595,12 @@ static void start_first(struct consul_watch *cw)
 
 /* ---- pulls --------------------------------------------------------------- */
 
-/* When the token loses rights while a list is made, the list still has the
- * names, and no later index announces the loss. So the next round does not wait
- * for a change. It does that only once, as its list may have the names again.
- */
-static bool lists_too_much(const struct consul_watch *cw)
-{
-	return cw->found_hidden && !cw->forced;
-}
-
 static void on_pause(struct sched_timer *t)
 {
 	struct consul_watch *cw =
 	    kv_container_of(t, struct consul_watch, pause);
 
-	watch_round_start(cw, lists_too_much(cw));
+	watch_round_start(cw, false);
 }
 
 static uint64_t pause_ms(const struct consul_watch *cw)
@@ -647,7 +638,7 @@ static void start_round(struct consul_watch *cw)
 		/* What is known is older than the store: it does not wait. */
 		watch_round_start(cw, true);
 	} else {
-		watch_round_start(cw, lists_too_much(cw));
+		watch_round_start(cw, false);
 	}
 }
 

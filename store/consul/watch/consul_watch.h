@@ -37,7 +37,12 @@
  * a change to something unreadable. Its index is that of the check, as nobody
  * knows the key's own. The key is checked again from time to time. When it can
  * be read again the watch ends with KV_HISTORY_LOST, because what was missed
- * has no index either. */
+ * has no index either. So it does when an unknown key appears with an old
+ * index. Neither proves a restore.
+ *
+ * A blocking query keeps the rights that the token had when it began, and no
+ * index moves when they change. If the checks show other rights than such a
+ * list, the round is repeated with a list that does not wait. */
 #ifndef KV_CONSUL_WATCH_H
 #define KV_CONSUL_WATCH_H
 
@@ -133,7 +138,6 @@ struct consul_watch {
 	 * read. They count as known when the next list is compared. */
 	struct consul_names kept;
 	bool check_hidden;     /* this round checks the hidden keys, too */
-	bool found_hidden;     /* it found hidden keys that the list had */
 	uint64_t hidden_ms;    /* when hidden keys were last checked */
 	struct plan_row *plan; /* the changes that rounds found */
 	size_t plan_n;
@@ -188,6 +192,9 @@ struct consul_watch {
 	uint64_t listed_ms;  /* when it came */
 	uint64_t list_index; /* the index of the tree that it showed */
 	uint64_t checked_ms; /* when the store's index was last read */
+	/* When the tree's index last moved although no key had changed; or 0.
+	 * A key that the token may not read can be the cause. */
+	uint64_t unexplained_ms;
 	struct store_batch *batch;
 	size_t batch_from;
 
@@ -203,7 +210,7 @@ enum {
 	TODO_CHECK = 2,
 	/* What the check has found. */
 	TODO_CHANGED = 4,
-	TODO_VANISHED = 8,    /* missing or hidden, although it was listed */
+	TODO_VANISHED = 8,    /* missing, although it was listed */
 	TODO_FIRST_INDEX = 16 /* its index was unknown before */
 };
 
@@ -223,6 +230,9 @@ void consul_unwatch(struct store_watch *w);
  * stands for the index of the whole store. Else it waits until something
  * changes. */
 void watch_round_start(struct consul_watch *cw, bool forced);
+/* Drops what the round has found, and starts a forced one. PRE: this one is not
+ * forced. */
+void watch_round_repeat(struct consul_watch *cw);
 /* The round has ended, and its changes are in the plan. */
 void watch_planned(struct consul_watch *cw);
 /* Stops everything and answers the pull with the error. PRE: there is one. */

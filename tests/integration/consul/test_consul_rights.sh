@@ -212,6 +212,51 @@ await 30 target_has_line $'/k4\tnew'
 proc_stop "$NAME"
 check "equal at last" "$KVMIRROR" diff "$SOURCE" "sqlite:$T/$NAME.db"
 
+note "a right that is away for a moment"
+NAME=moment
+fill_with_secrets
+agent_start "$NAME" sync --follow "$SOURCE" "sqlite:$T/$NAME.db" \
+	--state "$T/$NAME.state" --rollback hold
+await 30 is_in FOLLOWING
+# change_secrets NUMBER: puts, creates and deletes a key.
+change_secrets() {
+	put_in_consul secret/s10 "put $1"
+	put_in_consul "secret/new$1" v
+	del_in_consul "secret/s2$1"
+}
+is_fine() { status_json | grep -q '"level":"fine"'; }
+catches_up() {
+	await 30 "$KVMIRROR_RELEASE" diff "$(consul_uri c /app)?token=file:$T/root" "sqlite:$T/$NAME.db"
+	await 30 is_fine
+	! grep '"the source went back' "$T/$NAME.log" || fail "it was taken for a restore"
+}
+echo "${CONSUL_TOKEN[c]}" >"$T/root"
+allow "$ALL $SHUT"
+change_secrets 1
+await 60 hidden_after_put_is 30
+equal "no copy is deleted" 30 "$(count_at_target '^/secret/')"
+allow "$ALL"
+catches_up
+allow ""
+change_secrets 2
+await 30 grep -q "Permission denied" "$T/$NAME.log"
+allow "$ALL"
+catches_up
+
+note "a token that is deleted before it is replaced, and one that is deleted after"
+delete_token() { consul_call c DELETE "/v1/acl/token/$1" >/dev/null; }
+delete_token "$(string_field AccessorID <"$T/token")"
+change_secrets 3
+await 30 grep -q "ACL not found" "$T/$NAME.log"
+new_token
+catches_up
+old=$(string_field AccessorID <"$T/token")
+new_token
+delete_token "$old"
+change_secrets 4
+catches_up
+proc_stop "$NAME"
+
 note "a target that may not be written as a whole"
 WRITE='key_prefix \"copy/\" { policy = \"write\" }'
 KEEP='key_prefix \"copy/secret/\" { policy = \"read\" }'
