@@ -320,6 +320,7 @@ struct env_log {
 	struct env_log_limit no_room;
 	struct env_log_limit splits;
 	struct env_log_limit waits;
+	bool hiding; /* set by filter_log_hiding() */
 	/* Or NULL; set by the route. Reports a key of the source that is
 	 * quarantined, or spared (see reconcile_out), possibly more than once.
 	 */

@@ -8,6 +8,7 @@
 #include "store/base/text/duration.h"
 #include "store/base/text/shell_word.h"
 #include "store/base/text/shown.h"
+#include "store/internal/unreadable.h"
 
 void cutover_find(struct cutover *c, enum finding_kind kind, uint64_t n,
 		  const char *fmt, ...)
@@ -181,6 +182,11 @@ void cutover_describe_compared(struct cutover *c)
 	    different->n, plural(different->n, "key differs", "keys differ"),
 	    cutover_name_keys(different, keys, sizeof keys),
 	    cutover_new_label(&c->st), ROUTE_WORD(c->st.from), c->options);
+	/* That may have begun since the look. */
+	if (forecast_hides_wanted_keys(&c->live->conf, c->live->source)) {
+		cutover_find(c, FINDING_UNLISTED, 1, "%s",
+			     store_why_hiding(c->live->source));
+	}
 	describe_foreign(c);
 	describe_keys(
 	    c, FINDING_EXPIRED, "znode has disappeared from ZooKeeper",

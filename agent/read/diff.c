@@ -477,6 +477,14 @@ static void report_unlisted(struct diff *d, const struct store_page *page)
 			(void)d->p.found(d->p.ctx, &entry);
 		}
 	}
+	if (!page->more && forecast_hides_wanted_keys(d->p.conf, d->p.source)) {
+		struct diff_entry tree = {
+		    .kind = DIFF_UNREADABLE,
+		    .key = slice_str("/"),
+		    .source = {.present = true, .unreadable = true}};
+
+		(void)d->p.found(d->p.ctx, &tree);
+	}
 }
 
 static void page_cb(void *ctx, const struct store_page *page)

@@ -69,7 +69,9 @@ struct diff_params {
 	/* It gets all pages and keys, and found() none. `target` may then be
 	 * NULL. */
 	struct forecast *forecast;
-	/* Also report znodes of forecast_is_unlisted(), ahead of their turn. */
+	/* Also report znodes of forecast_is_unlisted(), ahead of their turn,
+	 * and forecast_hides_wanted_keys() as the key "/" without a source key.
+	 */
 	bool with_unlisted;
 	struct slice after; /* begin after this key; it is copied */
 	bool has_witnesses; /* with `owned`: see merge_params */

@@ -56,8 +56,20 @@ void filter_log_page(struct filter_log *l, const struct store_page *page)
 	}
 }
 
-bool filter_log_has_unlisted(const struct filter_log *l,
-			     const struct route_env *env)
+void filter_log_hiding(struct route_env *env)
+{
+	const char *why = store_why_hiding(env->source);
+
+	if (why != NULL && !env->logged.hiding) {
+		LOG_WARN("the source hides keys",
+			 LOG_S("route", env->conf->name), LOG_S("reason", why));
+	}
+	env->logged.hiding = why != NULL;
+}
+
+/* May an unreadable key that is not included hide keys that are? */
+static bool may_hide_included(const struct filter_log *l,
+			      const struct route_env *env)
 {
 	const struct slice_map *hiding;
 
@@ -77,6 +89,19 @@ bool filter_log_has_unlisted(const struct filter_log *l,
 		}
 	}
 	return false;
+}
+
+const char *filter_log_unlisted(const struct filter_log *l,
+				const struct route_env *env)
+{
+	if (forecast_hides_wanted_keys(env->conf, env->source)) {
+		return store_why_hiding(env->source);
+	}
+	if (may_hide_included(l, env)) {
+		return "an unreadable key may hide included keys; the log "
+		       "names it";
+	}
+	return NULL;
 }
 
 void filter_log_released(struct filter_log *l, struct slice key)

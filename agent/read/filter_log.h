@@ -25,9 +25,13 @@ void filter_log_page(struct filter_log *l, const struct store_page *page);
 void filter_log_changes(struct filter_log *l, const struct store_batch *batch);
 /* The target has the copy of a key that the filters now leave out. */
 void filter_log_released(struct filter_log *l, struct slice key);
-/* May an unreadable key that is not included hide keys that are? */
-bool filter_log_has_unlisted(const struct filter_log *l,
-			     const struct route_env *env);
+/* Warns when the source begins to hide keys: see store_why_hiding(). Call it
+ * with each page and batch of the source. */
+void filter_log_hiding(struct route_env *env);
+/* Why the route may lack keys whose names it does not know, or NULL. The text
+ * is static. */
+const char *filter_log_unlisted(const struct filter_log *l,
+				const struct route_env *env);
 void filter_log_end(struct filter_log *l);
 void filter_log_clear(struct filter_log *l);
 

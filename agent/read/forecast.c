@@ -111,6 +111,12 @@ bool forecast_is_unlisted(const struct conf_route *conf,
 	       filter_wants_below(conf, node->key);
 }
 
+bool forecast_hides_wanted_keys(const struct conf_route *conf,
+				const struct store *source)
+{
+	return filter_passes_all(conf) && store_why_hiding(source) != NULL;
+}
+
 bool forecast_is_kubernetes(const struct store_pair *pair)
 {
 	static const char magic[] = "k8s"; /* with its NUL */

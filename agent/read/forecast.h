@@ -81,6 +81,10 @@ bool forecast_fails(const struct forecast *f);
 /* Is the znode outside of the filters, but hides keys that they ask for? */
 bool forecast_is_unlisted(const struct conf_route *conf,
 			  const struct store_node *node);
+/* Does the source hide keys without naming them (store_why_hiding), and does
+ * the route want every key that could be among them? */
+bool forecast_hides_wanted_keys(const struct conf_route *conf,
+				const struct store *source);
 bool forecast_is_kubernetes(const struct store_pair *pair);
 /* Sets the finding about clients that move between the stores, and remember an
  * etcd revision or a zxid. The indexes are those of the stores; 0: unknown. */

@@ -11,6 +11,7 @@
 #include "store/base/text/shown.h"
 #include "store/history.h"
 #include "store/internal/backup.h"
+#include "store/internal/unreadable.h"
 
 static bool fails(const struct forecast *f, enum finding_kind kind)
 {
@@ -76,6 +77,8 @@ static void describe_empty(struct forecast *f)
 
 	if (f->seen[FINDING_EXCLUDED].n > 0) {
 		cause = "its filter excludes all keys";
+	} else if (store_why_hiding(f->source) != NULL) {
+		cause = "the token may not read its keys";
 	} else if (is_backend(f->source, "etcd")) {
 		cause =
 		    "the prefix may be mistyped, or the application keeps its "
@@ -86,6 +89,19 @@ static void describe_empty(struct forecast *f)
 	    store_uri(f->source)->shown, cause);
 }
 
+static void describe_hiding(struct forecast *f)
+{
+	const char *why = store_why_hiding(f->source);
+
+	if (forecast_hides_wanted_keys(f->conf, f->source)) {
+		add(f, FINDING_UNLISTED, 1, "%s", why);
+	} else if (why != NULL) {
+		add(f, FINDING_HIDDEN, 1,
+		    "%s; ignore this if the route leaves them out already",
+		    why);
+	}
+}
+
 static void describe_selection(struct forecast *f)
 {
 	bool has_options = f->purpose == FORECAST_COPY;
@@ -94,6 +110,7 @@ static void describe_selection(struct forecast *f)
 	describe_empty(f);
 	add_keys(f, FINDING_UNLISTED, "unreadable and may hide included keys",
 		 "make such keys readable, or exclude them");
+	describe_hiding(f);
 	add(f, FINDING_PREFIX_VALUE, f->prefix_value > 0,
 	    "the value of the prefix itself (%zu %s) is not copied: %s to "
 	    "include it",

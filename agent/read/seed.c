@@ -282,6 +282,8 @@ static void on_source_page(void *ctx, const struct store_page *page)
 	lease_warning_note_page(&s->env->lease_warning, page);
 	if (s->dry) {
 		forecast_add_page(s->forecast, page);
+	} else {
+		filter_log_hiding(s->env);
 	}
 	filter_log_page(&s->filters, page);
 	if (!s->has_warned_of_nesting) {

@@ -138,7 +138,7 @@ struct route_status {
 	struct restore_result restored;
 	/* Of a dry run, or NULL. Valid until the next turn of the loop. */
 	const struct forecast *forecast;
-	bool has_unlisted; /* see forecast_is_unlisted() */
+	const char *unlisted; /* see filter_log_unlisted() */
 	/* It has yet to look for changes that rights may have hidden. With
 	 * `owes_audit`, keys are known to have been hidden. */
 	bool looks_for_hidden, owes_audit;

@@ -218,7 +218,7 @@ void route_status(const struct route *r, struct route_status *out)
 	}
 	out->skipped = r->seed.skipped;
 	out->forecast = r->seed.forecast;
-	out->has_unlisted = filter_log_has_unlisted(&r->seed.filters, &r->env);
+	out->unlisted = filter_log_unlisted(&r->seed.filters, &r->env);
 	out->looks_for_hidden = route_looks_for_hidden(r);
 	out->owes_audit = auditor_need(&r->auditor) == AUDIT_OWED;
 	out->past = store_past(r->env.source);

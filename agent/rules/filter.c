@@ -149,6 +149,12 @@ bool filter_pass(const struct conf_route *route, struct slice source_key)
 			 glob_match);
 }
 
+bool filter_passes_all(const struct conf_route *route)
+{
+	return route->n_include == 0 && route->n_exclude == 0 &&
+	       route->meta_at[0].own == 0 && route->meta_at[0].usual == 0;
+}
+
 static bool ends_in_stars(const char *glob)
 {
 	struct glob_token t;

@@ -26,6 +26,10 @@ bool glob_excludes(const char *glob, struct slice key);
 /* Does the route carry this key of the source? */
 bool filter_pass(const struct conf_route *route, struct slice source_key);
 
+/* Does it carry every key that the source's tree may have? Not with a pattern,
+ * or with a meta prefix in that tree. */
+bool filter_passes_all(const struct conf_route *route);
+
 /* May an `include` match keys below this one, and no `exclude` name it?
  */
 bool filter_wants_below(const struct conf_route *route,

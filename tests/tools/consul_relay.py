@@ -5,6 +5,8 @@ It also has two rules that no Consul has: "taboo" is refused in all names, and
 "frozen" in those that are written. If the file `refuse` exists, it contains a
 regular expression, and requests that match it get 400. While the file `old` exists,
 all names pass. Requests wait while they match the expression in the file `stall`.
+While the file `root` contains a token that may read everything, a full list of names
+from which ACLs have removed keys says so, as it does since 1.11.
 Each request is logged, and a blocking query also when it is passed on.
 """
 import http.client
@@ -43,18 +45,35 @@ def is_stalled(line):
         return False
 
 
+def ask(method, path, body, token):
+    server = http.client.HTTPConnection("127.0.0.1", int(sys.argv[2]))
+    server.request(method, path, body, {"X-Consul-Token": token} if token else {})
+    if "index=" in path:
+        sys.stderr.write(f"blocking {path}\n")
+    answer = server.getresponse()
+    headers = [h for h in answer.getheaders() if h[0].startswith("X-Consul")]
+    return answer.status, headers, answer.read()
+
+
+def is_filtered(path, headers, reply):
+    """Does this list lack a key that existed at its index?"""
+    root = pathlib.Path("root")
+    if "?keys" not in path or "separator=" in path or not root.exists():
+        return False
+    whole = ask("GET", path.split("?")[0] + "?recurse", b"", root.read_text().strip())[2]
+    index, listed = int(dict(headers)["X-Consul-Index"]), set(json.loads(reply or "[]"))
+    return any(p["CreateIndex"] <= index and p["Key"] not in listed for p in json.loads(whole or "[]"))
+
+
 class Relay(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
 
     def forward(self, body):
-        server = http.client.HTTPConnection("127.0.0.1", int(sys.argv[2]))
-        server.request(self.command, self.path, body)
-        if "index=" in self.path:
-            sys.stderr.write(f"blocking {self.path}\n")
-        answer = server.getresponse()
-        headers = [h for h in answer.getheaders() if h[0].startswith("X-Consul")]
-        return answer.status, headers, answer.read()
+        status, headers, reply = ask(self.command, self.path, body, self.headers.get("X-Consul-Token"))
+        if status in (200, 404) and is_filtered(self.path, headers, reply):
+            headers.append(("X-Consul-Results-Filtered-By-ACLs", "true"))
+        return status, headers, reply
 
     def do_GET(self):
         size = int(self.headers.get("Content-Length", 0))

@@ -185,8 +185,8 @@ int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 	if (!plans && !args->quiet) {
 		report_skipped(o, command);
 	}
-	if (o->last.has_unlisted) {
-		code = CLI_DIFFERENT; /* the log has named the key */
+	if (o->last.unlisted != NULL) {
+		code = CLI_DIFFERENT; /* the log has given the reason */
 	}
 	if (o->spared == 0) {
 		return code;

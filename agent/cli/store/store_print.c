@@ -93,6 +93,8 @@ bool explain_unreadable(const char *command, const struct store *st,
 		return false;
 	}
 	(void)cli_complain(CLI_DIFFERENT, "%s: cannot read %s: %s", command,
-			   slice_print(key, name, sizeof name), why);
+			   key.n > 0 ? slice_print(key, name, sizeof name)
+				     : "the whole tree",
+			   why);
 	return true;
 }

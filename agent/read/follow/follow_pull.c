@@ -256,6 +256,7 @@ static void finish_pulled(struct follow *f)
 	f->position = KV_MAX(f->position, b->index);
 	f->more = b->partial;
 	filter_log_changes(&f->filters, b);
+	filter_log_hiding(f->env);
 	f->pulled = NULL;
 	store_batch_free(b);
 	f->moved(f);

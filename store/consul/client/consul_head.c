@@ -51,6 +51,10 @@ void http_take_line(struct http_head *h, struct slice line)
 	if (slice_eq(value_of(line, "Connection"), slice_str("close"))) {
 		h->closes = true;
 	}
+	value = value_of(line, "X-Consul-Results-Filtered-By-ACLs");
+	if (value.p != NULL) {
+		h->filtered = slice_eq(value, slice_str("true"));
+	}
 	value = value_of(line, "X-Consul-KnownLeader");
 	if (value.p != NULL) {
 		h->no_leader = slice_eq(value, slice_str("false"));

@@ -10,6 +10,7 @@ struct http_head {
 	uint64_t index; /* X-Consul-Index; 0: missing, or not a number */
 	bool no_leader; /* X-Consul-KnownLeader is false */
 	bool closes;	/* "Connection: close" */
+	bool filtered;	/* X-Consul-Results-Filtered-By-ACLs is true */
 };
 
 /* Takes the next header line, with the "\r\n" at its end. */

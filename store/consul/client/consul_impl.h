@@ -74,6 +74,9 @@ struct consul {
 	bool ops_asked;
 	bool has_limit;		  /* see consul_limit.c */
 	struct slice_map refused; /* see consul_refused.c */
+	/* Of the latest list of the whole tree that did not wait, and so had
+	 * the token's present rights: see consul_list_hides_keys(). */
+	bool hides_keys;
 	/* session calls that no request waits for */
 	struct list locks;
 	struct sched_timer locks_end; /* how long closing waits for them */
@@ -110,6 +113,11 @@ struct consul_list {
 };
 void consul_list_path(const struct consul *c, struct http_call *call,
 		      const struct consul_list *l);
+/* Does the answer to such a request say that ACLs have removed keys below the
+ * prefix? Consul says that since 1.11, but not to a client without a token. If
+ * the URL had only a part of the prefix, it may mean other keys. */
+bool consul_list_hides_keys(const struct consul *c,
+			    const struct http_call *call, struct slice prefix);
 /* The path that reads all pairs below a stored prefix. False: a URL cannot
  * carry the prefix. */
 bool consul_tree_path(const struct consul *c, struct consul_buf *b,

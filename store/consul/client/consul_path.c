@@ -218,6 +218,13 @@ void consul_list_path(const struct consul *c, struct http_call *call,
 	}
 }
 
+bool consul_list_hides_keys(const struct consul *c,
+			    const struct http_call *call, struct slice prefix)
+{
+	return call->head.filtered &&
+	       consul_url_part(prefix, c->http->strict) == prefix.n;
+}
+
 bool consul_tree_path(const struct consul *c, struct consul_buf *b,
 		      struct slice prefix, enum consul_read how)
 {

@@ -9,6 +9,10 @@
 /* Names may come and go, so all are forgotten when there are this many. */
 #define REFUSALS_MAX 65536
 
+#define HIDING_REASON                                                        \
+	"Consul hides some keys from the token: grant it the right to read " \
+	"them, or exclude those keys"
+
 void consul_note_refused(struct consul *c, struct slice name, bool in_read)
 {
 	uint64_t *unreadable_until_ms;
@@ -41,6 +45,9 @@ const char *consul_why_unreadable(const struct store *st, struct slice key)
 	struct arena scratch = {0};
 	bool is_refused = false;
 
+	if (key.n == 0) { /* see store_why_hiding() */
+		return c->hides_keys ? HIDING_REASON : NULL;
+	}
 	if (c->refused.n > 0) {
 		struct slice name = consul_stored(c, &scratch, key);
 

@@ -339,6 +339,9 @@ static void on_listed(struct http_call *call)
 	s->epoch = KV_MIN(s->epoch, call->epoch);
 	l->at_epoch = KV_MIN(l->at_epoch, call->epoch);
 	l->listed_ms = sched_now(s->c->st->sched);
+	if (s->req->dir.n == 0) {
+		s->c->hides_keys = consul_list_hides_keys(s->c, call, l->dir);
+	}
 	http_call_reset(call);
 	names_sort(&l->names);
 	if (s->req->after.n > 0) {

@@ -109,6 +109,22 @@ void names_drop(struct consul_watch *cw)
 	call->gzip = false;
 }
 
+static bool watches_whole_tree(const struct consul_watch *cw)
+{
+	return !cw->one_key && cw->w->dir.n == 0;
+}
+
+static void note_hiding(struct consul_watch *cw, const struct http_call *call)
+{
+	if (!watches_whole_tree(cw)) {
+		return;
+	}
+	cw->list_hides_keys = consul_list_hides_keys(cw->c, call, cw->prefix);
+	if (call->wait_ms == 0) {
+		cw->c->hides_keys = cw->list_hides_keys;
+	}
+}
+
 int names_taken(struct consul_watch *cw, struct http_call *call,
 		uint64_t *index)
 {
@@ -122,6 +138,9 @@ int names_taken(struct consul_watch *cw, struct http_call *call,
 	    names_end(&cw->reader) != KV_OK) {
 		rv = kv_fail(&call->err, cw->reader.status,
 			     "consul: the list of names is not understood");
+	}
+	if (rv == KV_OK) {
+		note_hiding(cw, call);
 	}
 	*index = call->head.index;
 	err = call->err;
@@ -376,6 +395,12 @@ static void on_awaited_names(struct http_call *call)
 		return;
 	}
 	POINT("consul.names");
+	if (watches_whole_tree(cw) &&
+	    cw->list_hides_keys != cw->c->hides_keys) {
+		/* The rights may have changed since the wait began. */
+		watch_round_start(cw, true);
+		return;
+	}
 	if (has_run_out && quiet_may_wait_on(cw, index)) {
 		watch_quiet(cw);
 		return;

@@ -91,6 +91,9 @@ static bool suspects_hidden_keys(const struct consul_watch *cw)
 {
 	uint64_t now = sched_now(cw->c->st->sched);
 
+	if (cw->list_hides_keys || cw->c->hides_keys) {
+		return true;
+	}
 	return cw->unexplained_ms != 0 &&
 	       now - cw->unexplained_ms < WATCH_LIST_MS;
 }

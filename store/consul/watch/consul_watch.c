@@ -178,7 +178,7 @@ static bool is_settled(const struct consul_watch *cw)
 {
 	bool known = cw->w->known == NULL || cw->known_read;
 	bool own = cw->w->after == 0 || cw->resumed;
-	bool exact = !cw->unsure && cw->kept.n == 0;
+	bool exact = !cw->unsure && cw->kept.n == 0 && !cw->list_hides_keys;
 
 	return own && known && exact && !cw->announce_gone &&
 	       cw->plan_at == cw->plan_n && cw->delivered == cw->found_to;

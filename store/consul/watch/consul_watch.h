@@ -41,8 +41,8 @@
  * index. Neither proves a restore.
  *
  * A blocking query keeps the rights that the token had when it began, and no
- * index moves when they change. If the checks show other rights than such a
- * list, the round is repeated with a list that does not wait. */
+ * index moves when they change. If such a list seems to have other rights than
+ * the checks or an earlier list, the round is repeated without a wait. */
 #ifndef KV_CONSUL_WATCH_H
 #define KV_CONSUL_WATCH_H
 
@@ -189,9 +189,10 @@ struct consul_watch {
 	bool neighbours_denied;
 	/* length of the last list of names, as packed as it came */
 	uint64_t list_bytes;
-	uint64_t listed_ms;  /* when it came */
-	uint64_t list_index; /* the index of the tree that it showed */
-	uint64_t checked_ms; /* when the store's index was last read */
+	uint64_t listed_ms;   /* when it came */
+	uint64_t list_index;  /* the index of the tree that it showed */
+	bool list_hides_keys; /* see consul_list_hides_keys() */
+	uint64_t checked_ms;  /* when the store's index was last read */
 	/* When the tree's index last moved although no key had changed; or 0.
 	 * A key that the token may not read can be the cause. */
 	uint64_t unexplained_ms;
