@@ -230,11 +230,12 @@ static uint64_t changed_at(const struct batch_item *it)
 	return it->row.kind == STATE_ROW_OWNED ? it->row.source_index : 0;
 }
 
-/* Such a key is read again in any case, until it is readable or gone. Its index
- * may be that of the read, which a watch would never catch up with. */
+/* Was a hidden key read without a report of the watch? It is retried in any
+ * case, until it is readable or gone. Its index may be that of the read, which
+ * the watch would never catch up with. */
 static bool is_retried(const struct route_env *env, const struct batch_item *it)
 {
-	return it->listed == LISTED_QUARANTINED &&
+	return it->reported_ms == 0 && it->listed == LISTED_QUARANTINED &&
 	       it->cause == STATE_CAUSE_SOURCE_HIDDEN &&
 	       env_rights_hide(env, it->source_key);
 }
