@@ -25,16 +25,25 @@ void filter_log_begin(struct filter_log *l, const struct route_env *env,
 	}
 }
 
-static void warn_once(const struct filter_log *l, bool *has_warned,
-		      const char *text, struct slice key)
+bool filter_log_find_unlisted(struct filter_log *l,
+			      const struct conf_route *conf,
+			      const struct store_page *page)
 {
+	const struct store_node *node = page->nodes;
 	char name[SLICE_PRINT_MAX];
 
-	if (!*has_warned && l->patterns.n > 0) {
-		*has_warned = true;
-		LOG_WARN(text, LOG_S("route", l->patterns.conf->name),
-			 LOG_S("example", slice_print(key, name, sizeof name)));
+	while (node != NULL && !forecast_is_unlisted(conf, node)) {
+		node = node->next;
 	}
+	if (node != NULL && !l->has_unlisted) {
+		l->has_unlisted = true;
+		LOG_WARN("an unreadable key may hide included keys; "
+			 "make it readable, or exclude it",
+			 LOG_S("route", conf->name),
+			 LOG_S("example",
+			       slice_print(node->key, name, sizeof name)));
+	}
+	return node != NULL;
 }
 
 void filter_log_page(struct filter_log *l, const struct store_page *page)
@@ -45,15 +54,7 @@ void filter_log_page(struct filter_log *l, const struct store_page *page)
 	for (size_t i = 0; i < page->n; i++) {
 		pattern_use_add(&l->patterns, page->pairs[i].key);
 	}
-	for (const struct store_node *node = page->nodes; node != NULL;
-	     node = node->next) {
-		if (forecast_is_unlisted(l->patterns.conf, node)) {
-			warn_once(l, &l->has_unlisted,
-				  "an unreadable key may hide included keys; "
-				  "make it readable, or exclude it",
-				  node->key);
-		}
-	}
+	(void)filter_log_find_unlisted(l, l->patterns.conf, page);
 }
 
 void filter_log_hiding(struct route_env *env)
@@ -106,10 +107,15 @@ const char *filter_log_unlisted(const struct filter_log *l,
 
 void filter_log_released(struct filter_log *l, struct slice key)
 {
-	warn_once(
-	    l, &l->has_released,
-	    "copies of keys that the filters now leave out stay at the target",
-	    key);
+	char name[SLICE_PRINT_MAX];
+
+	if (!l->has_released && l->patterns.n > 0) {
+		l->has_released = true;
+		LOG_WARN("copies of keys that the filters now leave out stay "
+			 "at the target",
+			 LOG_S("route", l->patterns.conf->name),
+			 LOG_S("example", slice_print(key, name, sizeof name)));
+	}
 }
 
 static void warn_of_pattern(const struct filter_log *l, struct pattern *p)

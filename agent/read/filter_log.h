@@ -21,6 +21,11 @@ struct filter_log {
 void filter_log_begin(struct filter_log *l, const struct route_env *env,
 		      bool has_new_filters);
 void filter_log_page(struct filter_log *l, const struct store_page *page);
+/* Has the page a znode of forecast_is_unlisted()? Sets `has_unlisted`, and
+ * warns of the first one. It needs no filter_log_begin(). */
+bool filter_log_find_unlisted(struct filter_log *l,
+			      const struct conf_route *conf,
+			      const struct store_page *page);
 /* Warns at once of a key below an excluded name. */
 void filter_log_changes(struct filter_log *l, const struct store_batch *batch);
 /* The target has the copy of a key that the filters now leave out. */

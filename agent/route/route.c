@@ -307,6 +307,7 @@ static void init_upkeep(struct route *r)
 	r->auditor = (struct auditor){.u = u,
 				      .verify = &r->verify,
 				      .hidden = &r->hidden,
+				      .filters = &r->seed.filters,
 				      .all = r->p.audits};
 	auditor_init(&r->auditor);
 }

@@ -78,6 +78,16 @@ static bool note_key(void *ctx, const struct merge_item *item)
 	return true;
 }
 
+static void note_page(void *ctx, const struct store_page *page)
+{
+	struct route *r = ctx;
+
+	if (!r->restart.reconciles) {
+		(void)filter_log_find_unlisted(&r->seed.filters, r->p.conf,
+					       page);
+	}
+}
+
 static void merge_closed(void *ctx)
 {
 	struct route *r = ctx;
@@ -136,6 +146,7 @@ void route_begin_audit(struct route *r)
 				 .reads = &env->pace.bytes_in,
 				 .skip_values = true,
 				 .has_witnesses = true,
+				 .source_page = note_page,
 				 .item = note_key,
 				 .end = merge_ended,
 				 .ctx = r};

@@ -53,11 +53,14 @@ static void audit_now(struct auditor *a, enum audit_need need)
 	a->due_ms = 0;
 }
 
-/* `verify` skips keys that are kept, yielded or quarantined. */
-static bool verify_sees_all(const struct route_env *env)
+/* `verify` skips keys that are kept, yielded, quarantined or unlisted. */
+static bool verify_sees_all(const struct auditor *a)
 {
+	const struct route_env *env = a->u->env;
+
 	return env->conf->delete_policy != CONF_DELETE_NEVER &&
-	       env->lists.yielded + env->lists.quarantine == 0;
+	       env->lists.yielded + env->lists.quarantine == 0 &&
+	       !a->filters->has_unlisted;
 }
 
 /* A `verify` shows how things were when it began. */
@@ -76,7 +79,7 @@ static void note_verify(struct auditor *a)
 	if (verifier_has_differences(a->verify)) {
 		audit_soon(a, AUDIT_REGULAR);
 	} else if (a->need == AUDIT_REGULAR && age < interval &&
-		   verify_sees_all(a->u->env)) {
+		   verify_sees_all(a)) {
 		a->due_ms = KV_MAX(a->due_ms, now_ms(a) + interval - age);
 	}
 }
@@ -148,6 +151,7 @@ static void end_audit(struct auditor *a)
 	const char *name = a->u->env->conf->name;
 
 	a->size = p->size;
+	a->filters->has_unlisted = p->has_unlisted;
 	a->need = AUDIT_REGULAR;
 	a->due_ms = a->began_ms + interval_ms(a);
 	hidden_check_unfit(a->hidden);
@@ -365,6 +369,7 @@ void auditor_init(struct auditor *a)
 		   store_withholds_silently(env->source);
 	a->need = AUDIT_REQUIRED;
 	a->pass.u = a->u;
+	a->pass.filters = a->filters;
 	a->slot = (struct verify_turn){.scope = a->u->run,
 				       .granted = turn_granted,
 				       .expired = interrupt,

@@ -32,8 +32,9 @@ struct auditor {
 	struct upkeep *u;
 	struct verifier *verify;
 	struct hidden_keys *hidden;
-	struct audit_turns *all; /* or NULL */
-	bool is_on;		 /* the source needs audits */
+	struct filter_log *filters; /* of the last listing */
+	struct audit_turns *all;    /* or NULL */
+	bool is_on;		    /* the source needs audits */
 	struct scope_work work;
 	struct verify_turn slot;
 	bool is_in_turn; /* a pass has begun in this one */
@@ -53,7 +54,7 @@ struct auditor {
 	uint64_t verify_began_ms, verify_ended_ms;
 };
 
-/* The caller has set the first four members. */
+/* The caller has set the first five members. */
 void auditor_init(struct auditor *a);
 void auditor_clear(struct auditor *a);
 /* Call this when the route begins to follow. `read`: what it has read, if it

@@ -58,6 +58,15 @@ static bool item_cb(void *ctx, const struct merge_item *item)
 	return false;
 }
 
+static void page_cb(void *ctx, const struct store_page *page)
+{
+	struct audit_pass *p = ctx;
+
+	if (filter_log_find_unlisted(p->filters, p->u->env->conf, page)) {
+		p->has_unlisted = true;
+	}
+}
+
 static void end_cb(void *ctx, const struct kv_err *err)
 {
 	struct audit_pass *p = ctx;
@@ -122,6 +131,7 @@ static void open_merge(struct audit_pass *p)
 				      .reads = &env->pace.bytes_in,
 				      .skip_values = true,
 				      .has_witnesses = env_has_witnesses(env),
+				      .source_page = page_cb,
 				      .item = item_cb,
 				      .end = end_cb,
 				      .ctx = p};
@@ -445,12 +455,12 @@ bool audit_pass_is_busy(const struct audit_pass *p)
 
 void audit_pass_clear(struct audit_pass *p)
 {
-	struct upkeep *u = p->u;
+	struct audit_pass empty = {.u = p->u, .filters = p->filters};
 
 	PRE(!audit_pass_is_busy(p));
 	arena_free(&p->place_arena);
 	arena_free(&p->arena);
 	arena_free(&p->state_arena);
 	arena_free(&p->deletes_arena);
-	*p = (struct audit_pass){.u = u};
+	*p = empty;
 }

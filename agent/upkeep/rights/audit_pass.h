@@ -17,6 +17,7 @@
 #define KV_UPKEEP_AUDIT_PASS_H
 
 #include "agent/context/named.h"
+#include "agent/read/filter_log.h"
 #include "agent/upkeep/rights/missed.h"
 #include "agent/upkeep/upkeep.h"
 
@@ -48,9 +49,10 @@ struct audit_size {
 	uint64_t bytes; /* with those of the keys */
 };
 
-/* Fill it with zeros, and set `u`. */
+/* Fill it with zeros, and set the first two members. */
 struct audit_pass {
 	struct upkeep *u;
+	struct filter_log *filters;
 	enum audit_stage stage;
 	struct slice dir; /* empty: the whole tree */
 	struct arena place_arena;
@@ -87,6 +89,7 @@ struct audit_pass {
 	/* Results. */
 	struct kv_err err; /* why it is interrupted; KV_OK: by the owner */
 	uint64_t missed;   /* changes; hidden keys do not count */
+	bool has_unlisted; /* see forecast_is_unlisted() */
 	struct audit_size size;
 };
 

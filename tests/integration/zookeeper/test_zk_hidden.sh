@@ -97,9 +97,42 @@ hidden_while_following() {
 	none_is_hidden "$name" || fail "still listed: $(quarantine_of "$name")"
 }
 
+health_is() {
+	"$KVMIRROR_RELEASE" status --state "$T/$1.state" --json | grep -q "\"level\": *\"$2\""
+}
+
+# restart_following NAME ARGUMENT...: returns once the route has caught up.
+restart_following() {
+	local name=$1
+
+	shift
+	! proc_alive "$name" || proc_stop "$name"
+	agent_start "$name" sync --follow "$@" "sqlite:$T/$name.db" --state "$T/$name.state"
+	check "it catches up" "$KVMIRROR_RELEASE" wait --state "$T/$name.state" --timeout 60
+}
+
+# A closed znode that the filter leaves out is not in quarantine. The audit of
+# each start finds out whether it still hides included keys.
+hidden_above_included() {
+	local route=(i1 "$(zk_uri z /i1)" --include '/sec/*')
+
+	fill_hidden /i1
+	zk_do z joe:pw <<<"closeoff /i1/sec"
+	restart_following "${route[@]}"
+	await 30 health_is i1 degraded
+	restart_following "${route[@]}"
+	health_is i1 degraded || fail "a restart has forgotten the hidden keys"
+	zk_do z joe:pw <<<"openup /i1/sec"
+	restart_following "${route[@]}"
+	equal "after the grant" $'/sec/x\tvx\n/sec/y\tvy' "$(file_tree i1)"
+	await 30 health_is i1 fine
+	proc_stop i1
+}
+
 hidden_in_passes p1 fast
 hidden_in_passes p2 general
 # Where names are mapped, the order is made anew.
 hidden_in_passes p3 fast --escape percent
 hidden_while_following f1 fast
 hidden_while_following f2 general
+hidden_above_included
