@@ -88,8 +88,10 @@ struct agent_route {
 	bool started; /* agent_start was called */
 	/* It was cut over, and does not run: `route` stays NULL. */
 	bool cut;
-	struct store *cut_target; /* after a failover: of store_name() */
-	bool refused;		  /* by agent_check_cut */
+	/* Of store_name(), after a failover and until the route can be opened.
+	 */
+	struct store *named_target;
+	bool refused; /* by agent_check_cut */
 	struct agent_pass pass;
 	/* Of a ROUTE-back: its watch of the old store, or NULL, and the keys
 	 * that clients have changed there. Set by agent/cutover/old_store.c.

@@ -155,12 +155,12 @@ void agent_update_pairs(struct agent_route *gone)
 
 /* ---- the same target ---- */
 
-/* The target of a route that is open or has failed over, or NULL. The latter
- * keeps its place among the others. Otherwise they would reconcile at the
- * switch, and replace its values just as the applications start. */
+/* The route's target, or NULL. A route that has failed over, or cannot be
+ * opened yet, keeps its place among the others. Otherwise they would reconcile,
+ * and replace its values. */
 static const struct store *target_of(const struct agent_route *r)
 {
-	return r->route != NULL ? r->target : r->cut_target;
+	return r->route != NULL ? r->target : r->named_target;
 }
 
 void agent_mark_overlaps(struct agent_route *r)
@@ -178,6 +178,11 @@ void agent_mark_overlaps(struct agent_route *r)
 			r->overlaps = true;
 		}
 	}
+}
+
+static bool is_running(const struct agent_route *r)
+{
+	return r->route != NULL && !r->cut;
 }
 
 /* Pairs share no target: other writers there are users to them. */
@@ -201,7 +206,7 @@ static int by_rank(const void *x, const void *y)
 }
 
 /* Adds the open routes of a list whose targets overlap another one, and notes
- * the cut ones. After a reload two routes can have the same name: one that
+ * the other ones. After a reload two routes can have the same name: one that
  * ends, and still writes, and its successor. Only the first one that is added
  * counts. */
 static void add_routes(struct list *list, struct key_table *names,
@@ -218,7 +223,7 @@ static void add_routes(struct list *list, struct key_table *names,
 			continue;
 		}
 		(void)key_table_add(names, name);
-		if (r->cut) {
+		if (!is_running(r)) {
 			r->share_at = sharing->n + 1;
 			continue;
 		}
@@ -259,7 +264,8 @@ static void find_others(struct agent_route *r, struct route_sharing *s)
 		} else if (counts_for(r, other) &&
 			   shared_relate(r->target, target_of(other), o)) {
 			o->is_cut = other->cut;
-			o->env = other->cut ? NULL : route_env_of(other->route);
+			o->env = is_running(other) ? route_env_of(other->route)
+						   : NULL;
 			o->name = other->conf.name;
 			s->n++;
 		}

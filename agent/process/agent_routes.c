@@ -31,7 +31,7 @@ static void free_conf(struct agent_route *r)
 	PRE(r->source == NULL && r->target == NULL);
 	PRE(list_empty(&r->link) && list_empty(&r->by_name));
 	trees_remove(&r->agent->trees, &r->end);
-	store_forget(r->cut_target);
+	store_forget(r->named_target);
 	survey_leave(&r->surveys);
 	seat_leave(r->seat, r);
 	conf_route_clear(&r->conf);
@@ -85,8 +85,8 @@ static void lead_closed_cb(void *ctx)
 
 	PRE(r->route == NULL && r->lead == NULL);
 	agent_marks_close(&r->at);
-	store_forget(r->cut_target);
-	r->cut_target = NULL;
+	store_forget(r->named_target);
+	r->named_target = NULL;
 	agent_share_later(r->agent);
 	/* After a refused reload, other routes may refer to this one instead
 	 * of the running route with the same name. */
@@ -358,6 +358,8 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 		status = KV_BAD_ARGUMENT;
 	}
 	if (status == KV_OK) {
+		store_forget(r->named_target);
+		r->named_target = NULL;
 		if (!is_pass(r)) {
 			agent_mark_overlaps(r);
 		}
@@ -480,13 +482,10 @@ static int refuse_cut(const struct agent *a, const char *name,
 }
 
 /* See target_of() in agent_related.c. */
-static void keep_place_after_failover(struct agent_route *r)
+static void keep_place_at_target(struct agent_route *r)
 {
-	struct agent *a = r->agent;
-
-	if (agent_find_cut(a, r->conf.name)->row.waiting &&
-	    store_name(a->p.registry, r->conf.target, &r->cut_target, NULL) ==
-		KV_OK) {
+	if (store_name(r->agent->p.registry, r->conf.target, &r->named_target,
+		       NULL) == KV_OK) {
 		agent_mark_overlaps(r);
 	}
 }
@@ -506,7 +505,9 @@ int agent_add(struct agent *a, struct conf_route *conf,
 		status = KV_OK;
 	} else if (r->cut) {
 		status = refuse_cut(a, r->conf.name, err);
-		keep_place_after_failover(r);
+		if (agent_find_cut(a, r->conf.name)->row.waiting) {
+			keep_place_at_target(r);
+		}
 	} else {
 		status = open_route(r, err);
 	}
@@ -518,6 +519,9 @@ int agent_add(struct agent *a, struct conf_route *conf,
 	if (status != KV_OK) {
 		r->error = *err;
 		kv_err_clear(err);
+	}
+	if (status != KV_OK && !r->cut && !r->refused) {
+		keep_place_at_target(r);
 	}
 	list_push_back(&a->routes, &r->link);
 	list_push_back(bucket_of(&a->names, slice_str(r->conf.name)),

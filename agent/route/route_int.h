@@ -49,6 +49,13 @@
 enum lost_ledger { LOST_NO_LEDGER, LOST_OTHERS_LEDGER, LOST_OWN_LEDGER };
 
 /* LOAD's job works on this alone, as `status` reads the route meanwhile. */
+/* Another route of a shared target that is not running, with its row in the
+ * state; 0: it has none. */
+struct absent_sharer {
+	const char *name;
+	int64_t route;
+};
+
 struct route_load {
 	uint64_t wall_ms;      /* when the job began */
 	enum lost_ledger lost; /* what this job has found */
@@ -64,6 +71,8 @@ struct route_load {
 	const char *job_filters;
 	bool is_from_journal;			   /* the ledger */
 	const char *reverse_name, *reverse_stores; /* NULL: it is in no pair */
+	struct absent_sharer *absent;
+	size_t n_absent;
 	struct env_history history;
 	bool doubts_rollback; /* if its source is replaced */
 

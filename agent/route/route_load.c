@@ -8,6 +8,7 @@
 #include "agent/rules/identity/identity.h"
 #include "agent/write/history.h"
 #include "agent/write/reverse.h"
+#include "agent/write/shared.h"
 #include "conf/suggest.h"
 #include "state/commit.h"
 #include "store/base/log.h"
@@ -314,6 +315,21 @@ static void join_target_identity(const struct store *target,
 	}
 }
 
+/* Their ledgers still say which keys they own. */
+static int find_absent_sharers(struct state *st, struct route_load *l)
+{
+	int rv = KV_OK;
+
+	for (size_t i = 0; rv == KV_OK && i < l->n_absent; i++) {
+		struct state_summary *saved = NULL;
+
+		rv = state_summary_of(st, l->absent[i].name, &l->arena, &saved,
+				      &l->err);
+		l->absent[i].route = saved != NULL ? saved->route : 0;
+	}
+	return rv;
+}
+
 /* Reads the writes of the reverse route that were left open. They go to the
  * source of this one. */
 static int load_theirs(struct route *r, struct route_load *l, int64_t reverse)
@@ -386,6 +402,9 @@ static void load_work(void *ctx)
 	if (l->err.status == KV_OK) {
 		l->err.status = verifier_load(&r->verify, l->route, &l->err);
 	}
+	if (l->err.status == KV_OK) {
+		l->err.status = find_absent_sharers(st, l);
+	}
 	if (l->err.status == KV_OK && l->n > 0 && reverse != NULL) {
 		l->err.status = load_theirs(r, l, reverse->route);
 	}
@@ -419,6 +438,10 @@ static void compare_moved_stores(struct route *r, struct route_load *l)
 static void take_over(struct route *r, struct route_load *l)
 {
 	env_loaded(&r->env, &l->cp, &l->counts);
+	for (size_t i = 0; i < l->n_absent; i++) {
+		shared_note_route(&r->env, l->absent[i].name,
+				  l->absent[i].route);
+	}
 	incidents_loaded(&r->incidents,
 			 !r->lag.loaded && l->before.lag_ms < KEPT_UP_MS);
 	lag_loaded(&r->lag, &l->before);
@@ -475,6 +498,21 @@ static const char *copy_text(struct arena *arena, const char *text)
 	return arena_memdup(arena, text, strlen(text) + 1);
 }
 
+static void list_absent_sharers(const struct env_shared *shared,
+				struct route_load *l)
+{
+	l->absent =
+	    arena_alloc(&l->arena, (shared->n_others + 1) * sizeof *l->absent);
+	for (size_t i = 0; i < shared->n_others; i++) {
+		const struct shared_other *o = &shared->others[i];
+
+		if (o->env == NULL && !o->is_cut) {
+			l->absent[l->n_absent++] = (struct absent_sharer){
+			    .name = copy_text(&l->arena, o->name)};
+		}
+	}
+}
+
 void route_begin_load(struct route *r)
 {
 	struct route_load *l = &r->load;
@@ -510,6 +548,7 @@ void route_begin_load(struct route *r)
 			     r->p.adopt == NULL &&
 			     !store_capabilities(r->env.source)->local_indexes;
 	l->job_filters = copy_text(&l->arena, l->filters);
+	list_absent_sharers(&r->env.shared, l);
 	if (reverse != NULL) {
 		l->reverse_name = copy_text(&l->arena, reverse->p.conf->name);
 		l->reverse_stores = copy_text(&l->arena, reverse->load.stores);

@@ -98,6 +98,17 @@ void shared_link(struct route_env *env, struct shared_other *others, size_t n,
 	env->shared.n_before = n_before;
 }
 
+void shared_note_route(struct route_env *env, const char *name, int64_t route)
+{
+	for (size_t i = 0; i < env->shared.n_others; i++) {
+		struct shared_other *o = &env->shared.others[i];
+
+		if (!o->is_cut && o->route == 0 && strcmp(o->name, name) == 0) {
+			o->route = route;
+		}
+	}
+}
+
 void shared_leave(struct route_env *env)
 {
 	for (size_t i = 0; i < env->shared.n_others; i++) {

@@ -26,7 +26,7 @@
 /* Another route, and what a key of this route is called there: `cut` is taken
  * off its beginning, or `add` is put before it (see state_other). */
 struct shared_other {
-	struct route_env *env; /* NULL: the route has ended */
+	struct route_env *env; /* NULL: the route is not running */
 	int64_t route;	       /* its row in the state; 0: not known yet */
 	const char *name;
 	bool is_cut; /* it has failed over, so its ledger does not count */
@@ -51,6 +51,9 @@ void shared_link(struct route_env *env, struct shared_other *others, size_t n,
 /* Call this when the route ends. The other routes go on with what its ledger
  * says. */
 void shared_leave(struct route_env *env);
+
+/* The state has this row for the other route with that name. */
+void shared_note_route(struct route_env *env, const char *name, int64_t route);
 
 /* Does any other route share the target? */
 static inline bool shared_is(const struct route_env *env)
