@@ -186,7 +186,7 @@ static uint64_t reported_lag_ms(const struct route *r)
 bool route_looks_for_hidden(const struct route *r)
 {
 	return auditor_need(&r->auditor) != AUDIT_REGULAR ||
-	       !hidden_has_looked(&r->hidden);
+	       !hidden_has_looked(&r->hidden) || !room_has_tried(&r->room);
 }
 
 void route_status(const struct route *r, struct route_status *out)

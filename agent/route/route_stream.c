@@ -138,7 +138,7 @@ void route_begin_follow(struct route *r)
 	}
 	counters_keep(&r->counters);
 	backup_follow(&r->files.backup);
-	room_follow(&r->room);
+	room_follow(&r->room, r->previous == STAGE_FINISH);
 	hidden_follow(&r->hidden, r->previous == STAGE_FINISH);
 	auditor_follow(&r->auditor, last_listing(r));
 	target_watch_follow(&r->target);
@@ -212,7 +212,6 @@ static void on_moved(struct follow *f)
 		route_progress(r);
 		/* The watch must not pull again before this is decided. */
 		follow_stop_pulls(f, held_maybe_judge(&r->held));
-		room_maybe_retry(&r->room);
 		route_reopen_watch(r);
 		route_recheck_target(r);
 	}

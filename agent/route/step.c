@@ -334,6 +334,7 @@ void route_step(struct route *r)
 	follow_stop_pulls(&r->follow, held_maybe_judge(&r->held));
 	backup_step(&r->files.backup);
 	vacated_maybe_check(&r->vacated);
+	room_step(&r->room);
 	hidden_step(&r->hidden);
 	auditor_step(&r->auditor);
 	if (rests_in_hold(r)) {

@@ -4,7 +4,6 @@
 #include "agent/write/reread.h"
 
 #define ROOM_FIRST_MS 10000
-/* Two of these pass until all keys are copied: a try, and then a reconcile. */
 #define ROOM_LAST_MS 50000
 #define ALL_FIRST_MS ((uint64_t)3600 * 1000)
 #define ALL_LAST_MS (24 * ALL_FIRST_MS)
@@ -83,24 +82,22 @@ static void try_keys(struct room *m)
 	}
 	m->tried = true;
 	m->refused = env->counts.no_room;
+	m->handed = b;
 	reread_hand_over(env, b);
 	m->delay_ms = KV_MIN(m->delay_ms * 2, ROOM_LAST_MS);
-	start_timer(m);
 }
 
 static void find_done(void *ctx)
 {
 	struct room *m = ctx;
 
-	if (!upkeep_may_work(m->u)) {
-		return;
-	}
-	if (m->err.status != KV_OK) {
-		start_timer(m); /* the next save reports the error */
+	if (!upkeep_may_work(m->u) || m->err.status != KV_OK) {
+		start_timer(m); /* the next save reports an error */
 	} else if (m->n == 0) {
-		m->tried = false; /* room_maybe_retry starts the timer again */
+		m->tried = false; /* room_step() starts the timer again */
+		m->is_first_try = false;
 		m->refused = m->u->env->counts.no_room;
-	} else if (m->tried && m->u->env->counts.no_room == m->refused) {
+	} else if (m->tried) {
 		upkeep_want(m->u)->reconcile =
 		    "the target has free space again";
 	} else {
@@ -113,8 +110,7 @@ static void find(void *ctx)
 	struct room *m = ctx;
 	struct upkeep *u = m->u;
 
-	if (!upkeep_may_work(u) || u->trouble ||
-	    !list_empty(&u->env->rereads)) {
+	if (!upkeep_may_work(u) || u->trouble) {
 		start_timer(m);
 	} else {
 		scope_submit(u->run, &m->job, u->env->worker, find_work,
@@ -145,7 +141,7 @@ static void retry_all(void *ctx)
 	}
 }
 
-void room_follow(struct room *m)
+void room_follow(struct room *m, bool has_compared)
 {
 	m->all_delay_ms = KV_MAX(m->all_delay_ms, ALL_FIRST_MS);
 	scope_timer_start(m->u->run, &m->all_timer, m->all_delay_ms, retry_all,
@@ -153,18 +149,45 @@ void room_follow(struct room *m)
 	m->delay_ms = ROOM_FIRST_MS;
 	m->tried = false;
 	m->refused = m->u->env->counts.no_room;
-	if (m->u->env->lists.quarantine > 0) {
+	m->handed = NULL;
+	m->is_first_try =
+	    !has_compared && m->u->env->lists.classes[STATE_CLASS_DENIED] > 0;
+	if (m->is_first_try) {
+		find(m);
+	} else if (m->u->env->lists.quarantine > 0) {
 		start_timer(m);
 	}
 }
 
-void room_maybe_retry(struct room *m)
+static void end_try(struct room *m)
 {
-	if (m->u->env->counts.no_room != m->refused &&
-	    !scope_job_is_pending(&m->job) && !scope_timer_running(&m->timer)) {
+	m->handed = NULL;
+	if (m->u->env->counts.no_room == m->refused) {
+		find(m); /* are there more? */
+		return;
+	}
+	m->tried = false;
+	m->is_first_try = false;
+	start_timer(m);
+}
+
+void room_step(struct room *m)
+{
+	if (!upkeep_may_work(m->u) || scope_job_is_pending(&m->job) ||
+	    scope_timer_running(&m->timer)) {
+		return;
+	}
+	if (m->handed == NULL && m->u->env->counts.no_room != m->refused) {
 		m->delay_ms = ROOM_FIRST_MS;
 		start_timer(m);
+	} else if (m->handed != NULL && upkeep_is_reread(m->u, m->handed)) {
+		end_try(m);
 	}
+}
+
+bool room_has_tried(const struct room *m)
+{
+	return !m->is_first_try;
 }
 
 void room_clear(struct room *m)

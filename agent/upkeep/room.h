@@ -5,6 +5,7 @@
  * the route continues, as a delete may be what makes room. After 10 s, and then
  * at growing intervals, a few of these keys are read and written again
  * (reread.h). If they are written, the route reconciles, which tries them all.
+ * A route that resumes tries at once.
  *
  * Keys that cannot be read have retries of their own (rights/hidden.h). For
  * other quarantined keys, and for yielded ones, the route reconciles after an
@@ -24,16 +25,22 @@ struct room {
 	size_t n;
 	struct slice last; /* the last key that was tried before; allocated */
 	struct kv_err err;
-	bool tried;	  /* keys were tried, and their result is in */
+	bool tried;	  /* keys were tried */
 	uint64_t refused; /* env.counts.no_room before they were tried */
+	const struct batch *handed; /* while they are being tried */
+	bool is_first_try;	    /* since the route has resumed */
 	uint64_t delay_ms, all_delay_ms;
 	struct scope_timer timer, all_timer;
 };
 
 void room_clear(struct room *m);
-/* Call this when the route begins to follow. */
-void room_follow(struct room *m);
-/* Call this when something was saved: starts the timer if a put was refused. */
-void room_maybe_retry(struct room *m);
+/* Call this when the route begins to follow. `has_compared`: it has just tried
+ * all keys. */
+void room_follow(struct room *m, bool has_compared);
+/* Call this at every step of the route. */
+void room_step(struct room *m);
+/* Have denied writes been tried since the route has resumed? Rights often
+ * change together with a restart. */
+bool room_has_tried(const struct room *m);
 
 #endif /* KV_UPKEEP_ROOM_H */

@@ -63,7 +63,8 @@ ALWAYS = """
     zk-(pair_first|shared_first)-subtree_lost-running
     consul-source-(tree_lost|subtree_lost)-(running|restart_at_return)
     (etcd|zk|consul)-target-subtree_lost-(running|sync)
-    zk-target-server_first-running
+    zk-target-server_first-(running|restart_at_return)
+    sqlite-shared_first-tree_lost-restart_at_loss
 """.split()
 
 

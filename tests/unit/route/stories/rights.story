@@ -154,3 +154,14 @@ vary restarts 0..1; crash_after_put /app/new; source delete /app/new; wait 1m
 repeat $restarts crash; repeat $restarts start
 wait 1m; target show; wait 2m; expect /app/new = none and quarantine = 0
 source put /open 2; settle; expect state.intents = 0
+
+== a resumed route has caught up only after it has tried denied writes
+hide_copies 0; source put /app/k00..39 2; until quarantine = 40; settle
+let began = now; crash; target show; start
+until phase = FOLLOWING and looks_for_hidden = 0
+expect count:/app/k = 40 and now < $began+5s
+
+== it does not wait for writes that are still denied
+hide_copies 0; source put /app/k00..39 2; until quarantine = 40; settle
+let began = now; crash; start; until phase = FOLLOWING and looks_for_hidden = 0
+expect quarantine = 40 and now < $began+5s
