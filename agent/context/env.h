@@ -206,6 +206,7 @@ struct env_fuse {
 struct env_unchecked {
 	struct key_table keys;
 	size_t n_keys;
+	size_t n_added;	    /* since it was last empty */
 	struct arena arena; /* for their intents */
 };
 

@@ -463,6 +463,7 @@ void apply_save_start(struct apply *a)
 	a->save->keeps_tombstones = must_keep_tombstones(a);
 	for (size_t i = 0; i < b->n; i++) {
 		if (b->items[i].step == ITEM_DONE) {
+			unchecked_note_delete(a->env, b, &b->items[i]);
 			gather_item(a, &b->items[i], &g, c);
 		}
 	}

@@ -46,23 +46,12 @@ void env_open_intent_add(struct route_env *env, int64_t id, uint64_t until_ms)
 	env->open.intents[env->open.n_intents++].until_ms = until_ms;
 }
 
-void env_open_intents_release(struct route_env *env)
-{
-	for (size_t i = 0; i < env->open.n_intents; i++) {
-		struct env_open_intent *open = &env->open.intents[i];
-
-		if (open->until_ms == OPEN_UNTIL_RELEASED) {
-			open->until_ms = env->open.lands_until_ms;
-		}
-	}
-}
-
 void env_open_intents_disown(struct route_env *env)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < env->open.n_intents; i++) {
-		if (env->open.intents[i].until_ms != OPEN_UNTIL_RELEASED) {
+		if (env->open.intents[i].until_ms != OPEN_UNTIL_CHECKED) {
 			env->open.intents[n++] = env->open.intents[i];
 		}
 	}

@@ -36,11 +36,9 @@ uint64_t env_open_put_until(struct route_env *env, struct slice key);
 
 /* Keeps a batch of intents open until that time. */
 void env_open_intent_add(struct route_env *env, int64_t id, uint64_t until_ms);
-/* For `until_ms`: until the next function is called, and then for as long as a
- * write may land. */
-#define OPEN_UNTIL_RELEASED UINT64_MAX
-void env_open_intents_release(struct route_env *env);
-/* Leaves those that are not released to whoever loads them from the state. */
+/* For `until_ms`: they are never due. See unchecked.h. */
+#define OPEN_UNTIL_CHECKED UINT64_MAX
+/* Forgets all such intents, because somebody else ends them. */
 void env_open_intents_disown(struct route_env *env);
 /* Fills in at most `most` intents whose time has come, and returns how many.
  * They stay noted until env_open_intents_drop, which the caller calls when the

@@ -93,6 +93,11 @@ void tries_recall(struct batch *b, struct batch_item *it,
 	it->tries.check = TRIES_RECALLED;
 }
 
+void tries_leave_unchecked(struct batch_item *it, enum tries_check check)
+{
+	it->tries.check = check;
+}
+
 bool tries_intent_is_over(const struct state_intent *intent,
 			  const struct state_row *row)
 {

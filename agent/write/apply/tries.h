@@ -72,6 +72,8 @@ void tries_recover(struct batch *b, struct batch_item *it,
 /* Adds the intents that an earlier item could not check. */
 void tries_recall(struct batch *b, struct batch_item *it,
 		  const struct state_intent *intents, size_t n);
+/* The item's intents outlast it, although a read may have checked them. */
+void tries_leave_unchecked(struct batch_item *it, enum tries_check check);
 /* Does the ledger's row show that the intent's write is over? It does if the
  * row is of a later change, or if it says that this change was carried out. */
 bool tries_intent_is_over(const struct state_intent *intent,

@@ -2,33 +2,88 @@
 #include "agent/write/apply/unchecked.h"
 
 #include "agent/write/apply/open_writes.h"
+#include "agent/write/reread.h"
+
+/* Further deletes that wait are judged again when they are retried. */
+#define DELETES_MAX 50000
 
 /* A value of env->open.unchecked.keys. */
 struct unchecked_key {
 	const struct state_intent *intents;
-	size_t n; /* 0: they are checked */
+	uint32_t n;	     /* 0: they are checked */
+	enum delete_why why; /* of the key's delete, if that was allowed */
 };
 _Static_assert(sizeof(struct unchecked_key) <= KEY_TABLE_VALUE_MAX,
 	       "too large");
 
-bool unchecked_has(const struct route_env *env, struct slice key)
+static const struct unchecked_key *find(const struct route_env *env,
+					struct slice key)
 {
 	const struct unchecked_key *entry =
 	    key_table_find(&env->open.unchecked.keys, key);
 
-	return entry != NULL && entry->n > 0;
+	return entry != NULL && entry->n > 0 ? entry : NULL;
+}
+
+bool unchecked_has(const struct route_env *env, struct slice key)
+{
+	return find(env, key) != NULL;
+}
+
+static bool is_allowed(enum delete_why why)
+{
+	return why != DELETE_NOT && why != DELETE_DOUBTED &&
+	       why != DELETE_FOUND;
+}
+
+static bool is_waiting_delete(const struct batch_item *it)
+{
+	bool is_absent = it->read_index != 0 ? it->read_absent : it->is_delete;
+
+	return it->step == ITEM_DONE && it->listed == LISTED_QUARANTINED &&
+	       is_absent && is_allowed(it->why) && row_is_ours(&it->row);
 }
 
 void unchecked_recall(const struct route_env *env, struct batch *b,
 		      struct batch_item *it)
 {
-	const struct unchecked_key *entry;
+	const struct unchecked_key *entry = find(env, it->key);
 
-	if (it->tries.n_intents > 0 || !unchecked_has(env, it->key)) {
+	if (entry == NULL) {
 		return;
 	}
-	entry = key_table_find(&env->open.unchecked.keys, it->key);
-	tries_recall(b, it, entry->intents, entry->n);
+	if (it->tries.n_intents == 0) {
+		tries_recall(b, it, entry->intents, entry->n);
+	}
+	if (it->why == DELETE_FOUND && is_allowed(entry->why)) {
+		it->why = entry->why;
+		it->may_be_lost = delete_is_inferred(it->why);
+	}
+}
+
+void unchecked_note_delete(const struct route_env *env, struct batch *b,
+			   struct batch_item *it)
+{
+	const struct unchecked_key *entry;
+
+	if (!is_waiting_delete(it)) {
+		return;
+	}
+	entry = find(env, it->key);
+	if (entry != NULL && is_allowed(entry->why)) {
+		tries_leave_unchecked(it, TRIES_RECALLED);
+		return;
+	}
+	if (env->open.unchecked.n_added >= DELETES_MAX) {
+		return;
+	}
+	if (!intents_have_delete(it->tries.intents, it->tries.n_intents)) {
+		tries_add_intent(
+		    b, it,
+		    &(struct state_intent){.is_delete = true,
+					   .source_index = it->source_index});
+	}
+	tries_leave_unchecked(it, TRIES_UNCHECKED);
 }
 
 bool unchecked_is_new(const struct batch_item *it)
@@ -42,7 +97,9 @@ static void remember(struct env_unchecked *all, const struct batch_item *it)
 	struct unchecked_key *entry = key_table_add(&all->keys, it->key);
 
 	all->n_keys += entry->n == 0 ? 1 : 0;
-	entry->n = it->tries.n_intents;
+	all->n_added++;
+	entry->n = (uint32_t)it->tries.n_intents;
+	entry->why = is_waiting_delete(it) ? it->why : DELETE_NOT;
 	entry->intents = arena_memdup(&all->arena, it->tries.intents,
 				      entry->n * sizeof *entry->intents);
 }
@@ -61,13 +118,29 @@ static bool is_checked(const struct batch_item *it)
 	       it->tries.check == TRIES_CHECKED;
 }
 
+/* All keys are checked. Their intents end with one more read of the last. */
+static void end_intents(struct route_env *env, const struct batch_item *last)
+{
+	struct batch *b = batch_new(sched_now(env->sched));
+
+	for (size_t i = 0; i < env->open.n_intents; i++) {
+		if (env->open.intents[i].until_ms == OPEN_UNTIL_CHECKED) {
+			batch_add_intent_id(b, env->open.intents[i].id);
+		}
+	}
+	unchecked_clear(env);
+	reread_add(b, last->key, last->source_key, 0);
+	reread_hand_over(env, b);
+}
+
 void unchecked_note_saved(struct route_env *env, const struct batch *b,
 			  int64_t id)
 {
 	struct env_unchecked *all = &env->open.unchecked;
+	const struct batch_item *last = NULL;
 
 	if (id != 0) {
-		env_open_intent_add(env, id, OPEN_UNTIL_RELEASED);
+		env_open_intent_add(env, id, OPEN_UNTIL_CHECKED);
 	} else if (all->n_keys == 0) {
 		return;
 	}
@@ -78,11 +151,11 @@ void unchecked_note_saved(struct route_env *env, const struct batch *b,
 			remember(all, it);
 		} else if (is_checked(it) && unchecked_has(env, it->key)) {
 			forget(all, it->key);
+			last = it;
 		}
 	}
-	if (all->n_keys == 0) {
-		env_open_intents_release(env);
-		unchecked_clear(env);
+	if (last != NULL && all->n_keys == 0) {
+		end_intents(env, last);
 	}
 }
 

@@ -1,10 +1,13 @@
-/* unchecked.h: writes without an answer, of keys that the target does not let
- * be read.
+/* unchecked.h: intents that stay open while their keys wait in quarantine.
  *
- * A read tells whether such a write was done. Until one succeeds, the key is in
- * quarantine, and its intents stay open: without them, a value of ours would
- * look like a client's. Every later item of the key is given these intents.
- * After a restart they are found in the state, like any others. */
+ *   A write got no answer, and the key cannot be read at the target. Without
+ *   the intent, a value of ours would later look like a client's.
+ *
+ *   A delete was allowed, and the target refuses it or hides the key. Without
+ *   the intent, its retry would be an inferred delete, and could trip the fuse.
+ *
+ * Every later item of the key is given these intents. After a restart they are
+ * found in the state, like any others. */
 #ifndef KV_UNCHECKED_H
 #define KV_UNCHECKED_H
 
@@ -15,6 +18,11 @@ bool unchecked_has(const struct route_env *env, struct slice key);
 /* Gives an item of `b` the unchecked intents of its key, if there are any. */
 void unchecked_recall(const struct route_env *env, struct batch *b,
 		      struct batch_item *it);
+
+/* Before a save: gives the item an intent if it is an allowed delete that waits
+ * in quarantine. */
+void unchecked_note_delete(const struct route_env *env, struct batch *b,
+			   struct batch_item *it);
 
 /* Has the item intents that must be saved for a later check? */
 bool unchecked_is_new(const struct batch_item *it);
