@@ -1,8 +1,10 @@
-/* revealed.c: keys that the source had hidden, and that can be read again. */
+/* revealed.c: keys that the source had hidden, and that are readable or gone.
+ */
 #include "agent/context/revealed.h"
 
-void revealed_add(struct revealed *r, struct slice source_key)
+void revealed_add(struct revealed *r, struct slice source_key, bool is_key)
 {
+	r->has_key = r->has_key || is_key;
 	if (r->n == REVEALED_MAX) {
 		r->is_too_many = true;
 		return;

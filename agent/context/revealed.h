@@ -1,9 +1,10 @@
-/* revealed.h: keys that the source had hidden, and that can be read again.
+/* revealed.h: keys that the source had hidden, and that are readable or gone.
  *
- * A znode that may not be read hides all below it, and no event announces those
- * keys when it becomes readable. The save that takes such a key out of the
- * quarantine adds it here, and the audit then reads what is below it
- * (agent/upkeep/rights/audit.h). Nothing is stored: a start is audited anyway.
+ * A znode that may not be read hides all below it. No event announces those
+ * keys when it becomes readable, or their deletes if it goes. The save that
+ * takes such a key out of the quarantine adds it here, and the audit then reads
+ * what is below it (agent/upkeep/rights/audit.h). Nothing is stored: a start is
+ * audited anyway.
  */
 #ifndef KV_REVEALED_H
 #define KV_REVEALED_H
@@ -18,10 +19,11 @@ struct revealed {
 	struct slice *keys; /* the source's */
 	size_t n;
 	bool is_too_many; /* some are not listed, so read the whole tree */
+	bool has_key;	  /* one of them exists as a key */
 };
 
 /* The key is copied. */
-void revealed_add(struct revealed *r, struct slice source_key);
+void revealed_add(struct revealed *r, struct slice source_key, bool is_key);
 /* Frees the keys. It is empty afterwards. */
 void revealed_clear(struct revealed *r);
 

@@ -157,6 +157,7 @@ void route_begin_audit(struct route *r)
 	LOG_STEP("checking that no key of the source went back",
 		 LOG_S("route", r->p.conf->name),
 		 LOG_U("keys", env->lists.keys));
+	auditor_note_listing(&r->auditor);
 	*a = (struct route_audit){
 	    .merge = merge_open(&p),
 	    .is_clean = true,

@@ -124,6 +124,7 @@ static void submit(struct route *r, void (*work)(void *ctx),
 
 void route_begin_prepare(struct route *r)
 {
+	auditor_note_listing(&r->auditor);
 	env_limit(&r->env, true);
 	copy_begin(&r->copy);
 	delete_reconcile_begins(&r->env);

@@ -85,30 +85,53 @@ static void note_verify(struct auditor *a)
 }
 
 /* The general reader has a watch on each znode. It has none on those that were
- * hidden, and the server drops one whose event it withholds. */
-static void maybe_renew_watch(struct auditor *a)
+ * hidden, and the server drops one whose event it withholds. Nor does it report
+ * the delete of a key that only an audit has seen. True: it is renewed. */
+static bool maybe_renew_watch(struct auditor *a)
 {
-	if (store_capabilities(a->u->env->source)->watch_reads_all) {
-		upkeep_want(a->u)->renew_watch = true;
+	if (!store_capabilities(a->u->env->source)->watch_reads_all) {
+		return false;
 	}
+	upkeep_want(a->u)->renew_watch = true;
+	return true;
 }
 
 static void take_revealed(struct auditor *a)
 {
 	struct revealed *revealed = &a->u->env->revealed;
 
-	if (a->dirs.n > 0 || revealed->n == 0) {
+	if (a->dirs_left > 0 || revealed->n == 0) {
 		return;
 	}
 	revealed_clear(&a->dirs);
 	if (revealed->is_too_many) {
 		revealed_clear(revealed);
 		audit_soon(a, AUDIT_OWED);
+		(void)maybe_renew_watch(a);
 	} else {
 		a->dirs = *revealed;
 		*revealed = (struct revealed){0};
+		a->dirs_left = a->dirs.n;
+		a->dirs_lack_watches = a->dirs.has_key;
+		a->repeats_dirs = false;
 	}
-	maybe_renew_watch(a);
+}
+
+static struct slice next_dir(const struct auditor *a)
+{
+	return a->dirs.keys[a->dirs_left - 1];
+}
+
+/* After the last directory, a renewed watch needs them all read again: keys may
+ * have changed before it began. */
+static void finish_dir(struct auditor *a)
+{
+	if (--a->dirs_left == 0 && a->dirs_lack_watches &&
+	    maybe_renew_watch(a)) {
+		a->dirs_left = a->dirs.n;
+		a->dirs_lack_watches = false;
+		a->repeats_dirs = true;
+	}
 }
 
 /* ---- passes ---- */
@@ -137,8 +160,8 @@ static void begin_pass(struct auditor *a)
 {
 	if (a->pass.stage == AUDIT_INTERRUPTED) {
 		audit_pass_continue(&a->pass);
-	} else if (a->dirs.n > 0) {
-		audit_pass_begin(&a->pass, a->dirs.keys[a->dirs.n - 1]);
+	} else if (a->dirs_left > 0) {
+		audit_pass_begin(&a->pass, next_dir(a));
 	} else {
 		a->began_ms = now_ms(a);
 		audit_pass_begin(&a->pass, slice_of(NULL, 0));
@@ -163,8 +186,21 @@ static void end_audit(struct auditor *a)
 		LOG_WARN("found changes that the source did not report; an ACL "
 			 "has probably hidden them for a while",
 			 LOG_S("route", name), LOG_U("keys", p->missed));
-		maybe_renew_watch(a);
 	}
+	if (p->missed > 0 && maybe_renew_watch(a)) {
+		/* The old watch may have missed more during this audit. */
+		audit_soon(a, AUDIT_REGULAR);
+	}
+}
+
+static void end_directory(struct auditor *a)
+{
+	const struct audit_pass *p = &a->pass;
+
+	if (p->missed > 0 || (p->size.keys > 0 && !a->repeats_dirs)) {
+		a->dirs_lack_watches = true;
+	}
+	finish_dir(a);
 }
 
 static void end_pass(struct auditor *a)
@@ -173,7 +209,7 @@ static void end_pass(struct auditor *a)
 		upkeep_want(a->u)->status_changed = true;
 	}
 	if (a->pass.dir.n > 0) {
-		a->dirs.n--;
+		end_directory(a);
 	} else {
 		end_audit(a);
 	}
@@ -202,7 +238,7 @@ static void handle_error(struct auditor *a)
 	} else if (a->pass.dir.n > 0 && err.status == KV_DENIED) {
 		/* It is hidden again, which only its parent's listing shows. */
 		audit_pass_clear(&a->pass);
-		a->dirs.n--;
+		finish_dir(a);
 		audit_soon(a, AUDIT_OWED);
 	} else {
 		a->need = AUDIT_OWED;
@@ -258,15 +294,14 @@ static void plan(struct auditor *a)
 	}
 	note_verify(a);
 	take_revealed(a);
-	while (a->dirs.n > 0 &&
-	       !can_read_below(a, a->dirs.keys[a->dirs.n - 1])) {
-		a->dirs.n--;
+	while (a->dirs_left > 0 && !can_read_below(a, next_dir(a))) {
+		finish_dir(a);
 	}
 }
 
 static uint64_t next_pass_ms(const struct auditor *a)
 {
-	bool has_work = a->dirs.n > 0 || a->pass.stage == AUDIT_INTERRUPTED;
+	bool has_work = a->dirs_left > 0 || a->pass.stage == AUDIT_INTERRUPTED;
 
 	return KV_MAX(a->retry_ms, has_work ? 0 : a->due_ms);
 }
@@ -308,7 +343,7 @@ enum audit_need auditor_need(const struct auditor *a)
 	if (!a->is_on) {
 		return AUDIT_REGULAR;
 	}
-	if (a->dirs.n > 0 || env->revealed.n > 0) {
+	if (a->dirs_left > 0 || env->revealed.n > 0) {
 		return AUDIT_OWED;
 	}
 	if (store_logins(env->source) != a->logins) {
@@ -317,17 +352,22 @@ enum audit_need auditor_need(const struct auditor *a)
 	return a->need;
 }
 
+void auditor_note_listing(struct auditor *a)
+{
+	a->logins = store_logins(a->u->env->source);
+}
+
 void auditor_follow(struct auditor *a, const struct merge_progress *read)
 {
 	bool was_owed = auditor_need(a) == AUDIT_OWED;
 
 	audit_pass_clear(&a->pass);
-	revealed_clear(&a->dirs);
-	a->logins = store_logins(a->u->env->source);
+	a->dirs_left = 0;
 	a->verify_ended_ms = a->verify->saved.ended_ms;
 	a->retry_ms = 0;
 	a->need = AUDIT_REGULAR;
 	if (read == NULL) {
+		auditor_note_listing(a);
 		revealed_clear(&a->u->env->revealed);
 		audit_now(a, was_owed ? AUDIT_OWED : AUDIT_REQUIRED);
 		return;

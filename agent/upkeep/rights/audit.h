@@ -50,6 +50,9 @@ struct auditor {
 
 	/* Directories to read, from the last to the first. */
 	struct revealed dirs;
+	size_t dirs_left;
+	bool dirs_lack_watches; /* see maybe_renew_watch() */
+	bool repeats_dirs;	/* the watch was renewed for them */
 	/* The last `verify` that has begun, and the last that has ended. */
 	uint64_t verify_began_ms, verify_ended_ms;
 };
@@ -57,6 +60,8 @@ struct auditor {
 /* The caller has set the first five members. */
 void auditor_init(struct auditor *a);
 void auditor_clear(struct auditor *a);
+/* Call this before a listing that may count as an audit. */
+void auditor_note_listing(struct auditor *a);
 /* Call this when the route begins to follow. `read`: what it has read, if it
  * has just compared the whole source with the ledger; else NULL. */
 void auditor_follow(struct auditor *a, const struct merge_progress *read);

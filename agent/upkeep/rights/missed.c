@@ -54,8 +54,9 @@ static bool missed_by_row(const struct conf_route *conf, struct sighting seen,
 	if (seen.as == SEEN_ABSENT) {
 		return lacks_delete(conf, row, seen.index);
 	}
+	/* A stale row may have the index of a change that the target lacks. */
 	return seen.as == SEEN_HIDDEN || row->kind == STATE_ROW_NONE ||
-	       seen.index > row->source_index;
+	       row->kind == STATE_ROW_STALE || seen.index > row->source_index;
 }
 
 /* A directory gets a new index from each child that comes or goes. In a pair,

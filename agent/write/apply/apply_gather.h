@@ -30,7 +30,10 @@ struct apply_save {
 	int64_t keep_id; /* of commit.keep_intents */
 	/* Source keys that may have been hidden until now. The worker keeps
 	 * those that were. */
-	struct slice *revealed;
+	struct apply_revealed {
+		struct slice source_key;
+		bool is_key; /* else it is a mere parent, or gone */
+	} * revealed;
 	size_t n_revealed;
 	/* How many of commit.close_intents are older ones. They come first. */
 	size_t n_older;

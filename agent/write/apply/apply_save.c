@@ -51,8 +51,8 @@ static int find_revealed(const struct apply *a, struct apply_save *s,
 		struct state_quarantined *entry;
 
 		rv = state_quarantine_get(a->env->state, a->env->route,
-					  s->revealed[i], &s->arena, &entry,
-					  err);
+					  s->revealed[i].source_key, &s->arena,
+					  &entry, err);
 		if (rv == KV_OK && entry != NULL &&
 		    entry->cause == STATE_CAUSE_SOURCE_HIDDEN) {
 			s->revealed[s->n_revealed++] = s->revealed[i];
@@ -174,7 +174,8 @@ static void note_saved(struct apply *a)
 	}
 	apply_shared_saved(a, &s->commit);
 	for (size_t i = 0; i < s->n_revealed; i++) {
-		revealed_add(&env->revealed, s->revealed[i]);
+		revealed_add(&env->revealed, s->revealed[i].source_key,
+			     s->revealed[i].is_key);
 	}
 	for (size_t i = 0; i < b->n; i++) {
 		const struct batch_item *it = &b->items[i];
@@ -410,17 +411,14 @@ static void gather_rereads(struct apply *a, struct slice *rereads)
 	}
 }
 
-/* Does the item show that the source has its key, and lets it be read? */
-static bool shows_readable_key(const struct batch_item *it)
+/* Does the item show that the source does not hide its key? */
+static bool is_in_sight(const struct batch_item *it)
 {
 	bool is_hidden = it->listed == LISTED_QUARANTINED &&
 			 it->cause == STATE_CAUSE_SOURCE_HIDDEN;
 
-	if (it->step != ITEM_DONE || it->relevance != ITEM_RELEVANT ||
-	    it->source_key.n == 0 || is_hidden) {
-		return false;
-	}
-	return it->read_index != 0 ? !it->read_absent : !it->is_delete;
+	return it->step == ITEM_DONE && it->relevance == ITEM_RELEVANT &&
+	       it->source_key.n > 0 && !is_hidden;
 }
 
 /* Gathers the keys that may have been hidden until now: see revealed.h. */
@@ -435,8 +433,13 @@ static void gather_revealed(struct apply *a)
 	}
 	s->revealed = arena_alloc(&s->arena, (b->n + 1) * sizeof *s->revealed);
 	for (size_t i = 0; i < b->n; i++) {
-		if (shows_readable_key(&b->items[i])) {
-			s->revealed[s->n_revealed++] = b->items[i].source_key;
+		const struct batch_item *it = &b->items[i];
+		bool is_key =
+		    it->read_index != 0 ? !it->read_absent : !it->is_delete;
+
+		if (is_in_sight(it)) {
+			s->revealed[s->n_revealed++] =
+			    (struct apply_revealed){it->source_key, is_key};
 		}
 	}
 }

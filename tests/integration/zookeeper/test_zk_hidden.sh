@@ -129,6 +129,45 @@ hidden_above_included() {
 	proc_stop i1
 }
 
+file_lacks() { ! file_tree "$1" | grep -q "^$2[[:space:]]"; }
+
+# With so many znodes, the next regular audit is minutes away.
+fill_large() { zk_do z <<<"null /$1/large"$'\n'"fill /$1/large 2000 1"; }
+
+# A parent without data is no key, but it hides keys.
+parent_granted_late() {
+	local name=$1
+
+	fill_large "$name"
+	zk_do z <<<"put /$name/sec/x vx"$'\n'"put /$name/sec/y vy"
+	zk_do z joe:pw <<<"closeoff /$name/sec"
+	restart_following "$name" "$(zk_uri z "/$name")?reader=$2"
+	await 30 is_listed "$name"
+	zk_do z joe:pw <<<"openup /$name/sec"
+	await 60 health_is "$name" fine
+	file_has_line "$name" $'/sec/x\tvx' || fail "the route is fine without /sec/x"
+	zk_do z <<<"del /$name/sec/y"
+	await 30 file_lacks "$name" /sec/y
+	proc_stop "$name"
+}
+
+# The server withholds a change, and then the file gets the right digest.
+digest_replaced() {
+	local name=$1
+
+	fill_large "$name"
+	zk_do z <<<"put /$name/sec old"
+	(umask 077 && echo joe:wrong >"$T/digest")
+	restart_following "$name" "$(zk_uri z "/$name")?digest=file:$T/digest"
+	zk_do z joe:pw <<<"closeoff /$name/sec"$'\n'"put /$name/sec new"
+	zk_do z <<<"put /$name/z later"
+	await 30 file_has_line "$name" $'/z\tlater'
+	file_has_line "$name" $'/sec\told' || fail "the change was not withheld"
+	echo joe:pw >"$T/digest"
+	await 30 file_has_line "$name" $'/sec\tnew'
+	proc_stop "$name"
+}
+
 hidden_in_passes p1 fast
 hidden_in_passes p2 general
 # Where names are mapped, the order is made anew.
@@ -136,3 +175,6 @@ hidden_in_passes p3 fast --escape percent
 hidden_while_following f1 fast
 hidden_while_following f2 general
 hidden_above_included
+parent_granted_late g1 fast
+parent_granted_late g2 general
+digest_replaced d1

@@ -41,7 +41,7 @@ struct sim_key {
 	bool expired;	      /* went at the target with its lease, and was not
 				 written since */
 	bool owe_conflict;    /* a conflict that must be listed */
-	bool withheld;	      /* the source has hidden it for a while */
+	bool withheld;	      /* the source has hidden it since an audit */
 	bool resurrected;     /* came back with a restored target */
 	unsigned overwritten; /* somebody else's value was replaced by ours */
 	size_t forgotten;     /* see sim_agent_forget_deletes() */
@@ -258,6 +258,7 @@ struct sim {
 	struct beside beside;
 	struct sim_person person;
 	struct sim_rand rights;	     /* for sim_rights.c */
+	uint64_t shown_ms;	     /* when a right last returned */
 	struct state *state;	     /* that agent's */
 	bool owes_commit;	     /* PLANT_EARLY_REPORT: of the last group */
 	struct state_copy old_state; /* for a power cut */

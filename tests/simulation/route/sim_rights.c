@@ -8,6 +8,7 @@
  *   on a calm day    keys change while they are hidden --> the route starts no
  *                    comparison --> the right returns --> they arrive soon
  */
+#include "agent/route/route_int.h"
 #include "sim.h"
 
 #define HIDDEN_MS 150000
@@ -54,6 +55,7 @@ static void show(struct sim *sim, struct fake_world *w)
 {
 	if (w->hidden.n > 0) {
 		w->hidden = slice_of(NULL, 0);
+		sim->shown_ms = sim->sched.now_ms;
 		check_disturb(sim);
 		trace("%s: hides nothing", w->name);
 	}
@@ -73,10 +75,30 @@ static struct fake_world *pick_store(struct sim *sim)
 	return p->target_hides ? &sim->target : NULL;
 }
 
+/* Once the route has audited the source, nothing is withheld any more. */
+static void note_audit(struct sim *sim)
+{
+	const struct route *route = sim->agent.route;
+
+	if (sim->source.hidden.n > 0 || route == NULL ||
+	    route->auditor.began_ms <= sim->shown_ms) {
+		return;
+	}
+	if (route->auditor.pass.stage != AUDIT_IDLE ||
+	    sim->agent.status.phase != ROUTE_FOLLOWING ||
+	    sim->agent.status.looks_for_hidden) {
+		return;
+	}
+	for (size_t i = 0; i < sim->n_keys; i++) {
+		sim->keys[i].withheld = false;
+	}
+}
+
 void rights_act(struct sim *sim)
 {
 	struct fake_world *w = pick_store(sim);
 
+	note_audit(sim);
 	if (w == NULL || !sim_chance(&sim->rights, 1, 60)) {
 		return;
 	}
@@ -141,6 +163,7 @@ void rights_check_day(struct sim *sim)
 	if (w == NULL) {
 		return;
 	}
+	note_audit(sim);
 	hide(sim, w);
 	change_hidden_keys(sim, w);
 	sim_run_for(sim, HIDDEN_MS);

@@ -14,6 +14,10 @@ source hide /app/; source $1 $2; wait 10s; source show
 define withhold_put KEY
 source hide /app/; source put $1 2; wait 10s; source show
 
+define compare
+ctl reconcile; until counters.reconciles > $reconciles; settle
+let reconciles = counters.reconciles
+
 define expect_calm
 expect counters.reconciles = $reconciles and phase = FOLLOWING
 expect health = fine and quarantine = 0 and counters.conflicts = 0
@@ -99,6 +103,20 @@ source show; wait 1m; expect count:/sec = 3; expect_calm
 mirror_beside_hidden; wait 1s; source show; source put /sec 2
 until health = fine; expect count:/sec = 3; expect_calm
 
+define mirror_large_tree
+zookeeper_source; source put /k000..999 1; source put /sec 1
+source put /sec/a 1; mirror
+
+== the copies below a hidden key go with it
+mirror_large_tree; source hide /sec; compare; expect quarantine = 1
+source delete /sec/a; source delete /sec; wait 1s
+until health = fine; expect count:/sec = 0
+
+== a write that waits is not forgotten below a hidden key
+mirror_large_tree; target set full_until forever; source put /sec/a 2; wait 10s
+source hide /sec; compare; target set full_until 0; source show; wait 1m
+expect /sec/a = 2; expect_calm
+
 define come_and_go
 source put /sec1 1; wait 20s; source delete /sec1; wait 20s
 
@@ -107,10 +125,6 @@ mirror_beside_hidden; repeat 30 come_and_go
 expect counters.reconciles = $reconciles
 
 # ---- the target hides copies
-
-define compare
-ctl reconcile; until counters.reconciles > $reconciles; settle
-let reconciles = counters.reconciles
 
 define hide_copies STYLE
 lab; target set denies_keys 1; target set told_deletes 0; target set czxid $1
@@ -165,3 +179,25 @@ expect count:/app/k = 40 and now < $began+5s
 hide_copies 0; source put /app/k00..39 2; until quarantine = 40; settle
 let began = now; crash; start; until phase = FOLLOWING and looks_for_hidden = 0
 expect quarantine = 40 and now < $began+5s
+
+define delete_behind_acl STYLE
+lab; target set denies_keys 1; target set told_deletes 0; target set czxid $1
+set max_delete default; source put /app/k000..199 1; mirror
+target hide /app/; source delete /app/k000..099; wait 25s
+
+define expect_deleted
+wait 2m; expect count:/app/k = 100 and held_keys = 0 and quarantine = 0
+expect health = fine and state.intents = 0
+
+== reported deletes that have waited do not trip the fuse
+vary style 0..1; delete_behind_acl $style; target show; expect_deleted
+
+== nor after a reconcile, or a restart
+vary style 0..1; vary compares 0..1; vary restarts 0..1
+delete_behind_acl $style; repeat $compares compare
+repeat $restarts crash; repeat $restarts start
+wait 1m; target show; expect_deleted
+
+== their retries do not fill the state
+delete_behind_acl 0; wait 2m; let before = state.intents; wait 30m
+expect state.intents = $before
