@@ -74,6 +74,8 @@
 #            from a scratch server: time and memory (snapshot.sh)
 #   thin     first copy through a thin line, beside what the values alone take
 #   traffic  bytes of a second sync, and of TRAFFIC_SECONDS (200) idle (traffic.sh)
+#   audit    bytes of a restart and of an idle day with a ZooKeeper source of
+#            AUDIT_KEYS (20 10000 100000 1000000) znodes (audit.sh)
 #   ha       two agents, for each kind of target in HA_KINDS: a first copy with
 #            and without `ha`, a start without a state file, a hand-over, a
 #            take-over, and what a standby costs (ha.sh)
@@ -148,7 +150,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover refill group turns zkread zkmem zkseed zkresume zklag \
-	zktarget zklist consultarget consulseed consulstream far thin traffic grow memory behind ha hacost haidle team history backup inspect replaced dir file snapshot}
+	zktarget zklist consultarget consulseed consulstream far thin traffic audit grow memory behind ha hacost haidle team history backup inspect replaced dir file snapshot}
 
 build_bench() {
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -1012,6 +1014,8 @@ part_limit() {
 . "$ROOT/tests/bench/turns.sh"
 # shellcheck source=tests/bench/traffic.sh
 . "$ROOT/tests/bench/traffic.sh"
+# shellcheck source=tests/bench/audit.sh
+. "$ROOT/tests/bench/audit.sh"
 # shellcheck source=tests/bench/ha.sh
 . "$ROOT/tests/bench/ha.sh"
 # shellcheck source=tests/bench/ha_cost.sh
