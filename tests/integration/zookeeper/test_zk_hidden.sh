@@ -151,23 +151,6 @@ parent_granted_late() {
 	proc_stop "$name"
 }
 
-# The server withholds a change, and then the file gets the right digest.
-digest_replaced() {
-	local name=$1
-
-	fill_large "$name"
-	zk_do z <<<"put /$name/sec old"
-	(umask 077 && echo joe:wrong >"$T/digest")
-	restart_following "$name" "$(zk_uri z "/$name")?digest=file:$T/digest"
-	zk_do z joe:pw <<<"closeoff /$name/sec"$'\n'"put /$name/sec new"
-	zk_do z <<<"put /$name/z later"
-	await 30 file_has_line "$name" $'/z\tlater'
-	file_has_line "$name" $'/sec\told' || fail "the change was not withheld"
-	echo joe:pw >"$T/digest"
-	await 30 file_has_line "$name" $'/sec\tnew'
-	proc_stop "$name"
-}
-
 hidden_in_passes p1 fast
 hidden_in_passes p2 general
 # Where names are mapped, the order is made anew.
@@ -177,4 +160,3 @@ hidden_while_following f2 general
 hidden_above_included
 parent_granted_late g1 fast
 parent_granted_late g2 general
-digest_replaced d1

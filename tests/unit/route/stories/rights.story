@@ -86,6 +86,11 @@ zookeeper_source; source put /k000..999 1; mirror
 wait 4m; expect audit.began_ms = 0
 wait 1m; expect audit.began_ms > 0
 
+== new credentials cause an audit, however large the tree is
+zookeeper_source; source put /k000..999 1; mirror; withhold_put /app/new
+source put /open 2; settle; set source_logins 1; source disconnect
+wait 10s; expect /app/new = 2; expect_calm
+
 == a source that reports every change is not audited
 lab relists; mirror; wait 10m; expect audit.began_ms = 0
 
@@ -108,7 +113,7 @@ zookeeper_source; source put /k000..999 1; source put /sec 1
 source put /sec/a 1; mirror
 
 == the copies below a hidden key go with it
-mirror_large_tree; source hide /sec; compare; expect quarantine = 1
+mirror_large_tree; source hide /sec; until quarantine = 1; wait 20s
 source delete /sec/a; source delete /sec; wait 1s
 until health = fine; expect count:/sec = 0
 
@@ -169,14 +174,17 @@ repeat $restarts crash; repeat $restarts start
 wait 1m; target show; wait 2m; expect /app/new = none and quarantine = 0
 source put /open 2; settle; expect state.intents = 0
 
+define deny_writes
+hide_copies 0; source put /app/k00..39 2; until quarantine = 40; wait 3s
+
 == a resumed route has caught up only after it has tried denied writes
-hide_copies 0; source put /app/k00..39 2; until quarantine = 40; settle
-let began = now; crash; target show; start
+deny_writes; let began = now; crash; target show; start
+until log:'"resume"' = 1; expect looks_for_hidden = 1 and count:/app/k = 0
 until phase = FOLLOWING and looks_for_hidden = 0
 expect count:/app/k = 40 and now < $began+5s
 
 == it does not wait for writes that are still denied
-hide_copies 0; source put /app/k00..39 2; until quarantine = 40; settle
+deny_writes
 let began = now; crash; start; until phase = FOLLOWING and looks_for_hidden = 0
 expect quarantine = 40 and now < $began+5s
 
@@ -190,9 +198,6 @@ wait 2m; expect count:/app/k = 100 and held_keys = 0 and quarantine = 0
 expect health = fine and state.intents = 0
 
 == reported deletes that have waited do not trip the fuse
-vary style 0..1; delete_behind_acl $style; target show; expect_deleted
-
-== nor after a reconcile, or a restart
 vary style 0..1; vary compares 0..1; vary restarts 0..1
 delete_behind_acl $style; repeat $compares compare
 repeat $restarts crash; repeat $restarts start
