@@ -98,7 +98,7 @@ static bool was_leased(const struct reconcile_in *in)
 			return true;
 		}
 	}
-	return is_mirrored(in) && in->row->leased;
+	return in->row != NULL && is_mirrored(in) && in->row->leased;
 }
 
 /* Does the ledger's row show that we put the target's key on its lease? */
