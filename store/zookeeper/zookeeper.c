@@ -475,6 +475,7 @@ const struct store_ops store_zookeeper_ops = {
     .check = zk_check,
     .scan = zk_scan,
     .changes = zk_changes,
+    .wanted = zk_wanted,
     .confirm = zk_confirm,
     .unwatch = zk_unwatch,
     .write = zk_write,

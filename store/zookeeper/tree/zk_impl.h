@@ -142,6 +142,7 @@ int zk_revalidate(struct store *st, struct store_revalidate *req);
 void zk_revalidate_cancel(struct store_req *req);
 int zk_changes(struct store_watch *w, struct store_next *req);
 bool zk_confirm(struct store_watch *w);
+void zk_wanted(struct store_watch *w);
 void zk_changes_cancel(struct store_next *req);
 void zk_unwatch(struct store_watch *w);
 int zk_write(struct store *st, struct store_write *req);

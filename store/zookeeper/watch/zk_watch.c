@@ -416,6 +416,13 @@ bool zk_confirm(struct store_watch *w)
 	return zw->phase == ZK_WATCH_LIVE && zk_fetcher_is_idle(&zw->fetcher);
 }
 
+void zk_wanted(struct store_watch *w)
+{
+	if (*slot(w) != NULL) {
+		zk_watch_step_later(*slot(w));
+	}
+}
+
 void zk_changes_cancel(struct store_next *req)
 {
 	struct zk_watch *zw = *slot(req->req.watch);
