@@ -183,7 +183,8 @@ void cutover_describe_compared(struct cutover *c)
 	    cutover_name_keys(different, keys, sizeof keys),
 	    cutover_new_label(&c->st), ROUTE_WORD(c->st.from), c->options);
 	/* That may have begun since the look. */
-	if (forecast_hides_wanted_keys(&c->live->conf, c->live->source)) {
+	if (forecast_hides_wanted_keys(&c->live->conf, c->live->source,
+				       FORECAST_CUTOVER)) {
 		cutover_find(c, FINDING_UNLISTED, 1, "%s",
 			     store_why_hiding(c->live->source));
 	}

@@ -25,25 +25,62 @@ void filter_log_begin(struct filter_log *l, const struct route_env *env,
 	}
 }
 
+bool filter_log_has_unlisted(const struct filter_log *l)
+{
+	return l->n_unlisted > 0 || l->has_more_unlisted;
+}
+
+static void add_unlisted(struct filter_log *l, const struct conf_route *conf,
+			 struct slice key)
+{
+	char name[SLICE_PRINT_MAX];
+
+	if (!filter_log_has_unlisted(l)) {
+		LOG_WARN("an unreadable key may hide included keys; "
+			 "make it readable, or exclude it",
+			 LOG_S("route", conf->name),
+			 LOG_S("example", slice_print(key, name, sizeof name)));
+	}
+	for (size_t i = 0; i < l->n_unlisted; i++) {
+		if (slice_eq(l->unlisted[i], key)) {
+			return;
+		}
+	}
+	if (l->n_unlisted == FILTER_LOG_UNLISTED) {
+		l->has_more_unlisted = true;
+		return;
+	}
+	l->unlisted[l->n_unlisted++] = slice_of(kv_memdup(key.p, key.n), key.n);
+}
+
 bool filter_log_find_unlisted(struct filter_log *l,
 			      const struct conf_route *conf,
 			      const struct store_page *page)
 {
-	const struct store_node *node = page->nodes;
-	char name[SLICE_PRINT_MAX];
+	bool has_found = false;
 
-	while (node != NULL && !forecast_is_unlisted(conf, node)) {
-		node = node->next;
+	for (const struct store_node *node = page->nodes; node != NULL;
+	     node = node->next) {
+		if (forecast_is_unlisted(conf, node)) {
+			add_unlisted(l, conf, node->key);
+			has_found = true;
+		}
 	}
-	if (node != NULL && !l->has_unlisted) {
-		l->has_unlisted = true;
-		LOG_WARN("an unreadable key may hide included keys; "
-			 "make it readable, or exclude it",
-			 LOG_S("route", conf->name),
-			 LOG_S("example",
-			       slice_print(node->key, name, sizeof name)));
+	return has_found;
+}
+
+void filter_log_drop_unlisted(struct filter_log *l, size_t at)
+{
+	kv_free((void *)(uintptr_t)l->unlisted[at].p);
+	l->unlisted[at] = l->unlisted[--l->n_unlisted];
+}
+
+void filter_log_clear_unlisted(struct filter_log *l)
+{
+	while (l->n_unlisted > 0) {
+		filter_log_drop_unlisted(l, 0);
 	}
-	return node != NULL;
+	l->has_more_unlisted = false;
 }
 
 void filter_log_page(struct filter_log *l, const struct store_page *page)
@@ -79,7 +116,7 @@ static bool may_hide_included(const struct filter_log *l,
 	}
 	hiding = store_hiding_keys(env->source);
 	if (hiding == NULL) {
-		return l->has_unlisted;
+		return filter_log_has_unlisted(l);
 	}
 	for (size_t i = 0; i < hiding->n; i++) {
 		struct store_node node = {.key = hiding->items[i]->key,
@@ -95,7 +132,7 @@ static bool may_hide_included(const struct filter_log *l,
 const char *filter_log_unlisted(const struct filter_log *l,
 				const struct route_env *env)
 {
-	if (forecast_hides_wanted_keys(env->conf, env->source)) {
+	if (forecast_hides_wanted_keys(env->conf, env->source, FORECAST_COPY)) {
 		return store_why_hiding(env->source);
 	}
 	if (may_hide_included(l, env)) {
@@ -169,5 +206,6 @@ void filter_log_end(struct filter_log *l)
 void filter_log_clear(struct filter_log *l)
 {
 	pattern_use_free(&l->patterns);
+	filter_log_clear_unlisted(l);
 	*l = (struct filter_log){0};
 }

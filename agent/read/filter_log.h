@@ -7,12 +7,17 @@
 #include "agent/context/env.h"
 #include "agent/rules/pattern_use.h"
 
+#define FILTER_LOG_UNLISTED 16
+
 /* A zero-filled one logs nothing. */
 struct filter_log {
 	struct pattern_use patterns;
 	const struct store *source;
 	bool names_unmatched;
-	bool has_unlisted; /* see forecast_is_unlisted() */
+	/* Znodes of forecast_is_unlisted(). Each key is allocated. */
+	struct slice unlisted[FILTER_LOG_UNLISTED];
+	size_t n_unlisted;
+	bool has_more_unlisted; /* than fit */
 	bool has_released;
 };
 
@@ -21,11 +26,15 @@ struct filter_log {
 void filter_log_begin(struct filter_log *l, const struct route_env *env,
 		      bool has_new_filters);
 void filter_log_page(struct filter_log *l, const struct store_page *page);
-/* Has the page a znode of forecast_is_unlisted()? Sets `has_unlisted`, and
+/* Has the page a znode of forecast_is_unlisted()? Notes them, and
  * warns of the first one. It needs no filter_log_begin(). */
 bool filter_log_find_unlisted(struct filter_log *l,
 			      const struct conf_route *conf,
 			      const struct store_page *page);
+bool filter_log_has_unlisted(const struct filter_log *l);
+/* Forgets unlisted[at]. The last one takes its place. */
+void filter_log_drop_unlisted(struct filter_log *l, size_t at);
+void filter_log_clear_unlisted(struct filter_log *l);
 /* Warns at once of a key below an excluded name. */
 void filter_log_changes(struct filter_log *l, const struct store_batch *batch);
 /* The target has the copy of a key that the filters now leave out. */

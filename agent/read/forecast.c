@@ -112,9 +112,12 @@ bool forecast_is_unlisted(const struct conf_route *conf,
 }
 
 bool forecast_hides_wanted_keys(const struct conf_route *conf,
-				const struct store *source)
+				const struct store *source,
+				enum forecast_purpose purpose)
 {
-	return filter_passes_all(conf) && store_why_hiding(source) != NULL;
+	/* A cutover has read the marks, so they are not what is hidden. */
+	return filter_passes_all(conf, purpose == FORECAST_CUTOVER) &&
+	       store_why_hiding(source) != NULL;
 }
 
 bool forecast_is_kubernetes(const struct store_pair *pair)

@@ -283,6 +283,7 @@ static void init_upkeep(struct route *r)
 	counters_init(&r->counters, u);
 	r->held = (struct held){.u = u, .once = &r->recover};
 	r->hidden.u = u;
+	r->hidden.filters = &r->seed.filters;
 	r->known.u = u;
 	r->lag = (struct lag){.u = u, .incidents = &r->incidents};
 	r->lease.u = u;

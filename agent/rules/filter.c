@@ -149,10 +149,17 @@ bool filter_pass(const struct conf_route *route, struct slice source_key)
 			 glob_match);
 }
 
-bool filter_passes_all(const struct conf_route *route)
+bool filter_passes_all(const struct conf_route *route, bool but_own_meta)
 {
-	return route->n_include == 0 && route->n_exclude == 0 &&
-	       route->meta_at[0].own == 0 && route->meta_at[0].usual == 0;
+	bool is_usual = route->meta_prefix == NULL ||
+			strcmp(route->meta_prefix, CONF_META_DEFAULT) == 0;
+	bool has_usual = route->meta_at[0].usual != 0;
+	bool has_own = is_usual ? has_usual : route->meta_at[0].own != 0;
+
+	if (route->n_include > 0 || route->n_exclude > 0) {
+		return false;
+	}
+	return (!has_own || but_own_meta) && (!has_usual || is_usual);
 }
 
 static bool ends_in_stars(const char *glob)

@@ -27,8 +27,9 @@ bool glob_excludes(const char *glob, struct slice key);
 bool filter_pass(const struct conf_route *route, struct slice source_key);
 
 /* Does it carry every key that the source's tree may have? Not with a pattern,
- * or with a meta prefix in that tree. */
-bool filter_passes_all(const struct conf_route *route);
+ * or with a meta prefix in that tree. `but_own_meta`: the route's own does not
+ * count. */
+bool filter_passes_all(const struct conf_route *route, bool but_own_meta);
 
 /* May an `include` match keys below this one, and no `exclude` name it?
  */

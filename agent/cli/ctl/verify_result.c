@@ -35,6 +35,11 @@ static uint64_t count_differences(const json_t *route)
 	return n;
 }
 
+static const char *why_incomplete(const json_t *route)
+{
+	return text(route, "unlisted_reason");
+}
+
 static void print_page(struct out *o, const json_t *page)
 {
 	const json_t *entries = json_object_get(page, "entries");
@@ -84,6 +89,8 @@ static void print_totals(struct out *o, const json_t *route)
 		out_text(o, "%s.\n",
 			 summary_count(keys, sizeof keys, differ, "differs",
 				       "differ"));
+	} else if (why_incomplete(route) != NULL) {
+		out_text(o, "%s.\n", why_incomplete(route));
 	} else if (compared == 0) {
 		out_text(o, "check the prefixes and filters.\n");
 	} else {
@@ -105,7 +112,9 @@ static void print_totals(struct out *o, const json_t *route)
 int verify_result_show(struct admin_client *c, json_t *route, bool json,
 		       struct out *o)
 {
-	int code = count_differences(route) > 0 ? CLI_DIFFERENT : CLI_OK;
+	bool is_equal =
+	    count_differences(route) == 0 && why_incomplete(route) == NULL;
+	int code = is_equal ? CLI_OK : CLI_DIFFERENT;
 	struct kv_err err = {0};
 
 	if (json) {

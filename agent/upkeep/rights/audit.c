@@ -60,7 +60,7 @@ static bool verify_sees_all(const struct auditor *a)
 
 	return env->conf->delete_policy != CONF_DELETE_NEVER &&
 	       env->lists.yielded + env->lists.quarantine == 0 &&
-	       !a->filters->has_unlisted;
+	       !filter_log_has_unlisted(a->filters);
 }
 
 /* A `verify` shows how things were when it began. */
@@ -174,7 +174,9 @@ static void end_audit(struct auditor *a)
 	const char *name = a->u->env->conf->name;
 
 	a->size = p->size;
-	a->filters->has_unlisted = p->has_unlisted;
+	if (!p->has_unlisted) {
+		filter_log_clear_unlisted(a->filters);
+	}
 	a->need = AUDIT_REGULAR;
 	a->due_ms = a->began_ms + interval_ms(a);
 	hidden_check_unfit(a->hidden);

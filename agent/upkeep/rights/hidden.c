@@ -3,6 +3,7 @@
 #include "agent/upkeep/rights/hidden.h"
 
 #include "agent/write/reread.h"
+#include "store/internal/rights.h"
 
 /* Between two rounds. */
 #define FIRST_PAUSE_MS 5000
@@ -13,7 +14,8 @@
 
 static uint64_t count_hidden(const struct hidden_keys *h)
 {
-	return h->u->env->lists.classes[STATE_CLASS_UNREADABLE];
+	return h->u->env->lists.classes[STATE_CLASS_UNREADABLE] +
+	       h->filters->n_unlisted;
 }
 
 static void wake(void *ctx)
@@ -122,6 +124,24 @@ static void hand_over_readable(struct hidden_keys *h)
 	reread_hand_over(env, b);
 }
 
+/* The audit reads what is below them. */
+static void reveal_unlisted(struct hidden_keys *h)
+{
+	for (size_t i = h->filters->n_unlisted; i-- > 0;) {
+		struct slice key = h->filters->unlisted[i];
+		const struct store_pair *pair;
+
+		if (!named_has(&h->read, key)) {
+			continue;
+		}
+		pair = named_find(&h->read, key);
+		if (pair == NULL || !pair->unreadable) {
+			revealed_add(&h->u->env->revealed, key, pair != NULL);
+			filter_log_drop_unlisted(h->filters, i);
+		}
+	}
+}
+
 /* After an error, the next round tries again. Other parts report a store that
  * does not answer. */
 static void read_cb(struct named *read)
@@ -131,6 +151,9 @@ static void read_cb(struct named *read)
 	if (scope_end(&h->reading) && upkeep_may_work(h->u) &&
 	    read->page != NULL) {
 		hand_over_readable(h);
+		if (h->stage == HIDDEN_AT_SOURCE) {
+			reveal_unlisted(h);
+		}
 	}
 	named_free(read);
 }
@@ -138,6 +161,18 @@ static void read_cb(struct named *read)
 static void cancel_read(void *read)
 {
 	named_cancel(read);
+}
+
+/* With the last page. A folder reports by itself what has become readable. */
+static void ask_for_unlisted(struct hidden_keys *h)
+{
+	if (h->after.n > 0 || !store_withholds_silently(h->u->env->source)) {
+		return;
+	}
+	for (size_t i = 0; i < h->filters->n_unlisted; i++) {
+		named_add(&h->read,
+			  slice_dup(&h->arena, h->filters->unlisted[i]));
+	}
 }
 
 static void read_at(struct hidden_keys *h, enum hidden_stage stage)
@@ -152,6 +187,9 @@ static void read_at(struct hidden_keys *h, enum hidden_stage stage)
 	    .data = h};
 	for (size_t i = 0; i < h->n; i++) {
 		named_add(&h->read, name_to_read(h, &h->entries[i]));
+	}
+	if (stage == HIDDEN_AT_SOURCE) {
+		ask_for_unlisted(h);
 	}
 	h->has_asked = h->has_asked || h->read.n_keys > 0;
 	scope_begin(h->u->run, &h->reading, cancel_read, &h->read);
@@ -256,7 +294,9 @@ void hidden_follow(struct hidden_keys *h, bool has_compared)
 
 void hidden_check_unfit(struct hidden_keys *h)
 {
-	if (h->u->env->lists.quarantine > count_hidden(h)) {
+	const struct state_list_counts *lists = &h->u->env->lists;
+
+	if (lists->quarantine > lists->classes[STATE_CLASS_UNREADABLE]) {
 		h->wants_unfit = true;
 		wake(h);
 	}

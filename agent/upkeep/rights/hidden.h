@@ -7,11 +7,13 @@
  * A round over all these keys begins a few seconds after one was added, and
  * then at growing intervals of less than a minute. While they stay hidden, a
  * round writes nothing, reads nothing at the other store, and starts no
- * comparison. */
+ * comparison. It also asks for the znodes that are not in quarantine because
+ * `include` leaves them out, but that may hide included keys. */
 #ifndef KV_UPKEEP_HIDDEN_H
 #define KV_UPKEEP_HIDDEN_H
 
 #include "agent/context/named.h"
+#include "agent/read/filter_log.h"
 #include "agent/upkeep/upkeep.h"
 
 enum hidden_stage {
@@ -24,6 +26,7 @@ enum hidden_stage {
 
 struct hidden_keys {
 	struct upkeep *u;
+	struct filter_log *filters;
 	enum hidden_stage stage;
 	struct scope_timer timer; /* nothing happens while it runs */
 	uint64_t pause_ms;	  /* after this round */

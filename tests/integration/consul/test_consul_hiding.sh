@@ -64,6 +64,17 @@ check "sync" "$KVMIRROR" sync "$APP" sqlite:once.db --exclude '/secret/**' --sta
 said "$ADVICE"
 check "diff" "$KVMIRROR" diff "$APP" sqlite:once.db --exclude '/secret/**'
 
+note "a cutover reads the meta prefix, so that is not what is hidden"
+cat >whole.yaml <<-END
+	state: $T/whole.state
+	routes: [{name: whole, source: "$(through_relay /)", target: "sqlite:$T/whole.db"}]
+END
+agent_start whole run -c whole.yaml
+check "wait" "$KVMIRROR" wait whole -c whole.yaml
+refuse "cutover" 1 "$KVMIRROR" cutover whole -c whole.yaml
+said "$ADVICE"
+proc_stop whole
+
 note "a target may hide keys, and so may the neighbours of a source"
 check "sync" "$KVMIRROR" sync sqlite:once.db "$APP" --stateless
 not_said "$ADVICE"
@@ -102,6 +113,9 @@ await 60 is_complete one part
 equal "warnings" 3 "$(grep -c "$ADVICE" one.log)"
 refuse "cutover" 1 "$KVMIRROR" cutover app -c one.yaml
 said "$ADVICE"
+refuse "verify" 1 "$KVMIRROR" ctl verify app --wait -c one.yaml
+said "$ADVICE"
+check "verify with a filter" "$KVMIRROR" ctl verify part --wait -c one.yaml
 check "a cutover with a filter" "$KVMIRROR" cutover part --dry-run -c one.yaml
 said "Consul hides some keys"
 

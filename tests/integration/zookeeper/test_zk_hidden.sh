@@ -111,21 +111,21 @@ restart_following() {
 	check "it catches up" "$KVMIRROR_RELEASE" wait --state "$T/$name.state" --timeout 60
 }
 
-# A closed znode that the filter leaves out is not in quarantine. The audit of
-# each start finds out whether it still hides included keys.
+# A closed znode that the filter leaves out is not in quarantine, but it is
+# found at each start, and asked for again.
 hidden_above_included() {
 	local route=(i1 "$(zk_uri z /i1)" --include '/sec/*')
 
 	fill_hidden /i1
+	fill_large i1
 	zk_do z joe:pw <<<"closeoff /i1/sec"
 	restart_following "${route[@]}"
 	await 30 health_is i1 degraded
 	restart_following "${route[@]}"
 	health_is i1 degraded || fail "a restart has forgotten the hidden keys"
 	zk_do z joe:pw <<<"openup /i1/sec"
-	restart_following "${route[@]}"
+	await 40 health_is i1 fine
 	equal "after the grant" $'/sec/x\tvx\n/sec/y\tvy' "$(file_tree i1)"
-	await 30 health_is i1 fine
 	proc_stop i1
 }
 
@@ -151,6 +151,28 @@ parent_granted_late() {
 	proc_stop "$name"
 }
 
+# Nothing is written after the grant, so the watch has nothing to report.
+granted_on_a_quiet_tree() {
+	local name=$1 uri
+
+	uri=$(zk_uri z "/$name")
+	fill_hidden "/$name"
+	restart_following "$name" "$uri"
+	printf 'closeoff %s\n' "/$name"/{a,sec/x,sec} | zk_do z joe:pw
+	restart_following "$name" "$uri"
+	await 30 is_listed "$name"
+	zk_do z joe:pw <<-END
+		put /$name/a va2
+		put /$name/sec/x vx2
+		openup /$name/sec/x
+		openup /$name/a
+		openup /$name/sec
+	END
+	await 40 health_is "$name" fine
+	file_has_line "$name" $'/sec/x\tvx2' || fail "the route is fine with an old /sec/x"
+	proc_stop "$name"
+}
+
 hidden_in_passes p1 fast
 hidden_in_passes p2 general
 # Where names are mapped, the order is made anew.
@@ -160,3 +182,4 @@ hidden_while_following f2 general
 hidden_above_included
 parent_granted_late g1 fast
 parent_granted_late g2 general
+granted_on_a_quiet_tree q1
