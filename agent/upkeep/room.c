@@ -110,7 +110,9 @@ static void find(void *ctx)
 	struct room *m = ctx;
 	struct upkeep *u = m->u;
 
-	if (!upkeep_may_work(u) || u->trouble) {
+	/* A parked key would not be tried, and so pass for written. */
+	if (!upkeep_may_work(u) || u->trouble ||
+	    !apply_is_idle(&u->stream->park)) {
 		start_timer(m);
 	} else {
 		scope_submit(u->run, &m->job, u->env->worker, find_work,

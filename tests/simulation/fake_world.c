@@ -103,10 +103,15 @@ const struct fake_rev *fake_at(const struct fake_world *w,
 	return fake_then(key, (struct fake_moment){w->era, index});
 }
 
-bool fake_is_hidden(const struct fake_world *w, struct slice key)
+bool fake_denies_write(const struct fake_world *w, struct slice key)
 {
 	return w->hidden.n > 0 && slice_starts(key, w->hidden) &&
 	       !fake_is_meta(key);
+}
+
+bool fake_is_hidden(const struct fake_world *w, struct slice key)
+{
+	return !w->lets_read && fake_denies_write(w, key);
 }
 
 bool fake_is_meta(struct slice key)

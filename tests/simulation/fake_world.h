@@ -276,6 +276,7 @@ struct fake_world {
 	/* The agent may neither read nor write the keys that begin with this;
 	 * empty: there are none. See fake_is_hidden(). */
 	struct slice hidden;
+	bool lets_read;		 /* it may read them after all */
 	struct list stores;	 /* open fake stores */
 	struct list late_writes; /* that may still land */
 
@@ -322,6 +323,7 @@ bool fake_is_leased(struct slice whole);
  * below it, and an open watch is silent about it. Otherwise it behaves as
  * Consul: only a read by name shows the key, whether it exists or not. */
 bool fake_is_hidden(const struct fake_world *w, struct slice key);
+bool fake_denies_write(const struct fake_world *w, struct slice key);
 /* Below the meta prefix, a key holds nothing but its value. */
 bool fake_is_meta(struct slice key);
 

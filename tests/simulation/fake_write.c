@@ -38,7 +38,7 @@ static int guard_check(const struct fake_world *w, const struct store_op *op)
 	const struct fake_rev *r = k == NULL ? NULL : fake_now(k);
 	bool present = r != NULL && r->present;
 
-	if (fake_is_hidden(w, op->key)) {
+	if (fake_denies_write(w, op->key)) {
 		w->counts->hidden_denied++;
 		return KV_DENIED;
 	}

@@ -199,8 +199,10 @@ static void end_directory(struct auditor *a)
 {
 	const struct audit_pass *p = &a->pass;
 
-	if (p->missed > 0 || (p->size.keys > 0 && !a->repeats_dirs)) {
+	if (!a->repeats_dirs && p->size.keys + p->missed > 0) {
 		a->dirs_lack_watches = true;
+	} else if (p->missed > 0 && maybe_renew_watch(a)) {
+		audit_soon(a, AUDIT_REGULAR);
 	}
 	finish_dir(a);
 }

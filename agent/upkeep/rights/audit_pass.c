@@ -250,6 +250,13 @@ static enum verdict judge(const struct audit_pass *p,
 	return now.as == SEEN_ABSENT ? IS_FOLLOWED : IS_MISSED;
 }
 
+/* Not so a key that is merely hidden, or whose row is merely stale. */
+static bool is_change(struct sighting now, const struct state_row *row)
+{
+	return now.as == SEEN_ABSENT ||
+	       (now.as == SEEN_READABLE && now.index > row->source_index);
+}
+
 static void judge_suspects(struct audit_pass *p)
 {
 	struct route_env *env = p->u->env;
@@ -272,7 +279,7 @@ static void judge_suspects(struct audit_pass *p)
 		if (verdict != IS_MISSED) {
 			continue;
 		}
-		p->missed += now.as != SEEN_HIDDEN ? 1 : 0;
+		p->missed += is_change(now, &s.state.row) ? 1 : 0;
 		if (pair == NULL) {
 			add_delete(p, s.source_key);
 		} else {

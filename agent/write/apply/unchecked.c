@@ -39,9 +39,11 @@ static bool is_allowed(enum delete_why why)
 static bool is_waiting_delete(const struct batch_item *it)
 {
 	bool is_absent = it->read_index != 0 ? it->read_absent : it->is_delete;
+	bool waits_for_target = it->listed == LISTED_QUARANTINED &&
+				it->cause != STATE_CAUSE_SOURCE_HIDDEN;
 
-	return it->step == ITEM_DONE && it->listed == LISTED_QUARANTINED &&
-	       is_absent && is_allowed(it->why) && row_is_ours(&it->row);
+	return it->step == ITEM_DONE && waits_for_target && is_absent &&
+	       is_allowed(it->why) && row_is_ours(&it->row);
 }
 
 void unchecked_recall(const struct route_env *env, struct batch *b,
@@ -61,6 +63,16 @@ void unchecked_recall(const struct route_env *env, struct batch *b,
 	}
 }
 
+static uint64_t newest_index(const struct unchecked_key *entry)
+{
+	uint64_t index = 0;
+
+	for (size_t i = 0; i < entry->n; i++) {
+		index = KV_MAX(index, entry->intents[i].source_index);
+	}
+	return index;
+}
+
 void unchecked_note_delete(const struct route_env *env, struct batch *b,
 			   struct batch_item *it)
 {
@@ -71,6 +83,9 @@ void unchecked_note_delete(const struct route_env *env, struct batch *b,
 	}
 	entry = find(env, it->key);
 	if (entry != NULL && is_allowed(entry->why)) {
+		/* A newer row would mean that the saved intent is over. */
+		it->row.source_index =
+		    KV_MIN(it->row.source_index, newest_index(entry));
 		tries_leave_unchecked(it, TRIES_RECALLED);
 		return;
 	}

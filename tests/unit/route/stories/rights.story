@@ -203,6 +203,14 @@ delete_behind_acl $style; repeat $compares compare
 repeat $restarts crash; repeat $restarts start
 wait 1m; target show; expect_deleted
 
+define heartbeat
+source put /open 2; wait 30s
+
+== nor do they after many refused retries
+vary restarts 0..1; delete_behind_acl 0; target set lets_read 1
+repeat 20 heartbeat; repeat $restarts crash; repeat $restarts start
+wait 1m; target show; expect_deleted
+
 == their retries do not fill the state
 delete_behind_acl 0; wait 2m; let before = state.intents; wait 30m
 expect state.intents = $before
