@@ -472,9 +472,9 @@ static struct reconcile_out decide_extra(const struct reconcile_in *in)
 	bool ours = is_ours(in);
 
 	if (in->target.unreadable) {
-		/* No row says that it is ours: see is_target_unknown(). Without
-		 * an index, it may not even exist. */
-		return in->target.index == 0
+		/* No row says that it is ours: see is_target_unknown(). If only
+		 * its name was refused, it may not even exist. */
+		return in->is_read_by_name && in->target.index == 0
 			   ? decide_absent(in)
 			   : verdict(RECONCILE_FOREIGN, STATE_ROW_NONE);
 	}

@@ -122,6 +122,7 @@ struct reconcile_in {
 	/* The answer to one of the intended writes was lost, so it may have
 	 * been carried out. */
 	bool maybe_done;
+	bool is_read_by_name; /* else the sides are from listings */
 	/* The row's index proves nothing if the source is doubted or replaced,
 	 * and its version if the target is replaced. Its hash always counts. */
 	enum history source_history;

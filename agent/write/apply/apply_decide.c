@@ -520,6 +520,7 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	unchecked_recall(env, a->batch, it);
 	decide_input(env, &read, &in);
 	in.target.released = named_is_released(&a->read[APPLY_TARGET], it->key);
+	in.is_read_by_name = true;
 	in.intents = it->tries.intents;
 	in.n_intents = it->tries.n_intents;
 	in.maybe_done = it->tries.earlier != WRITES_ANSWERED;

@@ -131,8 +131,8 @@ run_expecting "and what comes behind" 0 store put "sqlite:$T/shut.db" /next 1
 await 30 "$KVMIRROR" store exists "$B/shut" /next
 equal "left alone" theirs "$(zk_do b m:mpw <<<'get /shut/k')"
 proc_stop shut || fail "sync --follow: SIGTERM ended with $?"
-run_expecting "listed" 0 status --state "$T/shut.state" --list foreign
-out_is "listed" /k
+run_expecting "listed" 0 status --state "$T/shut.state" --list quarantine
+check "the reason" grep '^/k[[:space:]].*does not let it be read' out
 
 # ---- ephemerals ----------------------------------------------------------------
 note "ephemerals, as plain keys that go with them"

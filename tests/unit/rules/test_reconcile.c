@@ -1214,7 +1214,8 @@ static void test_unreadable_stays(void **state)
 	}
 }
 
-/* Consul refuses to read a name whether or not it has the key. */
+/* Consul refuses to read a name whether or not it has the key. A key that it
+ * lists does exist. */
 static void test_refused_name_is_not_foreign(void **state)
 {
 	struct reconcile_in in = {
@@ -1222,6 +1223,8 @@ static void test_refused_name_is_not_foreign(void **state)
 	    .target = {.present = true, .unreadable = true}};
 
 	(void)state;
+	assert_int_equal(reconcile(&in).verdict, RECONCILE_FOREIGN);
+	in.is_read_by_name = true;
 	assert_int_equal(reconcile(&in).verdict, RECONCILE_NOTHING);
 }
 
