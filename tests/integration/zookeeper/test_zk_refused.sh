@@ -53,7 +53,8 @@ for i in $(seq 10 24); do echo "put /app/a/$i y"; done | zk_do a
 await 30 is_refused /a/24
 zk_do b joe:pw <<<"openup /copy/c/1"
 await 90 joe_reads_copy /c/1 y
-is_refused /a/2 >/dev/null || fail "a quota is no quota any more"
+# That success starts a comparison, which empties the list and fills it again.
+await 30 is_refused /a/2
 
 note "the other one ends"
 zk_do b <<<"delall /zookeeper/quota/copy"
