@@ -102,6 +102,19 @@ int state_quarantine_page(struct state *st, int64_t route, struct slice after,
 			(void **)rows, n, err);
 }
 
+int state_quarantine_by_reason(struct state *st, int64_t route,
+			       const char *reason, struct arena *arena,
+			       struct state_quarantined **rows, size_t *n,
+			       struct kv_err *err)
+{
+	struct sql q = sql_open(st, SQL_QUARANTINE_BY_REASON);
+
+	sql_int(&q, route);
+	sql_text(&q, reason);
+	return sql_rows(&q, arena, sizeof **rows, read_quarantined,
+			(void **)rows, n, err);
+}
+
 int state_foreign_page(struct state *st, int64_t route, struct slice after,
 		       size_t limit, struct arena *arena, struct slice **keys,
 		       size_t *n, struct kv_err *err)

@@ -24,7 +24,7 @@ enum state_cause {
 	STATE_CAUSE_UNFIT = 0,	       /* its name or its size */
 	STATE_CAUSE_SOURCE_HIDDEN = 1, /* the source does not let it be read */
 	STATE_CAUSE_TARGET_HIDDEN = 2,
-	STATE_CAUSE_NO_ROOM = 3,  /* at the target */
+	STATE_CAUSE_NO_ROOM = 3,  /* at the target; or it is contested there */
 	STATE_CAUSE_NO_RIGHT = 4, /* to write it at the target */
 	STATE_CAUSE_UNSAVED = 5,  /* the target's value cannot be saved */
 	STATE_CAUSES
@@ -105,6 +105,11 @@ int state_quarantine_page(struct state *st, int64_t route, struct slice after,
 			  size_t limit, struct arena *arena,
 			  struct state_quarantined **rows, size_t *n,
 			  struct kv_err *err) KV_MUSTCHECK;
+/* All entries with that reason. It passes over the whole list. */
+int state_quarantine_by_reason(struct state *st, int64_t route,
+			       const char *reason, struct arena *arena,
+			       struct state_quarantined **rows, size_t *n,
+			       struct kv_err *err) KV_MUSTCHECK;
 /* Is the source's key quarantined? */
 int state_quarantine_has(struct state *st, int64_t route, struct slice key,
 			 bool *has, struct kv_err *err) KV_MUSTCHECK;

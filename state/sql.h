@@ -235,6 +235,9 @@
 	  "FROM "                                                              \
 	  "quarantine"                                                         \
 	  " WHERE route = ? AND key > ? ORDER BY key LIMIT ?")                 \
+	X(QUARANTINE_BY_REASON,                                                \
+	  "SELECT key, reason, source_index, wall_ms, stale, class, cause"     \
+	  " FROM quarantine WHERE route = ? AND reason = ? ORDER BY key")      \
 	X(QUARANTINE_GET, "SELECT key, reason, source_index, wall_ms, stale, " \
 			  "class, cause FROM quarantine"                       \
 			  " WHERE route = ? AND key = ?")                      \

@@ -28,6 +28,7 @@
 #define KV_ENV_H
 
 #include "agent/context/budget.h"
+#include "agent/context/contested.h"
 #include "agent/context/counts.h"
 #include "agent/context/key_table.h"
 #include "agent/context/lease_warning.h"
@@ -363,8 +364,9 @@ struct route_env {
 	struct env_log logged;
 	/* How many entries the lists of the state have. Owner: env_lists.c. */
 	struct state_list_counts lists;
-	struct revived revived;	  /* owner: revived.c */
-	struct revealed revealed; /* owner: revealed.c */
+	struct contested contested; /* owner: contested.c */
+	struct revived revived;	    /* owner: revived.c */
+	struct revealed revealed;   /* owner: revealed.c */
 	/* Keys whose delete the watch may never report. Owner:
 	 * unreported_deletes.c. */
 	struct unreported_deletes unreported;
@@ -383,7 +385,8 @@ struct route_env {
 
 /* ---- the lists (env_lists.c) -------------------------------------------- */
 
-/* A reconcile has emptied the lists of quarantined, foreign and held keys. */
+/* A reconcile has emptied the lists of quarantined, foreign and held keys. Only
+ * the contested keys are left. */
 void env_lists_emptied(struct route_env *env);
 /* Take over counts that were read from the state: all of them, those of the
  * held deletes, or the keys of the ledger. */

@@ -32,10 +32,19 @@ void env_lists_emptied(struct route_env *env)
 	struct state_list_counts *lists = &env->lists;
 
 	revived_note_foreign(env);
-	lists->quarantine = 0;
+	lists->quarantine = env->contested.keys.n;
 	memset(lists->classes, 0, sizeof lists->classes);
+	lists->classes[STATE_CLASS_OTHER] = lists->quarantine;
 	lists->foreign = 0;
 	lists->held = 0;
+}
+
+/* It counts as lag at once, not only when the batch is saved. */
+static void note_lack_of_room(struct route_env *env)
+{
+	if (lists_lack_room(&env->lists, env->contested.keys.n) == 0) {
+		env->lists.classes[STATE_CLASS_OTHER]++;
+	}
 }
 
 /* While the target has no room, often every put is refused: only some are
@@ -44,14 +53,14 @@ void env_count_no_room(struct route_env *env, int status, const char *what,
 		       const char *why)
 {
 	uint64_t n = env_log_due(env, &env->logged.no_room, 1);
-	uint64_t *waiting = &env->lists.classes[STATE_CLASS_OTHER];
 	struct kv_err err = {.status = status};
 
 	env->counts.no_room++;
 	blame_store(&err, COUNT_TARGET);
 	count_error(&env->counts, &err, sched_wall(env->sched));
-	/* It counts as lag at once, not only when the batch is saved. */
-	*waiting = KV_MAX(*waiting, status == KV_NO_SPACE ? 1U : 0U);
+	if (status == KV_NO_SPACE) {
+		note_lack_of_room(env);
+	}
 	if (n > 0) {
 		LOG_WARN(what, LOG_S("route", env->conf->name),
 			 LOG_S("side", "target"), LOG_U("puts", n),
@@ -72,12 +81,11 @@ void env_count_unsaved(struct route_env *env, const char *why,
 		       struct kv_err *reason)
 {
 	uint64_t n = env_log_due(env, &env->logged.no_room, 1);
-	uint64_t *waiting = &env->lists.classes[STATE_CLASS_OTHER];
 
 	env_explain_unsaved(why, reason);
 	env->counts.no_room++;
 	count_error(&env->counts, reason, sched_wall(env->sched));
-	*waiting = KV_MAX(*waiting, 1U);
+	note_lack_of_room(env);
 	if (n > 0) {
 		LOG_WARN("keys are not written",
 			 LOG_S("route", env->conf->name), LOG_U("keys", n),

@@ -70,7 +70,8 @@ enum cutover_result cutover_check_catch_up(struct cutover *c)
 	uint64_t limit_ms = KV_MAX(c->st.order.timeout_ms, CATCH_UP_MS);
 
 	if (c->index.is_known &&
-	    route_has_passed(c->live->route, c->st.index)) {
+	    route_has_passed(c->live->route, c->st.index) &&
+	    route_has_tried_contested(c->live->route, c->stage_ms)) {
 		return CUTOVER_PROCEED;
 	}
 	if (cutover_now(c) - c->stage_ms >= limit_ms) {
@@ -217,7 +218,9 @@ static enum cutover_result await_target(struct cutover *c)
 		return cutover_abort(c, CUTOVER_FAILED,
 				     "the source does not answer");
 	}
-	if (has_everything(c)) {
+	/* The client that contested a key may have stopped with the writers. */
+	if (route_has_tried_contested(c->live->route, c->quiet.heard_ms) &&
+	    has_everything(c)) {
 		return CUTOVER_PROCEED;
 	}
 	if (cutover_is_late(c)) {

@@ -3,6 +3,7 @@
  */
 #include <time.h>
 
+#include "agent/context/contested.h"
 #include "agent/report/advice.h"
 #include "agent/report/report_int.h"
 #include "agent/route/fingerprint.h"
@@ -295,6 +296,7 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	struct route_status *st = &s.route;
 	char *source, *target;
 	bool standby = f->view != NULL;
+	size_t n_contested = 0;
 	int status = KV_OK;
 
 	*out = NULL;
@@ -311,6 +313,10 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	}
 	if (status == KV_OK && r->route != 0) {
 		status = load_lists(f, r, &counts, &st->verify, err);
+	}
+	if (status == KV_OK) {
+		status = contested_count(f->state, r->route, &counts,
+					 &n_contested, err);
 	}
 	if (status == KV_OK) {
 		status = left_out_load(f->state, r->name, &st->left_out,
@@ -335,7 +341,7 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	st->conflicts_open = counts.yielded;
 	st->overridden = counts.overridden;
 	st->left_alone = counts.left;
-	st->refused = counts.classes[STATE_CLASS_OTHER];
+	st->refused = lists_lack_room(&counts, n_contested);
 	s.source = source;
 	s.target = target;
 	s.stores = stores_of(f, &s, stores);

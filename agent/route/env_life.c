@@ -64,6 +64,7 @@ void env_clear(struct route_env *env)
 	key_table_clear(&env->watch.numbers);
 	key_table_clear(&env->open.overtaken);
 	key_table_clear(&env->revived.deleted.keys);
+	contested_clear(&env->contested);
 	revealed_clear(&env->revealed);
 	recent_writes_reset(&env->history.recent);
 }

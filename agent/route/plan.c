@@ -268,7 +268,8 @@ static void read_source(struct plan *p)
 /* ---- puts that were refused before ---- */
 
 /* Has the target refused this very value before? A key that is listed because
- * the source did not let it be read does not count: it was read just now. */
+ * the source did not let it be read does not count: it was read just now. Nor
+ * does a contested key, which the target has not refused. */
 static bool is_refused(const struct plan *p, const struct plan_line *line,
 		       const struct state_quarantined *row)
 {
@@ -281,7 +282,8 @@ static bool is_refused(const struct plan *p, const struct plan_line *line,
 		return false;
 	}
 	return row->source_index == line->index &&
-	       row->cause != STATE_CAUSE_SOURCE_HIDDEN;
+	       row->cause != STATE_CAUSE_SOURCE_HIDDEN &&
+	       !contested_is_reason(row->reason);
 }
 
 /* Turns puts that the target has refused before into quarantined keys. Runs on

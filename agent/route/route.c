@@ -294,6 +294,7 @@ static void init_upkeep(struct route *r)
 	r->prefix.u = u;
 	r->incidents.u = u;
 	r->room.u = u;
+	r->contest.u = u;
 	r->stall = (struct stall){.u = u,
 				  .raising = &r->counters.req,
 				  .backup = &r->files.backup,
@@ -380,6 +381,11 @@ void route_go_on(struct route *r)
 	}
 }
 
+bool route_has_tried_contested(struct route *r, uint64_t since_ms)
+{
+	return contest_has_tried(&r->contest, since_ms);
+}
+
 bool route_has_as_of(struct route *r, uint64_t when_ms)
 {
 	/* All ask their store, so that the questions overlap. */
@@ -387,8 +393,9 @@ bool route_has_as_of(struct route *r, uint64_t when_ms)
 	bool is_intact = target_watch_has_checked(&r->target, when_ms) &&
 			 !reverse_doubts_target(&r->env);
 	bool is_saved = backup_has_as_of(&r->files.backup, when_ms);
+	bool has_tried = route_has_tried_contested(r, when_ms);
 
-	return has_caught_up && is_intact && is_saved &&
+	return has_caught_up && is_intact && is_saved && has_tried &&
 	       !route_looks_for_hidden(r);
 }
 

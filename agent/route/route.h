@@ -419,6 +419,9 @@ bool route_has_passed(const struct route *r, uint64_t index);
 /* A write whose answer was lost, in this run or the last, may land until the
  * target's server has given it up. Is there one? */
 bool route_write_may_land(const struct route *r);
+/* Has each contested key been tried since that time of sched_now()? If not,
+ * they are tried at once: call again soon. */
+bool route_has_tried_contested(struct route *r, uint64_t since_ms);
 /* Has the route handled all that the source had at that time of sched_now()? If
  * that is not known yet, this asks the source, and checks that the target was
  * not replaced: call again soon. */

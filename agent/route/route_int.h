@@ -36,9 +36,10 @@
 #include "agent/upkeep/mark_watch.h"
 #include "agent/upkeep/prefix.h"
 #include "agent/upkeep/progress.h"
+#include "agent/upkeep/retry/contest.h"
+#include "agent/upkeep/retry/room.h"
 #include "agent/upkeep/rights/audit.h"
 #include "agent/upkeep/rights/hidden.h"
-#include "agent/upkeep/room.h"
 #include "agent/upkeep/stall.h"
 #include "agent/upkeep/target.h"
 #include "agent/upkeep/vacated.h"
@@ -101,6 +102,8 @@ struct route_load {
 	struct state_intent *theirs; /* the same of the reverse route */
 	size_t n_theirs;
 	struct state_list_counts counts;
+	struct state_quarantined *contested;
+	size_t n_contested;
 	struct state_lease lease;
 	struct state_details details; /* only if there is a lease */
 	struct state_live before;     /* the status that the last agent saved */
@@ -282,6 +285,7 @@ struct route {
 	struct prefix_watch prefix;
 	struct incidents incidents;
 	struct room room;
+	struct contest contest;
 	struct stall stall;
 	struct target_watch target;
 	struct vacated vacated;

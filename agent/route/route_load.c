@@ -5,6 +5,7 @@
 #include "agent/route/env_life.h"
 #include "agent/route/fingerprint.h"
 #include "agent/route/route_int.h"
+#include "agent/rules/filter.h"
 #include "agent/rules/identity/identity.h"
 #include "agent/write/history.h"
 #include "agent/write/reverse.h"
@@ -399,6 +400,11 @@ static void load_work(void *ctx)
 		l->err.status =
 		    state_details(st, l->route, &l->details, &l->err);
 	}
+	if (l->err.status == KV_OK && r->p.follow) {
+		l->err.status =
+		    contested_load(st, l->route, &l->counts, &l->arena,
+				   &l->contested, &l->n_contested, &l->err);
+	}
 	if (l->err.status == KV_OK) {
 		l->err.status = verifier_load(&r->verify, l->route, &l->err);
 	}
@@ -435,9 +441,24 @@ static void compare_moved_stores(struct route *r, struct route_load *l)
 	memset(l->may_be_snapshot, 0, sizeof l->may_be_snapshot);
 }
 
+/* The filters may leave some of them out by now. */
+static void take_contested(struct route *r, struct route_load *l)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < l->n_contested; i++) {
+		if (filter_pass(r->p.conf, l->contested[i].key)) {
+			l->contested[n++] = l->contested[i];
+		}
+	}
+	l->n_contested = n;
+	contested_reset(&r->env.contested, l->contested, n);
+}
+
 static void take_over(struct route *r, struct route_load *l)
 {
 	env_loaded(&r->env, &l->cp, &l->counts);
+	take_contested(r, l);
 	for (size_t i = 0; i < l->n_absent; i++) {
 		shared_note_route(&r->env, l->absent[i].name,
 				  l->absent[i].route);

@@ -76,6 +76,11 @@ static void prepare_work(void *ctx)
 				 .clear_quarantine = true,
 				 .checkpoint = &r->scan.cp};
 
+	/* Contested keys stay listed. In a pair, the other route has left their
+	 * changes to this one, and the scan may find nothing to do about them.
+	 */
+	c.quarantine = l->contested;
+	c.n_quarantine = l->n_contested;
 	/* Tombstones have indexes of the source. */
 	c.purge_tombstones =
 	    r->scan.source_history != HISTORY_SAME ? INT64_MAX : 0;

@@ -139,6 +139,7 @@ void route_begin_follow(struct route *r)
 	counters_keep(&r->counters);
 	backup_follow(&r->files.backup);
 	room_follow(&r->room, r->previous == STAGE_FINISH);
+	contest_follow(&r->contest);
 	hidden_follow(&r->hidden, r->previous == STAGE_FINISH);
 	auditor_follow(&r->auditor, last_listing(r));
 	target_watch_follow(&r->target);

@@ -335,6 +335,7 @@ void route_step(struct route *r)
 	backup_step(&r->files.backup);
 	vacated_maybe_check(&r->vacated);
 	room_step(&r->room);
+	contest_step(&r->contest);
 	hidden_step(&r->hidden);
 	auditor_step(&r->auditor);
 	if (rests_in_hold(r)) {

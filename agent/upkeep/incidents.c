@@ -58,10 +58,12 @@ bool incidents_is_denied(const struct incidents *c)
 
 uint64_t incidents_refused(const struct incidents *c)
 {
-	const uint64_t *n = c->u->env->lists.classes;
-	uint64_t now = n[STATE_CLASS_OTHER] + /* no room */
-		       (incidents_is_denied(c) ? n[STATE_CLASS_DENIED] : 0);
+	const struct route_env *env = c->u->env;
+	uint64_t now = lists_lack_room(&env->lists, env->contested.keys.n);
 
+	if (incidents_is_denied(c)) {
+		now += env->lists.classes[STATE_CLASS_DENIED];
+	}
 	/* A reconcile empties the quarantine before it tries the keys. */
 	return c->u->mode == UPKEEP_FOLLOWS || !c->u->env->follows
 		   ? now

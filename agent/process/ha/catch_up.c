@@ -47,6 +47,7 @@ struct catch_up {
 	struct arena arena;
 	struct state_summary *saved; /* in the arena, or NULL */
 	struct state_list_counts lists;
+	size_t n_contested;
 	struct slice *deleted; /* keys of the target, in next.batch */
 	size_t n_deleted;
 	bool is_last_batch;
@@ -460,7 +461,7 @@ static const char *find_obstacle(const struct catch_up *c)
 	if (s->live.held[0] != '\0' && s->held == 0) {
 		return s->live.held; /* a conflict has stopped it */
 	}
-	return c->lists.classes[STATE_CLASS_OTHER] > 0
+	return lists_lack_room(&c->lists, c->n_contested) > 0
 		   ? "the target has no room for new values"
 		   : NULL;
 }
@@ -474,6 +475,11 @@ static void saved_work(void *ctx)
 	if (c->err.status == KV_OK && c->saved != NULL) {
 		c->err.status = state_count_lists(c->env.state, c->saved->route,
 						  &c->lists, &c->err);
+	}
+	if (c->err.status == KV_OK && c->saved != NULL) {
+		c->err.status =
+		    contested_count(c->env.state, c->saved->route, &c->lists,
+				    &c->n_contested, &c->err);
 	}
 	if (c->err.status == KV_OK && c->saved != NULL) {
 		int64_t *ids;

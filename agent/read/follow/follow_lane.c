@@ -134,6 +134,27 @@ static struct batch *next_batch(struct follow *f)
 	return b;
 }
 
+static uint64_t first_born_ms(const struct list *batches)
+{
+	return kv_container_of(batches->next, struct batch, link)->born_ms;
+}
+
+/* Another route may hand keys over without a break, so rereads must not always
+ * go first. */
+static struct batch *next_by_age(struct follow *f)
+{
+	const struct list *rereads = &f->env->rereads;
+	struct batch *b;
+
+	if (!list_empty(rereads) && !list_empty(&f->sealed) &&
+	    first_born_ms(&f->sealed) < first_born_ms(rereads)) {
+		b = next_batch(f);
+		return b != NULL ? b : next_reread(f);
+	}
+	b = next_reread(f);
+	return b != NULL ? b : next_batch(f);
+}
+
 /* The batch that would start next, sealed or not; or NULL. */
 static const struct batch *peek_batch(const struct follow *f)
 {
@@ -161,10 +182,7 @@ void follow_maybe_write(struct follow *f)
 		(void)follow_open_batch(f);
 		follow_seal(f);
 	}
-	b = next_reread(f);
-	if (b == NULL) {
-		b = next_batch(f);
-	}
+	b = next_by_age(f);
 	if (b != NULL) {
 		f->n_busy++;
 		f->started_ms = sched_now(f->env->sched);

@@ -27,7 +27,8 @@
  * A key that has to WAIT does not hold up its batch: the park, another apply of
  * the route, takes the key over, and the rest of the batch is saved.
  *
- * A failed guard takes out its own key only; the others go on. When a store or
+ * A failed guard takes out its own key only; the others go on. If it keeps
+ * failing, the key is quarantined (agent/context/contested.h). When a store or
  * the state fails in a way that may pass, the apply keeps what it has done,
  * calls `trouble` and stops until apply_retry().
  */

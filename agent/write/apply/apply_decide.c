@@ -52,15 +52,6 @@ static bool is_ours(const struct route_env *env, const struct batch_item *it,
 	return ours;
 }
 
-/* Takes the target's version out of the ledger's row. Both stores are then read
- * before the key is written again. */
-static void forget_version(struct batch_item *it)
-{
-	it->row.version_a = 0;
-	it->row.version_b = 0;
-	it->has_row = true;
-}
-
 /* The source lacks the key, but the target keeps it for the time being. If the
  * value is ours, the ledger's row is brought up to date. */
 static void keep_for_now(const struct apply *a, struct batch_item *it,
@@ -80,7 +71,8 @@ static void keep_for_now(const struct apply *a, struct batch_item *it,
 				       : STATE_ROW_OWNED,
 				   index, target);
 	} else if (env_has_new_target(a->env) && row_is_ours(&it->row)) {
-		forget_version(it); /* it would prove the same restore again */
+		/* It would prove the same restore again. */
+		batch_item_forget_version(it);
 	}
 	it->hold = HOLD_KEEP;
 	it->conflict = false;
@@ -304,14 +296,14 @@ static void set_nothing(struct apply *a, struct batch_item *it,
 			/* Nor may the restored value pass for a user's change.
 			 * Without a hash, both sides count as changed. */
 			it->row.hash = (struct kv_hash){0};
-			forget_version(it);
+			batch_item_forget_version(it);
 		}
 	}
 	if (out->hand_over && env_has_new_target(env) &&
 	    row_is_ours(&it->row) && !state_row_is_revived(&it->row)) {
 		/* So would the version that the target had before it went back.
 		 * The reverse route may be in doubt for hours. */
-		forget_version(it);
+		batch_item_forget_version(it);
 	}
 	if (out->waits) {
 		set_waiting(it, in);
@@ -558,7 +550,9 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	row = it->row;
 	in.row = &row;
 	reconcile_keep_index(&in);
-	note_sign(env, it->key, &in, target);
+	if (!contested_has(&env->contested, it->source_key)) {
+		note_sign(env, it->key, &in, target);
+	}
 	apply_verdict(a, it, &in, source);
 	apply_shared_decided(it);
 	tries_judge_delete(env, it, &row, &in.target);

@@ -42,6 +42,17 @@ static struct slice logged_as(const struct route_env *env,
 	return names_file ? slice_str("") : q->key;
 }
 
+/* Is the entry worth a line in the log? Keys that wait for room have been
+ * counted there already. */
+static bool is_news(struct route_env *env, const struct state_quarantined *q)
+{
+	if (contested_is_reason(q->reason)) {
+		return !contested_has(&env->contested, q->key);
+	}
+	return !env_is_no_room(q->cause) &&
+	       env_quarantine_is_new(env, logged_as(env, q), q->reason);
+}
+
 static void fill_quarantined(struct route_env *env, const struct batch_item *it,
 			     struct state_quarantined *q)
 {
@@ -58,8 +69,7 @@ static void fill_quarantined(struct route_env *env, const struct batch_item *it,
 	if (env->logged.not_copied != NULL) {
 		env->logged.not_copied(env, q->key, false, q->reason);
 	}
-	if (!env_is_no_room(q->cause) &&
-	    env_quarantine_is_new(env, logged_as(env, q), q->reason)) {
+	if (is_news(env, q)) {
 		LOG_TOPIC(TOPIC_QUARANTINE, LOG_LEVEL_WARN, "quarantined",
 			  LOG_S("route", env->conf->name), LOG_B("key", q->key),
 			  LOG_S("reason", q->reason));
@@ -189,6 +199,18 @@ static bool ends_quarantine(const struct batch_item *it)
 	       it->hold != HOLD_KEEP;
 }
 
+static bool ends_contest(const struct route_env *env,
+			 const struct batch_item *it)
+{
+	if (!contested_has(&env->contested, it->source_key)) {
+		return false;
+	}
+	if (it->listed == LISTED_QUARANTINED) {
+		return !contested_is_reason(it->refused);
+	}
+	return ends_quarantine(it);
+}
+
 /* Adds to the commit all that an item which is done has to save. */
 void gather_item(struct apply *a, struct batch_item *it, struct gather *g,
 		 struct state_commit *c)
@@ -218,6 +240,9 @@ void gather_item(struct apply *a, struct batch_item *it, struct gather *g,
 		fill_quarantined(env, it, &g->quarantine[c->n_quarantine++]);
 	} else if (env->lists.quarantine > 0 && ends_quarantine(it)) {
 		g->unquarantine[c->n_unquarantine++] = it->source_key;
+	}
+	if (env->pair.active && ends_contest(env, it)) {
+		it->leave = true; /* the target's value may win after all */
 	}
 	if (it->listed == LISTED_FOREIGN) {
 		g->foreign[c->n_foreign++] = it->key;

@@ -182,6 +182,15 @@ static bool lacks_version(const struct state_row *row)
 	return row_is_ours(row) && row->version_a == 0 && row->version_b == 0;
 }
 
+/* A heartbeat may run at both stores. Its puts are left to the retries, which
+ * read the newest value. */
+static bool joins_contest(const struct route_env *env,
+			  const struct batch_item *it)
+{
+	return !it->is_delete && it->tries.n_intents == 0 &&
+	       contested_has(&env->contested, it->source_key);
+}
+
 /* Decides a change from the source's stream by the ledger's row. */
 static void decide_by_row(struct apply *a, struct batch_item *it)
 {
@@ -202,6 +211,10 @@ static void decide_by_row(struct apply *a, struct batch_item *it)
 		 * its guard fails then. */
 		it->step = ITEM_READ;
 	} else if (it->refused != NULL) {
+		apply_quarantine_by_row(it);
+	} else if (joins_contest(env, it)) {
+		it->refused = CONTESTED_REASON;
+		it->cause = STATE_CAUSE_NO_ROOM;
 		apply_quarantine_by_row(it);
 	} else if (row->kind == STATE_ROW_YIELDED ||
 		   row->kind == STATE_ROW_LEFT || env_doubts_source(env) ||

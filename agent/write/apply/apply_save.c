@@ -157,6 +157,7 @@ static void note_saved(struct apply *a)
 
 	position_saved(env, s->cp.index);
 	env_take_counts(env, &s->counts);
+	contested_note_saved(&env->contested, &s->commit);
 	env_open_intents_drop(env, s->commit.close_intents, s->n_older);
 	/* Only now is it noted how long the batch's intents stay open.
 	 * Otherwise another batch could end them too early, and after a crash
@@ -389,6 +390,17 @@ static void gather_intents(struct apply *a, struct state_commit *c,
 	a->save->open_until_ms = until <= now ? 0 : until;
 }
 
+static bool is_for_reverse(const struct apply *a, const struct batch_item *it)
+{
+	const struct route_env *reverse = a->env->pair.reverse;
+
+	if (reverse != NULL && contested_has(&reverse->contested, it->key)) {
+		return false; /* it retries the key in any case */
+	}
+	return it->step == ITEM_DONE &&
+	       (it->leave || reverse_must_reread(a, it));
+}
+
 /* Gathers the keys that the reverse route has to read: once for the state, and
  * once as a batch for the reverse route. */
 static void gather_rereads(struct apply *a, struct slice *rereads)
@@ -399,8 +411,7 @@ static void gather_rereads(struct apply *a, struct slice *rereads)
 	for (size_t i = 0; i < b->n; i++) {
 		struct batch_item *it = &b->items[i];
 
-		if (it->step != ITEM_DONE || s->commit.reverse == 0 ||
-		    (!it->leave && !reverse_must_reread(a, it))) {
+		if (s->commit.reverse == 0 || !is_for_reverse(a, it)) {
 			continue;
 		}
 		if (s->rereads == NULL) {

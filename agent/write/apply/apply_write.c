@@ -5,7 +5,7 @@
  *   ready items --> budgets (max_writes, max_bytes) --> store_write
  *      |--> done: a row for the ledger
  *      |--> guard failed, or no answer: READ
- *      `--> refused for good: quarantine
+ *      `--> refused, or the guard keeps failing: quarantine
  */
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/open_writes.h"
@@ -89,7 +89,7 @@ static void op_done(struct apply *a, struct batch_item *it,
 
 /* The target has refused a newer value, and keeps what it has. If that is ours,
  * its row is marked as STALE. */
-static void keep_stale(struct batch_item *it)
+static void keep_stale(const struct route_env *env, struct batch_item *it)
 {
 	const struct reconcile_side *target = &it->conflict_target;
 	bool unheard = false; /* is it ours although the answer was lost? */
@@ -111,6 +111,10 @@ static void keep_stale(struct batch_item *it)
 		it->target_index = target->index;
 	} else if (row_is_ours(&it->row)) {
 		batch_item_set_stale(it);
+		if (env_has_new_target(env)) {
+			/* It would prove the same restore again. */
+			batch_item_forget_version(it);
+		}
 	}
 }
 
@@ -128,7 +132,7 @@ void apply_refuse(struct apply *a, struct batch_item *it,
 	    arena_memdup(&a->batch->arena, reason, strlen(reason) + 1);
 	it->cause = cause;
 	it->listed = LISTED_QUARANTINED;
-	keep_stale(it);
+	keep_stale(a->env, it);
 	batch_item_done(it);
 }
 
@@ -190,6 +194,10 @@ static bool op_result(struct apply *a, struct batch_item *it,
 		 * it: check that too. */
 		ends_question(a->env->marks, a->env->pos.cp.source_index);
 		apply_read_instead(a, it);
+		if (tries_note_lost_race(a->env, it)) {
+			apply_refuse(a, it, STATE_CAUSE_NO_ROOM,
+				     CONTESTED_REASON);
+		}
 		return true;
 	case KV_TOO_LARGE:
 	case KV_INVALID_KEY:

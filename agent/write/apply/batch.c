@@ -191,6 +191,13 @@ void batch_item_set_stale(struct batch_item *it)
 	it->row.source_index = it->source_index;
 }
 
+void batch_item_forget_version(struct batch_item *it)
+{
+	it->row.version_a = 0;
+	it->row.version_b = 0;
+	it->has_row = true;
+}
+
 void batch_item_done(struct batch_item *it)
 {
 	it->step = ITEM_DONE;

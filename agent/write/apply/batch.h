@@ -259,6 +259,9 @@ void batch_item_set_row(struct batch_item *it, enum state_row_kind kind,
 /* The target keeps our older value: the ledger's row is saved as STALE, with
  * the index of the item's change. */
 void batch_item_set_stale(struct batch_item *it);
+/* Takes the target's version out of the ledger's row. Both stores are then read
+ * before the key is written again. */
+void batch_item_forget_version(struct batch_item *it);
 
 /* The item needs no more steps. Afterwards no earlier write of its key counts
  * as open. Does not touch its row. */

@@ -6,6 +6,10 @@
 #include "agent/write/apply/open_writes.h"
 #include "store/base/log.h"
 
+/* An ordinary conflict fails the guard once. Each further attempt delays the
+ * other keys by about three round trips. */
+#define LOST_RACES_MAX 4
+
 /* Is the item a put that is guarded by the key's absence? */
 static bool is_absent_put(const struct batch_item *it)
 {
@@ -135,6 +139,13 @@ void tries_forget_intents(struct batch_item *it)
 void tries_note_done(struct batch_item *it)
 {
 	it->tries.undone_from = 0;
+}
+
+bool tries_note_lost_race(const struct route_env *env, struct batch_item *it)
+{
+	it->tries.lost_races++;
+	return it->tries.lost_races >= LOST_RACES_MAX ||
+	       contested_has(&env->contested, it->source_key);
 }
 
 void tries_note_unanswered(struct batch_item *it, bool settled)

@@ -47,6 +47,8 @@ struct tries {
 	 * known when READ began; 0: there is none. */
 	uint64_t open_put_until_ms;
 
+	unsigned lost_races; /* how often the guard has failed */
+
 	/* ---- was our delete carried out? See batch_item_was_deleted(). */
 	bool lost_delete; /* a delete that was sent got no answer */
 	/* After a lost delete, the last READ found the key gone. */
@@ -87,6 +89,8 @@ void tries_forget_intents(struct batch_item *it);
 
 /* The target has answered that the write is done. */
 void tries_note_done(struct batch_item *it);
+/* The guard has failed. True: the key is contested (contested.h). */
+bool tries_note_lost_race(const struct route_env *env, struct batch_item *it);
 /* The answer was lost. `settled`: the write can no longer land. */
 void tries_note_unanswered(struct batch_item *it, bool settled);
 /* No earlier write of the key can land any more. */

@@ -81,6 +81,11 @@ void unchecked_note_delete(const struct route_env *env, struct batch *b,
 	if (!is_waiting_delete(it)) {
 		return;
 	}
+	/* During a pause, the intent would stop the other route of a pair at
+	 * the client's next write. */
+	if (env->pair.active && contested_is_reason(it->refused)) {
+		return;
+	}
 	entry = find(env, it->key);
 	if (entry != NULL && is_allowed(entry->why)) {
 		/* A newer row would mean that the saved intent is over. */

@@ -7,9 +7,9 @@
  * (reread.h). If they are written, the route reconciles, which tries them all.
  * A route that resumes tries at once.
  *
- * Keys that cannot be read have retries of their own (rights/hidden.h). For
- * other quarantined keys, and for yielded ones, the route reconciles after an
- * hour. That time doubles while such keys remain. */
+ * Unreadable and contested keys have retries of their own (rights/hidden.h,
+ * contest.h). For other quarantined keys, and for yielded ones, the route
+ * reconciles after an hour. That time doubles while such keys remain. */
 #ifndef KV_UPKEEP_ROOM_H
 #define KV_UPKEEP_ROOM_H
 

@@ -1,5 +1,5 @@
 /* room.c: tries keys again that a route has left out. */
-#include "agent/upkeep/room.h"
+#include "agent/upkeep/retry/room.h"
 
 #include "agent/write/reread.h"
 
@@ -27,7 +27,8 @@ static int find_keys(struct room *m, struct slice after)
 		for (size_t i = 0; rv == KV_OK && i < n && m->n < ROOM_KEYS;
 		     i++) {
 			after = rows[i].key;
-			if (env_is_no_room(rows[i].cause)) {
+			if (env_is_no_room(rows[i].cause) &&
+			    !contested_is_reason(rows[i].reason)) {
 				m->keys[m->n++] = slice_dup(&m->arena, after);
 			}
 		}
@@ -120,11 +121,13 @@ static void find(void *ctx)
 	}
 }
 
-/* Unreadable keys do not count: see rights/hidden.h. */
-static bool has_keys_left_out(const struct state_list_counts *lists)
+static bool has_keys_left_out(const struct route_env *env)
 {
-	return lists->quarantine > lists->classes[STATE_CLASS_UNREADABLE] ||
-	       lists->yielded > 0;
+	uint64_t with_own_retries =
+	    env->lists.classes[STATE_CLASS_UNREADABLE] + env->contested.keys.n;
+
+	return env->lists.quarantine > with_own_retries ||
+	       env->lists.yielded > 0;
 }
 
 static void retry_all(void *ctx)
@@ -132,8 +135,7 @@ static void retry_all(void *ctx)
 	struct room *m = ctx;
 	struct upkeep *u = m->u;
 
-	if (upkeep_may_work(u) && !u->trouble &&
-	    has_keys_left_out(&u->env->lists)) {
+	if (upkeep_may_work(u) && !u->trouble && has_keys_left_out(u->env)) {
 		m->all_delay_ms = KV_MIN(m->all_delay_ms * 2, ALL_LAST_MS);
 		upkeep_want(u)->reconcile = "retrying keys that were left out";
 	} else {
