@@ -159,6 +159,12 @@ bool reverse_doubts_target(const struct route_env *env)
 	       reverse->pos.cp.doubt.cause == STATE_DOUBT_ROLLBACK;
 }
 
+bool reverse_has_contested(const struct route_env *env, struct slice key)
+{
+	return env->pair.reverse != NULL &&
+	       contested_has(&env->pair.reverse->contested, key);
+}
+
 void reverse_hand_over(struct route_env *env, struct batch *b)
 {
 	if (env->pair.reverse == NULL) {

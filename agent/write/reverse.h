@@ -72,6 +72,9 @@ bool reverse_waits_for_paused(const struct route_env *env);
  * Nothing refills that store until a person has decided. */
 bool reverse_doubts_target(const struct route_env *env);
 
+/* Is this key of our target among the reverse route's contested keys? */
+bool reverse_has_contested(const struct route_env *env, struct slice key);
+
 /* Gives the reverse route a batch of keys to read (reread.h). Without a
  * reverse route the batch is freed: the state keeps the keys. */
 void reverse_hand_over(struct route_env *env, struct batch *b);

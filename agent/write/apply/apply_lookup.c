@@ -12,6 +12,7 @@
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/open_writes.h"
 #include "agent/write/apply/unchecked.h"
+#include "agent/write/reverse.h"
 #include "agent/write/shared.h"
 #include "agent/write/snapshot_day.h"
 #include "store/base/point.h"
@@ -191,6 +192,16 @@ static bool joins_contest(const struct route_env *env,
 	       contested_has(&env->contested, it->source_key);
 }
 
+/* In a pair: is it a put of the client that keeps the preferred store's change
+ * from being written? Its guard would fail, at the cost of several round trips.
+ * The key is handed to this route when the contest ends. */
+static bool loses_contest(const struct route_env *env,
+			  const struct batch_item *it)
+{
+	return !it->is_delete && it->tries.n_intents == 0 &&
+	       !env->pair.prefer_source && reverse_has_contested(env, it->key);
+}
+
 /* Decides a change from the source's stream by the ledger's row. */
 static void decide_by_row(struct apply *a, struct batch_item *it)
 {
@@ -216,6 +227,8 @@ static void decide_by_row(struct apply *a, struct batch_item *it)
 		it->refused = CONTESTED_REASON;
 		it->cause = STATE_CAUSE_NO_ROOM;
 		apply_quarantine_by_row(it);
+	} else if (loses_contest(env, it)) {
+		batch_item_done(it);
 	} else if (row->kind == STATE_ROW_YIELDED ||
 		   row->kind == STATE_ROW_LEFT || env_doubts_source(env) ||
 		   env_has_new_target(env)) {
