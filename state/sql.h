@@ -83,6 +83,10 @@
 	  " leased, key FROM ledger INDEXED BY ledger_leased"                  \
 	  " WHERE route = ? AND leased = 1 AND kind IN (?, 5) AND key > ?"     \
 	  " ORDER BY key LIMIT ?")                                             \
+	X(LEDGER_LEASED_OURS,                                                  \
+	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
+	  " leased, key FROM ledger INDEXED BY ledger_leased"                  \
+	  " WHERE route = ? AND leased = 1 AND kind IN (?, ?) ORDER BY key")   \
 	X(LEDGER_COUNT_LIKE,                                                   \
 	  "SELECT count(*) FROM ledger WHERE route = ? AND kind = ?"           \
 	  " AND version_a = ? AND version_b = ?")                              \

@@ -9,6 +9,7 @@
 #include "store/internal/garbled.h"
 #include "store/internal/member.h"
 #include "store/internal/rights.h"
+#include "store/internal/session_limit.h"
 #include "store/internal/unreadable.h"
 #include "store/watch/hub.h"
 
@@ -359,6 +360,11 @@ const char *store_why_unreadable(const struct store *st, struct slice key)
 unsigned store_logins(const struct store *st)
 {
 	return st->logins;
+}
+
+uint64_t store_session_limit(const struct store *st)
+{
+	return st->session_limit;
 }
 
 bool store_does_not_parse(const struct store *st, struct slice key)

@@ -81,8 +81,9 @@ struct store {
 	bool (*drops_extension)(const struct store *st, const char *name);
 	/* Only for the backends of this library; see files.h there. */
 	struct store_files *files;
-	bool is_snapshot; /* it is a view even without the option `at` */
-	uint8_t logins;	  /* see store_logins() in rights.h there */
+	bool is_snapshot;	/* it is a view even without the option `at` */
+	uint8_t logins;		/* see store_logins() in rights.h there */
+	uint32_t session_limit; /* see session_limit.h there */
 	/* NULL, or see store_is_loading() in source.h there. */
 	bool (*is_loading)(const struct store *st, unsigned *percent);
 	/* NULL, or see unreadable.h there. */

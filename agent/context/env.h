@@ -35,6 +35,7 @@
 #include "agent/context/recent_writes.h"
 #include "agent/context/revealed.h"
 #include "agent/context/revived.h"
+#include "agent/context/session.h"
 #include "agent/context/unreported_deletes.h"
 #include "agent/journal/journal.h"
 #include "agent/rules/content.h"
@@ -353,6 +354,7 @@ struct route_env {
 	struct env_history history;
 	struct env_position pos;
 	struct env_leases leases;
+	struct session session; /* see session.h for who changes it */
 	struct lease_warning lease_warning;
 	struct env_fuse fuse;
 	struct env_open open;

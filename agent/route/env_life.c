@@ -7,6 +7,7 @@
 #include "agent/write/apply/unchecked.h"
 #include "agent/write/history.h"
 #include "agent/write/replaced/replaced.h"
+#include "store/internal/session_limit.h"
 
 void env_init(struct route_env *env, uint32_t most_ops)
 {
@@ -21,6 +22,10 @@ void env_init(struct route_env *env, uint32_t most_ops)
 	list_init(&env->pair.blocked);
 	list_init(&env->rereads);
 	unreported_init(&env->unreported);
+	env->session.target = env->target;
+	if (env->conf->leases == CONF_LEASES_KEEP) {
+		env->session.limit = store_session_limit(env->target);
+	}
 }
 
 void env_loaded(struct route_env *env, const struct state_checkpoint *cp,
@@ -65,6 +70,7 @@ void env_clear(struct route_env *env)
 	key_table_clear(&env->open.overtaken);
 	key_table_clear(&env->revived.deleted.keys);
 	contested_clear(&env->contested);
+	session_clear(&env->session);
 	revealed_clear(&env->revealed);
 	recent_writes_reset(&env->history.recent);
 }

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "agent/context/session.h"
 #include "agent/route/health.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/rules/no_keys.h"
@@ -237,6 +238,8 @@ struct route_health route_health(const struct route_status *s, uint64_t now_ms)
 		     " key%s at the old store",
 		     KEYS(s->client_changes));
 	} else if (s->phase != ROUTE_STANDBY) {
+		find(&h, s->is_session_overfull, HEALTH_NEEDS_PERSON, 0,
+		     SESSION_OVERFULL);
 		find_stops(s, now_ms, &h);
 		find_abandoned_source(s, &h);
 		find_gaps(s, now_ms, &h);

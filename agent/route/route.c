@@ -286,7 +286,7 @@ static void init_upkeep(struct route *r)
 	r->hidden.filters = &r->seed.filters;
 	r->known.u = u;
 	r->lag = (struct lag){.u = u, .incidents = &r->incidents};
-	r->lease.u = u;
+	r->lease = (struct lease){.u = u, .count.u = u};
 	left_out_watch_init(&r->left_out, u);
 	r->live.u = u;
 	r->marks.u = u;

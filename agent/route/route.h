@@ -128,6 +128,7 @@ struct route_status {
 	char made_persistent_text[KV_ERR_TEXT_MAX];
 	uint64_t skipped; /* by the last scan, because of `leases: skip` */
 	struct state_dropped dropped; /* attributes that are not copied */
+	bool is_session_overfull;     /* see context/session.h */
 	const char *lease_warning;    /* or NULL */
 	struct state_replaced replaced;
 	uint64_t saved_values; /* of those, since the start */

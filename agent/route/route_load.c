@@ -501,7 +501,7 @@ static void load_done(void *ctx)
 		r->env.route = l->route;
 	}
 	r->restart.lost = KV_MAX(r->restart.lost, l->lost);
-	r->lease.saved = l->lease;
+	lease_loaded(&r->lease, &l->lease);
 	r->env.leases.keys = l->details.leased;
 	memcpy(r->sameness, l->sameness, sizeof r->sameness);
 	if (l->err.status == KV_OK) {

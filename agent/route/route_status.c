@@ -224,6 +224,7 @@ void route_status(const struct route *r, struct route_status *out)
 	out->past = store_past(r->env.source);
 	out->restored = restore_result(&r->files.restore);
 	out->dropped = r->env.pos.cp.dropped;
+	out->is_session_overfull = session_is_overfull(&r->env.session);
 	out->lease_warning = lease_warning_text(&r->env.lease_warning);
 	out->replaced = r->env.pos.cp.replaced;
 	out->doubt = r->env.pos.cp.doubt;

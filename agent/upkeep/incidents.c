@@ -102,6 +102,9 @@ static void note_refusals(struct incidents *c)
 		    "user the right to write");
 	} else if (unsaved != NULL) {
 		env_explain_unsaved(unsaved, &err);
+	} else if (c->u->env->session.has_refused) {
+		(void)kv_fail_tagged(&err, KV_NO_SPACE, KV_TAG_TARGET,
+				     "target: " SESSION_FULL);
 	} else {
 		(void)kv_fail_tagged(
 		    &err, KV_NO_SPACE, KV_TAG_TARGET,

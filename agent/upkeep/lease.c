@@ -13,13 +13,31 @@ uint32_t leases_ttl_ms(const struct conf_route *conf)
 	return (uint32_t)seconds * 1000;
 }
 
+void lease_loaded(struct lease *l, const struct state_lease *saved)
+{
+	l->saved = *saved;
+	l->count.is_done = false;
+}
+
 bool lease_is_needed(const struct lease *l)
 {
 	const struct route_env *env = l->u->env;
 	bool uses_lease = env->conf->leases == CONF_LEASES_KEEP &&
 			  !l->u->dry_run && env->adopt == NULL;
 
-	return uses_lease && (!env->leases.exists || !l->is_saved);
+	return uses_lease && (!env->leases.exists || !l->is_saved ||
+			      session_count_is_needed(&l->count));
+}
+
+/* The lease is saved, unless `err` has an error. */
+static void count_or_end(struct lease *l, const struct kv_err *err)
+{
+	if (err->status == KV_OK && !l->u->run->canceled &&
+	    session_count_is_needed(&l->count)) {
+		session_count_start(&l->count);
+	} else {
+		upkeep_end_stage(l->u, err);
+	}
 }
 
 static void lost_cb(void *ctx, const struct kv_err *why)
@@ -57,7 +75,7 @@ static void save_done(void *ctx)
 		l->is_saved = env->leases.exists;
 		position_set_incomplete(env);
 	}
-	upkeep_end_stage(l->u, &l->err);
+	count_or_end(l, &l->err);
 }
 
 static void save(struct lease *l)
@@ -92,6 +110,7 @@ static void note_lease(struct lease *l)
 	if (l->req.fresh) {
 		l->u->env->leases.fresh = true;
 		l->why_new = why_new(l);
+		session_count_none(&l->count);
 	}
 	LOG_INFO(l->req.fresh ? "new lease at the target"
 			      : "attached to the lease at the target",
@@ -111,7 +130,7 @@ static void lease_cb(struct store_lease_req *req)
 	if (req->err.status == KV_OK && !l->is_saved && goes_on) {
 		save(l);
 	} else {
-		upkeep_end_stage(l->u, &req->err);
+		count_or_end(l, &req->err);
 	}
 }
 
@@ -119,6 +138,10 @@ void lease_get(struct lease *l)
 {
 	const struct route_env *env = l->u->env;
 
+	if (env->leases.exists && l->is_saved) {
+		count_or_end(l, &(struct kv_err){0});
+		return;
+	}
 	if (env->leases.exists) {
 		save(l);
 		return;

@@ -9,6 +9,7 @@
 #ifndef KV_UPKEEP_LEASE_H
 #define KV_UPKEEP_LEASE_H
 
+#include "agent/upkeep/session_count.h"
 #include "agent/upkeep/upkeep.h"
 
 struct lease {
@@ -23,12 +24,15 @@ struct lease {
 	struct scope_work asking;
 	struct scope_job job;
 	struct kv_err err;
+	struct session_count count;
 };
 
 /* How long the lease at the target lasts after its last renewal. */
 uint32_t leases_ttl_ms(const struct conf_route *conf);
-/* Must the route get a lease, or save its id, before it writes? This becomes
- * true again when the lease is lost. */
+/* The route has loaded its state, which has this lease. */
+void lease_loaded(struct lease *l, const struct state_lease *saved);
+/* Must the route get a lease, save its id, or count its keys before it writes?
+ * This becomes true again when the lease is lost. */
 bool lease_is_needed(const struct lease *l);
 /* Carries out the stage LEASE. */
 void lease_get(struct lease *l);

@@ -127,6 +127,11 @@ int state_ledger_ends(struct state *st, int64_t route, size_t n,
 		      struct arena *arena, struct state_row **rows,
 		      size_t *found, struct kv_err *err) KV_MUSTCHECK;
 
+/* Reads all leased rows that are OWNED or STALE. */
+int state_ledger_leased(struct state *st, int64_t route, struct arena *arena,
+			struct state_row **rows, size_t *n,
+			struct kv_err *err) KV_MUSTCHECK;
+
 /* Counts the OWNED, YIELDED and STALE rows. */
 int state_ledger_count(struct state *st, int64_t route, uint64_t *n,
 		       struct kv_err *err) KV_MUSTCHECK;

@@ -49,6 +49,9 @@ static const struct option_row options[] = {
      "time; in milliseconds, or with a unit: 10s"},
     {"jute_maxbuffer", OPTION_UINT, "1048575", NULL, false,
      "the servers' jute.maxbuffer, which limits the size of a value"},
+    {"max_session_bytes", OPTION_UINT, NULL, NULL, false,
+     "with leases: keep, the limit on the total length of the ephemeral "
+     "copies' paths; 0: none (default: 90% of twice jute_maxbuffer)"},
     {NULL, OPTION_STR, NULL, NULL, false, NULL},
 };
 
@@ -167,6 +170,31 @@ static bool is_given(const struct uri *u, const char *name)
 	return false;
 }
 
+/* The option max_session_bytes; see store/internal/session_limit.h. */
+static uint32_t read_session_limit(struct opener *o)
+{
+	const struct uri *u = o->st->uri;
+	bool is_set = is_given(u, "max_session_bytes");
+	uint64_t v = 0;
+
+	if (o->rv == KV_OK) {
+		o->rv =
+		    option_uint(options, u->options, u->n_options,
+				is_set ? "max_session_bytes" : "jute_maxbuffer",
+				&v, o->err);
+	}
+	if (!is_set) {
+		v = 2 * v * 90 / 100;
+	}
+	if (o->rv == KV_OK && v > UINT32_MAX) {
+		o->rv = kv_fail(o->err, KV_BAD_ARGUMENT,
+				"zookeeper: option max_session_bytes must be "
+				"at most %u, or 0 for no limit",
+				UINT32_MAX);
+	}
+	return (uint32_t)v;
+}
+
 /* With a file at the other end, the same znodes are keys as for any other kind
  * of store: it keeps directories as parents (backup.h). */
 static void read_attr_options(struct opener *o)
@@ -222,6 +250,7 @@ static void read_options(struct opener *o)
 	}
 	s->session_ms = read_session_ms(o);
 	s->packet = read_packet(o);
+	o->st->session_limit = read_session_limit(o);
 }
 
 /* Checks what the rows of `options` cannot express. */

@@ -145,6 +145,12 @@ static void retry_all(void *ctx)
 	}
 }
 
+static bool has_refused_keys(const struct route_env *env)
+{
+	return env->lists.classes[STATE_CLASS_DENIED] > 0 ||
+	       lists_lack_room(&env->lists, env->contested.keys.n) > 0;
+}
+
 void room_follow(struct room *m, bool has_compared)
 {
 	m->all_delay_ms = KV_MAX(m->all_delay_ms, ALL_FIRST_MS);
@@ -154,8 +160,7 @@ void room_follow(struct room *m, bool has_compared)
 	m->tried = false;
 	m->refused = m->u->env->counts.no_room;
 	m->handed = NULL;
-	m->is_first_try =
-	    !has_compared && m->u->env->lists.classes[STATE_CLASS_DENIED] > 0;
+	m->is_first_try = !has_compared && has_refused_keys(m->u->env);
 	if (m->is_first_try) {
 		find(m);
 	} else if (m->u->env->lists.quarantine > 0) {

@@ -39,8 +39,8 @@ void room_clear(struct room *m);
 void room_follow(struct room *m, bool has_compared);
 /* Call this at every step of the route. */
 void room_step(struct room *m);
-/* Have denied writes been tried since the route has resumed? Rights often
- * change together with a restart. */
+/* Have refused writes been tried since the route has resumed? Rights and limits
+ * often change together with a restart. */
 bool room_has_tried(const struct room *m);
 
 #endif /* KV_UPKEEP_ROOM_H */

@@ -13,7 +13,8 @@
  *   SAVE     apply_save.c
  *
  * A batch first waits for its admission (admission.h). apply_shared.c adds to
- * these steps if other routes write the same tree.
+ * these steps if other routes write the same tree, and apply_session.c if the
+ * target limits its leased keys.
  *
  * Each item of the batch says which step it needs. apply_step() starts the
  * first kind of step that any item needs, for all items that need it. When the
@@ -320,6 +321,7 @@ static void start_step(struct apply *a)
 	bool needs_look = marks_have_expired(a);
 
 	a->has_checked_marks = false;
+	apply_session_reserve(a);
 	for (size_t i = 0; i < a->batch->n; i++) {
 		n[a->batch->items[i].step]++;
 		ready += apply_is_ready(a, &a->batch->items[i]) ? 1 : 0;

@@ -75,6 +75,13 @@ void apply_refuse(struct apply *a, struct batch_item *it,
 /* Takes back a write that still waits for its share of the limits. */
 void apply_write_withdraw(struct apply *a);
 
+/* ---- apply_session.c: the target limits the keys on the route's lease */
+
+/* Reserves room for the leased puts, and quarantines those that find none. */
+void apply_session_reserve(struct apply *a);
+/* Call this for each item that is done, when its batch is saved. */
+void apply_session_settle(struct route_env *env, const struct batch_item *it);
+
 /* ---- apply_turn.c */
 
 /* Does the batch run beside earlier ones that are not saved yet? */

@@ -392,9 +392,7 @@ static void gather_intents(struct apply *a, struct state_commit *c,
 
 static bool is_for_reverse(const struct apply *a, const struct batch_item *it)
 {
-	const struct route_env *reverse = a->env->pair.reverse;
-
-	if (reverse != NULL && contested_has(&reverse->contested, it->key)) {
+	if (reverse_has_contested(a->env, it->key)) {
 		return false; /* it retries the key in any case */
 	}
 	return it->step == ITEM_DONE &&
@@ -478,6 +476,7 @@ void apply_save_start(struct apply *a)
 	for (size_t i = 0; i < b->n; i++) {
 		if (b->items[i].step == ITEM_DONE) {
 			unchecked_note_delete(a->env, b, &b->items[i]);
+			apply_session_settle(a->env, &b->items[i]);
 			gather_item(a, &b->items[i], &g, c);
 		}
 	}

@@ -151,6 +151,7 @@ static void op_refused(struct apply *a, struct batch_item *it, int status)
 	if (status == KV_NO_SPACE) {
 		cause = STATE_CAUSE_NO_ROOM;
 		what = ENV_NO_ROOM;
+		a->env->session.has_refused = false;
 	} else if (status == KV_DENIED) {
 		cause = STATE_CAUSE_NO_RIGHT;
 		what = ENV_NO_RIGHT;

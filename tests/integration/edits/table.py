@@ -78,7 +78,7 @@ EDITS = [
     *options("consul", "txn_max_bytes=262144", "token=env:SECRET", LOGIN),
     *options("zookeeper", "data=leaves", "data=nonempty", "ephemerals=skip", "inherit_acls=yes", "reader=general", "reader=fast",
              "digest=env:DIGEST", f"sasl=digest-md5&{LOGIN}&sasl_server=zookeeper/zk-sasl-md5", "session_timeout_ms=20s",
-             "jute_maxbuffer=500000"),
+             "jute_maxbuffer=500000", "max_session_bytes=0"),
     *options("zookeeper", "acls=copy", sides="both"),
     *options("sqlite", "log=5000", "busy_timeout=20s", "poll=2s", "mode=0640", "attributes=drop"),
     *options("sqlite", "history=1d", "attributes=keep", sides="target"),
