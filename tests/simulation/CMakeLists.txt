@@ -2,15 +2,15 @@
 # chance of its own. After every run, G1 to G6 of tests/README.md are checked.
 add_library(sim_core STATIC beside.c fake_lease.c fake_member.c fake_store.c fake_watch.c
   fake_world.c fake_write.c lab.c sim_mem.c sim_region.c sim_sched.c)
-target_sources(sim_core PRIVATE harness.c seeds.c state_copy.c trace.c)
+target_sources(sim_core PRIVATE fake_contest.c harness.c seeds.c state_copy.c trace.c)
 target_link_libraries(sim_core PUBLIC kv_agent)
 # Every step searches the lists of timers, which is slow without inlining.
 set_source_files_properties(sim_sched.c PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Debug>:-O2>)
 
 add_executable(sim ha/ha_agent.c ha/ha_check.c ha/ha_run.c ha/ha_wrap.c
-  route/sim_actors.c route/sim_agent.c route/sim_check.c route/sim_day.c
-  route/sim_final.c route/sim_main.c route/sim_orders.c route/sim_plan.c
-  route/sim_rights.c route/sim_run.c route/sim_wrap.c)
+  route/sim_actors.c route/sim_agent.c route/sim_check.c route/sim_contest.c
+  route/sim_day.c route/sim_final.c route/sim_main.c route/sim_orders.c route/sim_plan.c
+  route/sim_rights.c route/sim_run.c route/sim_session.c route/sim_wrap.c)
 target_link_libraries(sim PRIVATE sim_core sqlite_setup)
 target_link_options(sim PRIVATE -rdynamic)
 foreach(call begin commit route_open backlog_put backlog_drop backlog_clear sort_put
@@ -23,8 +23,9 @@ foreach(call seed_lend state_open state_close lead_open lead_start route_open ro
 endforeach()
 
 # Two routes in opposite directions: a pair.
-add_executable(duo pair/duo_agent.c pair/duo_check.c pair/duo_era.c pair/duo_main.c
-  pair/duo_order.c pair/duo_plan.c pair/duo_plant.c pair/duo_revived.c pair/duo_steer.c)
+add_executable(duo pair/duo_agent.c pair/duo_check.c pair/duo_contest.c pair/duo_era.c
+  pair/duo_main.c pair/duo_order.c pair/duo_plan.c pair/duo_plant.c pair/duo_revived.c
+  pair/duo_steer.c)
 target_link_libraries(duo PRIVATE sim_core sqlite_setup)
 target_link_options(duo PRIVATE -rdynamic)
 foreach(call state_commit reverse_hand_over reverse_note_unreported reverse_row admission_enter

@@ -110,6 +110,7 @@ struct fake_kind {
 	/* Otherwise all stores of a world see the same keys. With this, those
 	 * with a prefix do not see the meta keys. */
 	bool hides_meta;
+	uint32_t session_limit; /* see store_session_limit() */
 };
 
 /* Chances in 1000 of what goes wrong with a request. */
@@ -227,6 +228,15 @@ struct fake_member {
 	bool is_down;
 };
 
+/* A client that rewrites one key faster than a round trip. */
+struct fake_contest {
+	struct slice key; /* empty: there is no such client */
+	uint64_t period_ms;
+	/* Makes one transaction. NULL: it puts a new value. */
+	void (*rewrite)(struct fake_world *w, struct slice key);
+	struct sim_event event;
+};
+
 struct fake_world {
 	const char *name; /* "source", "target" */
 	struct sim_sched *sched;
@@ -276,7 +286,8 @@ struct fake_world {
 	/* The agent may neither read nor write the keys that begin with this;
 	 * empty: there are none. See fake_is_hidden(). */
 	struct slice hidden;
-	bool lets_read;		 /* it may read them after all */
+	bool lets_read; /* it may read them after all */
+	struct fake_contest contest;
 	struct list stores;	 /* open fake stores */
 	struct list late_writes; /* that may still land */
 
@@ -358,6 +369,18 @@ void fake_restore_moment(struct fake_world *w, struct fake_moment moment,
 /* Likewise, and nobody notices: the index goes on from where it is, and so do
  * the connections (a snapshot that is restored into a running Consul). */
 void fake_rewind(struct fake_world *w, uint64_t index);
+
+/* ---- a contested key ----------------------------------------------------- */
+
+/* The client rewrites the key at that interval, and also just before each of
+ * the agent's writes of it arrives. */
+void fake_contest_begin(struct fake_world *w, struct slice key,
+			uint64_t period_ms);
+/* Does nothing if there is no such client. */
+void fake_contest_end(struct fake_world *w);
+/* A write of the agent is about to be checked. */
+void fake_contest_race(struct fake_world *w, const struct store_op *ops,
+		       size_t n);
 
 /* ---- leases ---------------------------------------------------------------*/
 

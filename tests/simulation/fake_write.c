@@ -226,6 +226,7 @@ static int perform_stored(struct fake_world *w, struct store_op *ops, size_t n,
 	if (has_no_lease(w, ops, n, t.lease)) {
 		return KV_CANNOT_LOCK;
 	}
+	fake_contest_race(w, ops, n);
 	w->sender = t.client;
 	w->sent_ms = t.sent_ms;
 	for (size_t i = 0; i < n; i++) {

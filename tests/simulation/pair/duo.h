@@ -8,6 +8,7 @@
  *   duo_order.c  who had seen what, and which of two values is the newer one
  *   duo_era.c    stores that lose their data, or go back
  *   duo_revived.c  deleted keys that a restore brings back
+ *   duo_contest.c  a user who keeps rewriting a key
  *   duo_plant.c  bugs that are planted
  *   duo_main.c   a run from its seed to its end
  *
@@ -107,6 +108,8 @@ struct duo_plan {
 	X(user_writes)          \
 	X(user_deletes)         \
 	X(agent_writes)         \
+	X(contests)             \
+	X(contests_passed)      \
 	X(clashes)              \
 	X(asked)                \
 	X(conflicts)            \
@@ -190,6 +193,7 @@ struct duo {
 	struct sim_rand rand;
 	struct sim_rand
 	    era_rand; /* of its own: other seeds stay as they were */
+	struct sim_rand contest_rand;
 	struct sim_sched sched;
 	struct region *region;
 	struct duo_counts *counts;
@@ -262,6 +266,16 @@ void duo_reload(struct duo *d);
 void duo_reap(struct duo *d);
 void duo_look(struct duo *d);
 void duo_wrap_set(struct duo *d);
+
+/* duo_main.c */
+void duo_run_for(struct duo *d, uint64_t ms);
+
+/* duo_contest.c */
+void duo_contest_init(struct duo *d);
+/* After each step of the storm: such a user may start or stop. */
+void duo_contest_act(struct duo *d);
+/* For a pair at rest. False: this seed has no such day. */
+bool duo_contest_day(struct duo *d);
 
 /* duo_plant.c */
 void duo_plant_set(enum duo_plant plant);

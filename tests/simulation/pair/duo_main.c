@@ -5,8 +5,8 @@
  *     --> nothing is written any more --> a reconcile of both writes nothing
  *     --> both rows of each key are one fact --> close: nothing leaks
  *
- * Before they close, some seeds delete keys, restore either store, and go
- * through storm and rest again.
+ * Before they close, some seeds have a day with a contested key. Some delete
+ * keys, restore either store, and go through storm and rest again.
  *
  * Its options are those of seeds.h.
  */
@@ -63,6 +63,7 @@ static void storm(struct duo *d)
 			duo_act(d);
 		}
 		duo_steer(d);
+		duo_contest_act(d);
 		step(d);
 		storm_life(d);
 	}
@@ -88,6 +89,11 @@ static bool run_until(struct duo *d, until_fn until, uint64_t ms)
 static bool never(struct duo *d KV_UNUSED)
 {
 	return false;
+}
+
+void duo_run_for(struct duo *d, uint64_t ms)
+{
+	(void)run_until(d, never, ms);
 }
 
 static bool is_down(struct duo *d)
@@ -178,7 +184,7 @@ static void release(struct duo *d)
 			return;
 		}
 		if (duo_equal(d, why, sizeof why)) {
-			(void)run_until(d, never, 1000);
+			duo_run_for(d, 1000);
 		}
 		duo_make_equal(d);
 		route_reconcile(duo_route(d, 0));
@@ -214,7 +220,7 @@ static void rest_up(struct duo *d)
 		return;
 	}
 	was = d->agent_writes;
-	(void)run_until(d, never, 10000);
+	duo_run_for(d, 10000);
 	expect_rest(d, "when late writes are dead");
 	expect_silence(d, was, "at rest");
 	duo_check_rows(d);
@@ -223,7 +229,7 @@ static void rest_up(struct duo *d)
 	}
 	route_reconcile(duo_route(d, 0));
 	route_reconcile(duo_route(d, 1));
-	(void)run_until(d, never, 1000);
+	duo_run_for(d, 1000);
 	expect_rest(d, "after a reconcile");
 	expect_silence(d, was, "of a reconcile at rest");
 	duo_check_rows(d);
@@ -289,6 +295,7 @@ static void set_up(struct duo *d, struct sim_mem *mem)
 	}
 	duo_plan(d);
 	duo_steer_init(d);
+	duo_contest_init(d);
 	sim_mem_apart(mem, d->plan.apart);
 	d->counts->strict += d->strict;
 }
@@ -313,6 +320,9 @@ static uint64_t run_seed(const struct seeds_run *run)
 	storm(d);
 	if (!run_failed()) {
 		rest(d);
+	}
+	if (!run_failed() && duo_contest_day(d)) {
+		rest_up(d);
 	}
 	if (!run_failed() && d->plan.restores) {
 		restore_after_deletes(d);

@@ -354,6 +354,7 @@ void duo_rest(struct duo *d)
 		d->storm_faults[i] = d->worlds[i].faults;
 		d->worlds[i].faults = (struct fake_faults){0};
 		d->worlds[i].outage_until_ms = 0;
+		fake_contest_end(&d->worlds[i]);
 	}
 	d->full_disk_until_ms = 0;
 }

@@ -5,8 +5,10 @@
  *   sim_agent.c  the agent under test: start, crash, close, its state
  *   sim_orders.c a person who pauses and resumes the route, and releases
  *   sim_check.c  the guarantees, during the run and after it
+ *   sim_contest.c a client that keeps rewriting a key at the target
  *   sim_day.c    an ordinary day, once the route has converged
  *   sim_rights.c a store that hides some keys for a while
+ *   sim_session.c a target that limits the keys on a lease
  *   sim_run.c    a run from its seed to its end
  *   ha.h         --ha: several agents take turns to run the route
  *
@@ -123,6 +125,8 @@ struct sim_plan {
 	X(source_closes)        \
 	X(rights_lost)          \
 	X(rights_regained)      \
+	X(contests)             \
+	X(contests_passed)      \
 	X(long_absences)        \
 	X(drained)              \
 	X(watches_beside)       \
@@ -257,6 +261,7 @@ struct sim {
 	struct sim_agent agent;
 	struct beside beside;
 	struct sim_person person;
+	struct sim_rand contest;     /* for sim_contest.c */
 	struct sim_rand rights;	     /* for sim_rights.c */
 	uint64_t shown_ms;	     /* when a right last returned */
 	struct state *state;	     /* that agent's */
@@ -368,6 +373,14 @@ uint64_t check_faults(const struct sim *sim);
 /* What changed that ends `in_sync`. */
 void check_disturb(struct sim *sim);
 
+/* sim_contest.c */
+void sim_contest_init(struct sim *sim);
+/* After each step of the storm: such a client may start or stop. */
+void sim_contest_act(struct sim *sim);
+/* For a route that has converged, and has copied both keys. */
+void sim_contest_check_day(struct sim *sim, const struct sim_key *hot,
+			   const struct sim_key *other);
+
 /* sim_day.c */
 void day_pass(struct sim *sim);
 
@@ -378,6 +391,14 @@ void rights_act(struct sim *sim);
 void rights_grant_all(struct sim *sim);
 /* For a route that has converged. */
 void rights_check_day(struct sim *sim);
+
+/* sim_session.c */
+void sim_session_init(struct sim *sim);
+/* The agent has written that key. */
+void sim_session_check_write(const struct sim *sim, const struct fake_key *key);
+void sim_session_raise_limit(struct sim *sim);
+/* For a route that has converged. */
+void sim_session_check_sum(const struct sim *sim);
 
 /* sim_orders.c */
 void orders_init(struct sim *sim);

@@ -361,6 +361,7 @@ void check_applied(struct fake_world *w, struct fake_key *key,
 	check_foreign(sim, k, &key->revs[key->n - 2],
 		      op->kind == STORE_OP_DELETE);
 	check_order(sim, k, fake_now(key));
+	sim_session_check_write(sim, key);
 	k->released = k->released && w->late;
 	k->expired = false;
 	if (op->kind == STORE_OP_DELETE) {

@@ -4,6 +4,7 @@
  *                 --> the edit is still there
  *   quarantine    a key is deleted during a gap --> it leaves the list
  *   rights        see sim_rights.c
+ *   a contest     see sim_contest.c
  *   any route     a gap in which nothing happens --> the route rests
  */
 #include "sim.h"
@@ -179,6 +180,18 @@ static void check_quarantine_ends(struct sim *sim)
 	}
 }
 
+/* ---- a contested key ----------------------------------------------------- */
+
+static void check_contest(struct sim *sim)
+{
+	const struct sim_key *hot = newest_copy(sim, NULL);
+	const struct sim_key *other = newest_copy(sim, hot);
+
+	if (other != NULL) {
+		sim_contest_check_day(sim, hot, other);
+	}
+}
+
 /* ---- rest ---------------------------------------------------------------- */
 
 static size_t count_writes(const struct sim *sim)
@@ -225,6 +238,9 @@ void day_pass(struct sim *sim)
 	}
 	if (!run_failed()) {
 		rights_check_day(sim);
+	}
+	if (!run_failed()) {
+		check_contest(sim);
 	}
 	if (!run_failed()) {
 		check_rest(sim);

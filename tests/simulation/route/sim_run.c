@@ -118,6 +118,7 @@ static void storm(struct sim *sim)
 		}
 		orders_act(sim);
 		rights_act(sim);
+		sim_contest_act(sim);
 		step(sim);
 		(sim->ha != NULL ? ha_storm : storm_life)(sim);
 	}
@@ -319,6 +320,7 @@ static void rest_following(struct sim *sim)
 		fail_converge(sim, true, "after the last reconcile");
 	}
 	if (!run_failed()) {
+		sim_session_check_sum(sim);
 		day_pass(sim);
 	}
 	sim->converged = !run_failed();
@@ -382,6 +384,8 @@ static void rest(struct sim *sim)
 {
 	actors_rest(sim);
 	rights_grant_all(sim);
+	sim_session_raise_limit(sim);
+	fake_contest_end(&sim->target);
 	trace("---- the source rests");
 	if (sim->ha != NULL) {
 		ha_rest(sim);
@@ -435,6 +439,8 @@ static void set_up(struct sim *sim)
 	plan_draw(sim);
 	beside_init(&sim->beside, sim->seed);
 	orders_init(sim);
+	sim_session_init(sim);
+	sim_contest_init(sim);
 	sim_mem_apart(sim->mem, sim->plan.apart);
 	for (size_t i = 0; i < 2; i++) {
 		sim->sched.worlds[i]->applied = check_applied;

@@ -111,6 +111,7 @@ static void set_store(struct fake_world *f, const char *name, const char *value)
 	SETTING("is_rewritten", f->kind.is_rewritten, bool)
 	SETTING("keeps_equal", f->kind.keeps_equal, bool)
 	SETTING("latency", f->kind.latency, unsigned)
+	SETTING("session_limit", f->kind.session_limit, uint32_t)
 	SETTING("shuffle", f->shuffle, bool)
 	SETTING("holds_writes", f->holds_writes, bool)
 	SETTING("refused", f->faults.refused, unsigned)
@@ -151,6 +152,10 @@ static void do_store(struct fake_world *f, struct statement *st)
 		f->hidden = region_dup(f->region, slice_str(st->word[1]));
 	} else if (says(st, "show", 0)) {
 		f->hidden = slice_of(NULL, 0);
+	} else if (says(st, "contest", 1)) {
+		fake_contest_begin(f, slice_str(st->word[1]), 300);
+	} else if (says(st, "relent", 0)) {
+		fake_contest_end(f);
 	} else if (says(st, "begin", 0)) {
 		fake_begin(f);
 		story.in_transaction = f;
