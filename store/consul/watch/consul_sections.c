@@ -296,6 +296,11 @@ static void on_tombstone(struct http_call *call)
 void delete_probe_start(struct consul_watch *cw)
 {
 	PRE(cw->probing == 0);
+	if (cw->plan_n == 1 && cw->round_index == cw->list_index) {
+		/* The tree's only change has the tree's index already. */
+		delete_probe_done(cw);
+		return;
+	}
 	for (size_t i = 0; i < cw->plan_n && cw->gone_n <= PROBE_LANES; i++) {
 		struct probe_lane *lane = &cw->lanes[cw->probing];
 

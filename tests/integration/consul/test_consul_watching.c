@@ -478,6 +478,36 @@ static void a_change_does_not_cost_a_look_at_all(void **state)
 	free(t);
 }
 
+static void a_single_delete_costs_no_more_than_a_put(void **state)
+{
+	struct tree *t = calloc(1, sizeof *t);
+	struct store_watch *watch;
+	uint64_t index;
+
+	(void)state;
+	assert_non_null(t);
+	cw_open(&t->w, "lone");
+	set(&t->w, "/stays", "1");
+	http_relay_open(&t->relay, &t->w.e.loop.uv, consul_server_port(server));
+	cw_store(&t->w, t->relay.port, "KVTEST_ROOT");
+	watch = ew_watch_now(&t->w.e, t->w.st, "", 0, &index);
+	set(&t->w, "/k", "1");
+	await_change(t, watch, "/k", STORE_SET);
+	t->relay.before = count;
+	t->relay.ctx = t;
+	set(&t->w, "/k", "2");
+	await_change(t, watch, "/k", STORE_SET);
+	assert_int_equal(t->requests, 2); /* the names, and the keys */
+	t->requests = 0;
+	set(&t->w, "/k", NULL);
+	await_change(t, watch, "/k", STORE_DELETE);
+	assert_int_equal(t->requests, 2);
+	store_watch_close(watch);
+	http_relay_close(&t->relay);
+	cw_close(&t->w);
+	free(t);
+}
+
 enum { MANY = 7000 };
 
 /* Puts the first `n` keys, and pulls until each was told once, with that value.
@@ -671,6 +701,7 @@ int main(void)
 	    cmocka_unit_test(keys_that_come_and_go_between_two_looks),
 	    cmocka_unit_test(keys_that_come_and_go_as_they_are_read),
 	    cmocka_unit_test(a_change_does_not_cost_a_look_at_all),
+	    cmocka_unit_test(a_single_delete_costs_no_more_than_a_put),
 	    cmocka_unit_test(a_large_change_is_read_by_prefix),
 	    cmocka_unit_test(what_goes_out_of_sight_is_told_once),
 	    cmocka_unit_test(a_prefix_that_no_url_can_have),
