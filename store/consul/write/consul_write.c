@@ -16,8 +16,9 @@
  * A put that is larger than a transaction may be goes another way:
  * consul_put_large.c.
  *
- * Index: the answer to a transaction without a put has no index. The store's
- * index is read after it; it is the write's or a later one. */
+ * Index: the answer has the transaction's index only if a put has changed a
+ * key. Otherwise deletes get the store's index, which is read afterwards; it is
+ * the write's or a later one. */
 #include "store/consul/write/consul_write.h"
 
 static void free_write(struct consul_writing *w)
@@ -74,7 +75,7 @@ void consul_write_succeed(struct consul_writing *w)
 	consul_write_end(w);
 }
 
-/* Everything was deleted. When the index cannot be read, only the index is
+/* Everything was done. When the index cannot be read, only the index is
  * missing, but the write has to end with an error. */
 static void on_index(struct http_call *call)
 {
@@ -249,6 +250,24 @@ static void take_entry(struct consul_writing *w, size_t op,
 	w->index = KV_MAX(w->index, e->index);
 }
 
+/* Has a put surely got the transaction's index? A key that had the value
+ * already keeps its old one, and only a guard shows whether it did. */
+static bool has_new_index(const struct store_write *req)
+{
+	for (size_t i = 0; i < req->n_ops; i++) {
+		const struct store_op *op = &req->ops[i];
+
+		if (op->kind != STORE_OP_PUT || op->guard == STORE_GUARD_NONE) {
+			continue;
+		}
+		if (op->guard == STORE_GUARD_ABSENT ||
+		    op->version.a != op->expect.a) {
+			return true;
+		}
+	}
+	return req->note_key.n > 0; /* each write has a different note */
+}
+
 /* The answer has an entry for each operation with `entry`, in their order. */
 static void take_entries(struct consul_writing *w, const struct txn_answer *in)
 {
@@ -275,7 +294,7 @@ static void take_entries(struct consul_writing *w, const struct txn_answer *in)
 		}
 		k++;
 	}
-	if (w->index == 0) {
+	if (w->index == 0 || (w->n_deletes > 0 && !has_new_index(w->req))) {
 		read_index(w);
 	} else {
 		consul_write_succeed(w);

@@ -545,6 +545,40 @@ static void a_write_is_not_repeated_at_the_next_server(void **state)
 	world_close(&w);
 }
 
+/* ---- the index of a write ------------------------------------------------ */
+
+/* A route would take an old index for a rollback of its target. */
+static void a_delete_beside_an_unchanged_key_has_a_new_index(void **state)
+{
+	static const enum store_guard guards[] = {STORE_GUARD_VERSION,
+						  STORE_GUARD_NONE};
+	struct arena a = {0};
+	struct world w;
+
+	(void)state;
+	world_open(&w);
+	world_store(&w, "/unchanged");
+	for (size_t i = 0; i < KV_COUNT(guards); i++) {
+		struct store_op *ops = ew_ops(&a, "", 2 * i, 2, 1);
+		struct store_write first = {0}, second = {0};
+
+		ew_write(&w.e, w.st, &first, ops, 2);
+		CHECK_STATUS(first.err, KV_OK);
+		for (size_t k = 0; k < 2; k++) {
+			ops[k].guard = guards[i];
+			ops[k].expect = ops[k].version;
+		}
+		ops[1].kind = STORE_OP_DELETE;
+		ew_write(&w.e, w.st, &second, ops, 2);
+		CHECK_STATUS(second.err, KV_OK);
+		assert_int_equal(ops[0].version.a, first.origin.index);
+		assert_true(ops[1].index > first.origin.index);
+		assert_int_equal(second.origin.index, ops[1].index);
+	}
+	arena_free(&a);
+	world_close(&w);
+}
+
 /* ---- size limits --------------------------------------------------------- */
 
 /* Returns max_bytes after four simultaneous writes of 300 KB were refused. */
@@ -928,6 +962,7 @@ int main(void)
 		a_missing_node_is_final_only_in_another_datacenter),
 	    cmocka_unit_test(only_an_unavailable_server_is_left),
 	    cmocka_unit_test(a_write_is_not_repeated_at_the_next_server),
+	    cmocka_unit_test(a_delete_beside_an_unchanged_key_has_a_new_index),
 	    cmocka_unit_test(a_limit_follows_from_what_was_sent),
 	    cmocka_unit_test(a_refused_call_is_repeated),
 	    cmocka_unit_test(a_limit_that_lets_nothing_through),
