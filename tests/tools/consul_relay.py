@@ -7,8 +7,11 @@ regular expression, and requests that match it get 400. While the file `old` exi
 all names pass. Requests wait while they match the expression in the file `stall`.
 While the file `root` contains a token that may read everything, a full list of names
 from which ACLs have removed keys says so, as it does since 1.11.
+Unless the file `wal` exists, a write fails as it does in 1.22 if its values exceed one
+entry of the raft log, and the second entry would begin with ")".
 Each request is logged, and a blocking query also when it is passed on.
 """
+import base64
 import http.client
 import http.server
 import json
@@ -35,6 +38,13 @@ def refusal(line, path, operations):
         return 400, [], b"Invalid key in transaction: invalid key name"
     if is_odd(urllib.parse.unquote(path.split("?")[0])):
         return 500, [], b"invalid key name"
+    return None
+
+
+def log_failure(body, operations):
+    values = b"".join(base64.b64decode(op.get("Value", "")) for op in operations) if operations else body
+    if values[524150:].startswith(b")") and not pathlib.Path("wal").exists():
+        return 500, [], b"raft apply failed: failed updating verifier state"
     return None
 
 
@@ -86,7 +96,7 @@ class Relay(http.server.BaseHTTPRequestHandler):
         line = " ".join([self.command, self.path] + [f"{op['Verb']}:{op['Key']}" for op in operations])
         while is_stalled(line):
             time.sleep(0.01)
-        status, headers, reply = refusal(line, self.path, operations) or self.forward(body)
+        status, headers, reply = refusal(line, self.path, operations) or log_failure(body, operations) or self.forward(body)
         sys.stderr.write(f"{status} {line}\n")
         self.send_response_only(status)
         for name, value in headers + [("Content-Length", len(reply))]:

@@ -42,6 +42,16 @@ bool http_lacks_rights(const struct http_call *call)
 	return call->code == 403 && says(call, "Permission denied");
 }
 
+bool http_verifier_failed(const struct http_call *call)
+{
+	return call->code == 500 && says(call, "updating verifier state");
+}
+
+bool http_lost_leadership(const struct http_call *call)
+{
+	return call->code == 500 && says(call, "leadership lost");
+}
+
 enum http_excess http_excess_of(const struct http_call *call)
 {
 	if (call->code != 413) {
@@ -67,7 +77,7 @@ static bool blames_request(const struct http_call *call)
 			return true;
 		}
 	}
-	return false;
+	return http_verifier_failed(call);
 }
 
 /* Could the error come from another datacenter? An agent puts "rpc error"

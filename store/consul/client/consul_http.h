@@ -42,6 +42,7 @@
 #include <curl/curl.h>
 
 #include "store/base/sched.h"
+#include "store/base/slice_map.h"
 #include "store/base/status.h"
 #include "store/consul/client/consul_buf.h"
 #include "store/consul/client/consul_head.h"
@@ -109,6 +110,8 @@ struct http_client {
 	/* The path below which that proxy has Consul's API, as "/x"; or NULL.
 	 */
 	char *base_path;
+
+	struct slice_map elections; /* see consul_withhold.c */
 
 	/* private */
 	char **bases;		 /* "http://host:port" of each server */
@@ -284,6 +287,10 @@ void http_speed_up(const struct http_call *call);
 
 /* Did the server get as far as checking the token's rights, and deny them? */
 bool http_lacks_rights(const struct http_call *call);
+/* Has the verifier of the raft log kept the write out of the log? */
+bool http_verifier_failed(const struct http_call *call);
+/* Has the leader stepped down while it was committing the write? */
+bool http_lost_leadership(const struct http_call *call);
 
 /* consul_place.c. Adds the namespace and partition of a transaction's URL to
  * each of its operations. Does nothing to other calls. */

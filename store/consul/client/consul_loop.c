@@ -614,6 +614,7 @@ void http_free(struct http_client *c)
 	secret_free(&c->password);
 	kv_free(c->base_path);
 	c->base_path = NULL;
+	slice_map_clear(&c->elections);
 	if (c->multi != NULL) {
 		/* This closes the sockets, with on_close. */
 		(void)curl_multi_cleanup(c->multi);

@@ -127,6 +127,7 @@ static void on_put(struct http_call *call)
 	if (http_is_refused(call)) {
 		try_plain_name(w);
 	} else if (http_check(call, false) != KV_OK) {
+		consul_blame_write(w, &call->err);
 		consul_write_fail(w, &call->err);
 	} else if (slice_starts(reply, slice_str("true"))) {
 		read_version(w);

@@ -361,6 +361,7 @@ static void on_txn(struct http_call *call)
 	} else if (http_check(call, false) == KV_TOO_LARGE) {
 		fail_too_large(w);
 	} else {
+		consul_blame_write(w, &call->err);
 		consul_write_fail(w, &call->err);
 	}
 }
@@ -381,9 +382,14 @@ static void fail_too_many(struct consul_writing *w)
 static void send_txn(struct consul_writing *w)
 {
 	struct store_write *req = w->req;
+	struct kv_err err;
 
 	if (w->leased_puts && w->c->st->lease == NULL) {
 		fail_lease_gone(w);
+		return;
+	}
+	if (consul_check_withheld(w, &err) != KV_OK) {
+		consul_write_fail(w, &err);
 		return;
 	}
 	consul_compose(w);

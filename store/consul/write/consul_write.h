@@ -67,6 +67,24 @@ void consul_write_refused(struct consul_writing *w);
  * may be. PRE: consul_compose was called. */
 void consul_put_large(struct consul_writing *w);
 
+/* consul_withhold.c. The time is shorter than the hour after which a route
+ * retries keys that were too large. */
+#define CONSUL_WITHHOLD_MS ((uint64_t)30 * 60 * 1000)
+
+/* The leader has stepped down during a large write. */
+struct consul_election {
+	uint64_t at_ms;
+	bool is_blamed; /* the write counts as the cause, and is withheld */
+};
+
+/* KV_TOO_LARGE: the write must not be sent, because one like it has recently
+ * made the leader step down. */
+int consul_check_withheld(const struct consul_writing *w,
+			  struct kv_err *err) KV_MUSTCHECK;
+/* w->call has failed with *err. Records it if the leader has stepped down. If
+ * the write has caused that, and was surely not done, replaces the error. */
+void consul_blame_write(const struct consul_writing *w, struct kv_err *err);
+
 /* Both end the write and free `w`. consul_write_fail: nothing was done, or with
  * KV_UNKNOWN_OUTCOME nobody knows. consul_write_succeed: each operation's
  * status is set already. */

@@ -3,6 +3,7 @@
  * for all, a prefix for each test. */
 #include "store/consul/client/consul_impl.h"
 #include "store/consul/consul.h"
+#include "store/consul/write/consul_write.h"
 #include "store/internal/confirm.h"
 #include "tests/fixtures/consul_server.h"
 #include "tests/fixtures/tcp_proxy.h"
@@ -526,8 +527,10 @@ static void only_an_unavailable_server_is_left(void **state)
 static const char *answer_puts_with(void *ctx, const char *request)
 {
 	const struct world *w = ctx;
+	bool is_put = strstr(request, "\"Verb\":\"set\"") != NULL ||
+		      strstr(request, "PUT /v1/kv/") != NULL;
 
-	return strstr(request, "\"Verb\":\"set\"") != NULL ? w->answer : NULL;
+	return is_put ? w->answer : NULL;
 }
 
 static void a_write_is_not_repeated_at_the_next_server(void **state)
@@ -576,6 +579,84 @@ static void a_delete_beside_an_unchanged_key_has_a_new_index(void **state)
 		assert_int_equal(second.origin.index, ops[1].index);
 	}
 	arena_free(&a);
+	world_close(&w);
+}
+
+/* ---- writes that make the leader step down ------------------------------- */
+
+#define VERIFIER_FAILED \
+	"500 E\nraft apply failed: failed updating verifier state"
+#define LEADERSHIP_LOST \
+	"500 E\nraft apply failed: leadership lost while committing log"
+
+enum { ONE_ENTRY = 400000, TWO_ENTRIES = 512 * 1024 };
+
+/* `answer` NULL: the real server answers. */
+static struct kv_err put_answered(struct world *w, size_t n, const char *answer)
+{
+	static uint8_t value[TWO_ENTRIES];
+
+	w->relay.instead = answer_puts_with;
+	w->answer = answer;
+	return ew_put(&w->e, w->st, "/k", slice_of(value, n));
+}
+
+static void age_elections(struct world *w, uint64_t ms)
+{
+	const struct slice_map *all = &consul_of(w->st)->http->elections;
+
+	for (size_t i = 0; i < all->n; i++) {
+		struct consul_election *e = all->items[i]->value;
+
+		e->at_ms -= ms;
+	}
+}
+
+static void a_harmful_value_is_withheld_for_a_while(void **state)
+{
+	struct store *first;
+	struct world w;
+
+	(void)state;
+	world_open(&w);
+	world_store(&w, "/harmful");
+	CHECK_STATUS(put_answered(&w, TWO_ENTRIES, VERIFIER_FAILED),
+		     KV_TOO_LARGE);
+	first = w.st;
+	world_store(&w, "/harmful-too");
+	ew_shut(&w.e, first);
+	age_elections(&w, CONSUL_WITHHOLD_MS / 2);
+	CHECK_STATUS(put_answered(&w, TWO_ENTRIES, NULL), KV_TOO_LARGE);
+	age_elections(&w, CONSUL_WITHHOLD_MS / 2);
+	CHECK_STATUS(put_answered(&w, TWO_ENTRIES, NULL), KV_OK);
+	world_close(&w);
+}
+
+static void a_write_that_is_not_split_is_not_blamed(void **state)
+{
+	struct world w;
+
+	(void)state;
+	world_open(&w);
+	world_store(&w, "/bystander");
+	CHECK_STATUS(put_answered(&w, ONE_ENTRY, VERIFIER_FAILED),
+		     KV_UNKNOWN_OUTCOME);
+	CHECK_STATUS(put_answered(&w, ONE_ENTRY, NULL), KV_OK);
+	world_close(&w);
+}
+
+static void a_value_is_blamed_for_its_second_election(void **state)
+{
+	struct world w;
+
+	(void)state;
+	world_open(&w);
+	world_store(&w, "/elections");
+	for (int i = 0; i < 2; i++) {
+		CHECK_STATUS(put_answered(&w, TWO_ENTRIES, LEADERSHIP_LOST),
+			     KV_UNKNOWN_OUTCOME);
+	}
+	CHECK_STATUS(put_answered(&w, TWO_ENTRIES, NULL), KV_TOO_LARGE);
 	world_close(&w);
 }
 
@@ -963,6 +1044,9 @@ int main(void)
 	    cmocka_unit_test(only_an_unavailable_server_is_left),
 	    cmocka_unit_test(a_write_is_not_repeated_at_the_next_server),
 	    cmocka_unit_test(a_delete_beside_an_unchanged_key_has_a_new_index),
+	    cmocka_unit_test(a_harmful_value_is_withheld_for_a_while),
+	    cmocka_unit_test(a_write_that_is_not_split_is_not_blamed),
+	    cmocka_unit_test(a_value_is_blamed_for_its_second_election),
 	    cmocka_unit_test(a_limit_follows_from_what_was_sent),
 	    cmocka_unit_test(a_refused_call_is_repeated),
 	    cmocka_unit_test(a_limit_that_lets_nothing_through),
