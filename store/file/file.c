@@ -439,7 +439,7 @@ static int refuse_folder(const char *path, struct kv_err *err)
 			       path);
 	}
 	if (has_entry(path, "version-2") || strstr(path, "version-2") != NULL ||
-	    has_entry(path, "raft/raft.db")) {
+	    has_entry(path, "raft/raft.db") || has_entry(path, "raft/wal")) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "%s is a server's data directory; start a "
 			       "scratch server on a copy, as in " RESCUE_PAGE,

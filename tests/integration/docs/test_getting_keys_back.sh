@@ -24,6 +24,9 @@ SCRATCH=("${PORTS[@]}")
 sed -e "s/18500/${SCRATCH[0]}/g; s/18300/${SCRATCH[1]}/; s/18301/${SCRATCH[2]}/" \
 	-e "s/12181/${SCRATCH[3]}/; s/:8500/:${CONSUL_PORT[c]}/; s/ >scratch.log &$//" \
 	"$ROOT/$PAGE" >page.md
+if [[ $("$KVTEST_CONSUL" version) =~ v1\.([0-9]+) ]] && ((BASH_REMATCH[1] < 14)); then
+	sed -i 's/ grpc_tls=-1//' page.md
+fi
 ROOT=$T
 
 # Scratch servers run in the background, and the next command waits for them.
@@ -83,8 +86,12 @@ err_has "a pointer" "Getting keys back"
 gunzip <backup.snap >backup.tar
 expect_error "unpacked" 1 "this is a Consul snapshot" sync file:backup.tar sqlite:x.db
 expect_error "the data directory" 2 "Getting keys back" inspect file:data-c
-cp data-c/raft/raft.db .
-expect_error "its database" 1 "Getting keys back" sync file:raft.db sqlite:x.db
+mkdir -p newer/raft/wal
+expect_error "that of a newer Consul" 2 "Getting keys back" inspect file:newer
+if [ ! -d data-c/raft/wal ]; then
+	cp data-c/raft/raft.db .
+	expect_error "its database" 1 "Getting keys back" sync file:raft.db sqlite:x.db
+fi
 play page.md "Consul and ZooKeeper" 1 console
 equal "the key" old-host "$(consul kv get shop/db)"
 proc_kill scratch
