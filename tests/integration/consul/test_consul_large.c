@@ -121,8 +121,12 @@ static void guards_hold(void **state)
 /* A put alone has its key in a URL. */
 static void names_that_no_url_has_are_refused(void **state)
 {
-	static const char *const good[] = {"/\xc3\xa9", "/a b%2F?#&", "/.x/..y",
-					   "/dir/"};
+	static const struct {
+		const char *key, *probe;
+	} good[] = {{"/\xc3\xa9", "/v1/kv/probe/%C3%A9"},
+		    {"/a b%2F?#&", "/v1/kv/probe/a%20b%252F%3F%23%26"},
+		    {"/.x/..y", "/v1/kv/probe/.x/..y"},
+		    {"/dir/", "/v1/kv/probe/dir/"}};
 	static const char *const bad[] = {"/x//a",	  "/x/../a", "/x/./a",
 					  "/x/..",	  "//a",     "/a\x01",
 					  "/\xee\x80\x80"};
@@ -134,10 +138,17 @@ static void names_that_no_url_has_are_refused(void **state)
 	world_open(&w, &(struct consul_options){0});
 	st = open_store(&w, PATIENT, 0);
 	for (size_t i = 0; i < KV_COUNT(good); i++) {
-		struct store_op op = put_of(good[i], large, STORE_GUARD_ABSENT);
+		struct store_op op =
+		    put_of(good[i].key, large, STORE_GUARD_ABSENT);
 
-		CHECK_STATUS(write_one(&w, st, &op), KV_OK);
-		expect_pair(&w, st, good[i], &op);
+		/* Newer servers refuse some of these names from any client. */
+		if (consul_server_call(w.server, "PUT", good[i].probe, "1",
+				       NULL) == 200) {
+			CHECK_STATUS(write_one(&w, st, &op), KV_OK);
+			expect_pair(&w, st, good[i].key, &op);
+		} else {
+			CHECK_STATUS(write_one(&w, st, &op), KV_TOO_LARGE);
+		}
 	}
 	CHECK_STATUS(ew_put(&w.e, st, "/a", slice_str("small")), KV_OK);
 	for (size_t i = 0; i < KV_COUNT(bad); i++) {

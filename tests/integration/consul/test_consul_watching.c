@@ -3,6 +3,7 @@
  * questions; and when the token may not read all any more. One server for all,
  * a prefix for each test. */
 #include "store/consul/consul.h"
+#include "store/consul/read/consul_fetch.h"
 #include "tests/fixtures/consul_server.h"
 #include "tests/lib/http_relay.h"
 #include "tests/lib/integration/test_etcd_world.h"
@@ -558,8 +559,9 @@ static void a_large_change_is_read_by_prefix(void **state)
 	t->relay.ctx = t;
 	assert_in_range(change_many(t, watch, MANY, 10), 0, 100);
 	/* Of known keys, the first checks have to show that all have changed.
-	 */
-	assert_in_range(change_many(t, watch, MANY, 20), 0, MANY / 2);
+	 * That is one transaction in each lane. */
+	assert_in_range(change_many(t, watch, MANY, 20), 0,
+			FETCH_LANES * consul_of(t->w.st)->txn_ops + 100);
 	/* The guess is wrong. */
 	(void)change_many(t, watch, 2100, 30);
 	/* Answers are much longer than expected, and are given up. */
