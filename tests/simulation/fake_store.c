@@ -543,6 +543,8 @@ static void add_pair(const struct fake_store *fs, struct store_page *page,
 		   &attrs);
 	if (meta && !names) {
 		value = r->value;
+	}
+	if (meta || (fs->st->flags & STORE_ATTRS) == 0) {
 		attrs.n = 0;
 	}
 	p = store_page_add(page, cap, fake_client_key(fs, key), value);
