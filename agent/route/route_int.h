@@ -285,7 +285,7 @@ struct route {
 	struct prefix_watch prefix;
 	struct incidents incidents;
 	struct room room;
-	struct contest contest;
+	struct contest_retries contest;
 	struct stall stall;
 	struct target_watch target;
 	struct vacated vacated;

@@ -11,14 +11,14 @@
 #define TRY_FACTOR 4
 #define TRY_EVERY 1024
 
-static const struct slice_map *keys_of(const struct contest *c)
+static const struct slice_map *keys_of(const struct contest_retries *c)
 {
 	return &c->u->env->contested.keys;
 }
 
 /* A key that the source cannot have is listed under the target's name. */
-static struct slice target_name(const struct contest *c, struct slice listed,
-				struct arena *arena)
+static struct slice target_name(const struct contest_retries *c,
+				struct slice listed, struct arena *arena)
 {
 	struct slice key;
 
@@ -57,7 +57,7 @@ static void note_look(struct contested_key *k, const struct store_pair *pair)
  * does not answer. */
 static void read_cb(struct named *read)
 {
-	struct contest *c = read->data;
+	struct contest_retries *c = read->data;
 	const struct slice_map *keys = keys_of(c);
 	bool has_answer = scope_end(&c->reading) && read->page != NULL;
 
@@ -78,7 +78,7 @@ static void cancel_read(void *read)
 	named_cancel(read);
 }
 
-static void look(struct contest *c)
+static void look(struct contest_retries *c)
 {
 	const struct slice_map *keys = keys_of(c);
 
@@ -99,10 +99,10 @@ static void look(struct contest *c)
 
 static void wake(void *ctx)
 {
-	scope_wake(((struct contest *)ctx)->u->run);
+	scope_wake(((struct contest_retries *)ctx)->u->run);
 }
 
-static void try_all(struct contest *c)
+static void try_all(struct contest_retries *c)
 {
 	const struct slice_map *keys = keys_of(c);
 
@@ -118,7 +118,7 @@ static void try_all(struct contest *c)
 
 /* The stream gets one batch at a time, so that the source's changes go between
  * them. False: no key is due. */
-static bool hand_over_due(struct contest *c)
+static bool hand_over_due(struct contest_retries *c)
 {
 	struct route_env *env = c->u->env;
 	const struct slice_map *keys = keys_of(c);
@@ -143,7 +143,7 @@ static bool hand_over_due(struct contest *c)
 	return true;
 }
 
-static void end_round(struct contest *c)
+static void end_round(struct contest_retries *c)
 {
 	if (c->stage == CONTEST_TRIES_ALL) {
 		c->tried_ms = c->began_ms;
@@ -154,13 +154,13 @@ static void end_round(struct contest *c)
 			  KV_MAX(keys_of(c)->n, (size_t)PAUSE_MS), wake, c);
 }
 
-static bool is_waiting(const struct contest *c)
+static bool is_waiting(const struct contest_retries *c)
 {
 	return c->u->trouble || scope_is_pending(&c->reading) ||
 	       !upkeep_is_reread(c->u, c->handed);
 }
 
-void contest_step(struct contest *c)
+void contest_step(struct contest_retries *c)
 {
 	if (!upkeep_may_work(c->u) || is_waiting(c)) {
 		return;
@@ -181,13 +181,13 @@ void contest_step(struct contest *c)
 	}
 }
 
-void contest_follow(struct contest *c)
+void contest_follow(struct contest_retries *c)
 {
 	c->stage = CONTEST_RESTS;
 	c->handed = NULL;
 }
 
-bool contest_has_tried(struct contest *c, uint64_t since_ms)
+bool contest_has_tried(struct contest_retries *c, uint64_t since_ms)
 {
 	if (keys_of(c)->n == 0 || c->tried_ms >= since_ms) {
 		return true;

@@ -18,7 +18,7 @@ enum contest_stage {
 	CONTEST_TRIES_ALL /* a round for contest_has_tried() */
 };
 
-struct contest {
+struct contest_retries {
 	struct upkeep *u;
 	enum contest_stage stage;
 	struct scope_timer timer; /* until the next look */
@@ -32,11 +32,11 @@ struct contest {
 };
 
 /* Call this when the route begins to follow. */
-void contest_follow(struct contest *c);
+void contest_follow(struct contest_retries *c);
 /* Starts whatever is due. Call it at every step of the route. */
-void contest_step(struct contest *c);
+void contest_step(struct contest_retries *c);
 /* Has each contested key been tried since that time of sched_now()? If not,
  * they are tried at once: call again soon. */
-bool contest_has_tried(struct contest *c, uint64_t since_ms);
+bool contest_has_tried(struct contest_retries *c, uint64_t since_ms);
 
 #endif /* KV_UPKEEP_CONTEST_H */
