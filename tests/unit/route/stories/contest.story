@@ -61,6 +61,7 @@ expect quarantine = 0 and conflicts_open = 1
 == an excluded key leaves the quarantine, and is not written
 contest; stop; set exclude /hot; start; settle; expect quarantine = 0
 target relent; wait 1m; expect /hot != 2 and health = fine
+stop; set exclude nothing; start; settle; expect /hot = 2
 
 == a restored target is compared only once
 mirror; let backup = target.index; source put /x000..299 1; source put /hot 2; settle

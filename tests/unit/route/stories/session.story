@@ -50,6 +50,7 @@ wait 2m; expect /l11 = none and /l12 = 1^
 room_for 80; source put /l10..24 1^; start; wait 5s
 stop; set exclude /l1*; start; wait 2m; expect count:/l = 10
 restart_with 80; wait 2m; expect count:/l = 10 and quarantine = 5
+stop; set exclude nothing; start; wait 2m; expect count:/l = 10 and quarantine = 5
 
 == a higher limit takes effect at once
 room_for 80; source put /l10..14 1^; source put /l20..29 1^; start; wait 5s
