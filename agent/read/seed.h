@@ -105,7 +105,8 @@ struct seed {
 	uint64_t scanned;
 	uint64_t
 	    at_target; /* of these, keys of the route that the target has */
-	/* The first keys that only the target has, and that are not mirrored:
+	/* The first keys that only the target has, and that are not mirrored or
+	 * were deleted under `delete: never`:
 	 * "/a, /b". */
 	char unowned[SEED_UNOWNED_MAX];
 	uint64_t bare;		  /* scanned without a value that was needed */

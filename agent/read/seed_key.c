@@ -473,14 +473,16 @@ static bool may_be_hidden(const struct route_env *env,
 	       out->row_kind != mi->row->kind;
 }
 
-static bool is_unowned(const struct merge_item *item)
+static bool is_unowned(const struct seed *s, const struct merge_item *item)
 {
 	if (item->target == NULL || item->target->directory ||
 	    item->source != NULL || item->outside) {
 		return false;
 	}
-	return item->row == NULL || (item->row->kind != STATE_ROW_OWNED &&
-				     item->row->kind != STATE_ROW_STALE);
+	if (merge_has_row(item, STATE_ROW_STALE)) {
+		return s->env->conf->delete_policy == CONF_DELETE_NEVER;
+	}
+	return !merge_has_row(item, STATE_ROW_OWNED);
 }
 
 static void name_unowned(struct seed *s, struct slice key)
@@ -504,7 +506,7 @@ static void count_item(struct seed *s, const struct merge_item *item)
 	s->env->counts.scanned++;
 	s->at_target += item->target != NULL && !item->outside;
 	s->skipped += item->skipped;
-	if (is_unowned(item)) {
+	if (is_unowned(s, item)) {
 		name_unowned(s, item->key);
 	}
 	if (item->source != NULL &&

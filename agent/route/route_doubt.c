@@ -19,6 +19,7 @@
 #include "state/commit.h"
 #include "store/base/log.h"
 #include "store/base/text/shell_word.h"
+#include "store/base/text/shown.h"
 
 /* ---- what the status says ---- */
 
@@ -61,23 +62,42 @@ static void explain_mark(const struct route *r, const char *counts, char *text,
 		       ROUTE_WORD(route), suggest_switch_options(), where);
 }
 
-static void explain(const struct route *r, char *text, size_t cap)
+static void explain_counts(const struct route *r, char *text, size_t cap)
 {
 	const struct state_doubt *d = &r->env.pos.cp.doubt;
-	char counts[128];
+	uint64_t lost = r->scan.lost_shown;
 
-	(void)snprintf(counts, sizeof counts,
-		       "nothing is written, because the route would overwrite "
-		       "%" PRIu64 " key%s and delete %" PRIu64,
-		       d->overwrites, d->overwrites == 1 ? "" : "s",
-		       d->deletes);
-	if (d->cause == STATE_DOUBT_MARK) {
+	if (d->cause == STATE_DOUBT_ROLLBACK && lost > 0) {
+		(void)snprintf(text, cap,
+			       "nothing is written, because the source lacks "
+			       "%" PRIu64 " mirrored %s, and the route would "
+			       "overwrite %" PRIu64,
+			       lost, plural(lost, "key", "keys"),
+			       d->overwrites);
+	} else if (d->cause == STATE_DOUBT_MARK ||
+		   d->overwrites + d->deletes > 0) {
+		(void)snprintf(text, cap,
+			       "nothing is written, because the route would "
+			       "overwrite %" PRIu64 " %s and delete %" PRIu64,
+			       d->overwrites,
+			       plural(d->overwrites, "key", "keys"),
+			       d->deletes);
+	} else if (doubt_awaits_refill(d)) {
+		(void)snprintf(text, cap, "its refill has not finished");
+	} else {
+		/* After a restart, lost keys have yet to be counted. */
+		(void)snprintf(text, cap, "nothing is written");
+	}
+}
+
+static void explain(const struct route *r, char *text, size_t cap)
+{
+	char counts[160];
+
+	explain_counts(r, counts, sizeof counts);
+	if (r->env.pos.cp.doubt.cause == STATE_DOUBT_MARK) {
 		explain_mark(r, counts, text, cap);
 		return;
-	}
-	if (doubt_awaits_refill(d) && d->overwrites + d->deletes == 0) {
-		(void)snprintf(counts, sizeof counts,
-			       "its refill has not finished");
 	}
 	(void)snprintf(
 	    text, cap,
@@ -153,6 +173,7 @@ void route_judge_doubt(struct route *r, struct stage_facts *f)
 	r->scan.cp.doubt = cp->doubt;
 	r->scan.overwrites = 0;
 	r->scan.deletes = 0;
+	r->scan.lost = 0;
 	r->scan.rescues = 0;
 	r->scan.destroys_data = false;
 }
@@ -177,6 +198,22 @@ static bool is_transient(const struct reconcile_in *in)
 	return in->row != NULL && in->row->leased;
 }
 
+/* Does only `delete: never` keep the copy of a key that the source had when the
+ * route last heard of it? The row of a key that was deleted earlier is stale.
+ */
+static bool is_lost_and_kept(const struct reconcile_in *in)
+{
+	bool is_stale = in->row != NULL && in->row->kind == STATE_ROW_STALE;
+	struct reconcile_in deleting = *in;
+
+	if (in->delete_policy != CONF_DELETE_NEVER ||
+	    (is_stale && !reconcile_shows_open_put(in))) {
+		return false;
+	}
+	deleting.delete_policy = CONF_DELETE_OWNED;
+	return reconcile(&deleting).verdict == RECONCILE_DELETE;
+}
+
 void route_count_decision(struct route *r, const struct seed_decision *d)
 {
 	const struct reconcile_in *in = d->in;
@@ -185,6 +222,11 @@ void route_count_decision(struct route *r, const struct seed_decision *d)
 	bool is_missing =
 	    !in->source.present && in->obstacle != OBSTACLE_SKIPPED;
 
+	if (is_missing && is_lost_and_kept(in)) {
+		r->scan.lost++;
+		r->scan.destroys_data |= !is_transient(in);
+		return;
+	}
 	if (d->out->verdict == RECONCILE_PUT && differs) {
 		r->scan.overwrites++;
 	} else if (d->out->verdict == RECONCILE_DELETE) {
@@ -218,7 +260,8 @@ static bool has_nothing_to_lose(const struct route *r,
 		return is_refilled(r);
 	}
 	if (d->cause == STATE_DOUBT_ROLLBACK) {
-		return d->overwrites + d->deletes == 0 || is_refilled(r);
+		return d->overwrites + d->deletes + r->scan.lost == 0 ||
+		       is_refilled(r);
 	}
 	/* An empty target is taken for a new one. But it may be the primary,
 	 * rebuilt after a loss, and `rollback: hold` leaves that to a person.
@@ -234,6 +277,7 @@ bool route_end_count(struct route *r)
 	if (d->cause == STATE_DOUBT_NONE) {
 		return false;
 	}
+	r->scan.lost_shown = r->scan.lost;
 	doubt_counted(d, r->scan.overwrites, r->scan.deletes,
 		      sched_wall(r->env.sched));
 	if (!r->held.keeps_doubt && has_nothing_to_lose(r, d)) {

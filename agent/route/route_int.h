@@ -152,8 +152,11 @@ struct route_scan {
 	/* A scan that writes nothing: the keys that it would destroy. */
 	uint64_t overwrites;
 	uint64_t deletes;
-	uint64_t rescues;    /* of these, the values that are not superseded */
-	bool destroys_data;  /* one of these keys is not on a lease */
+	uint64_t rescues;   /* of these, the values that are not superseded */
+	bool destroys_data; /* one of these keys is not on a lease */
+	/* Keys that the source has lost, and that `delete: never` keeps. */
+	uint64_t lost;
+	uint64_t lost_shown; /* as of the last count that has ended */
 	bool follows_forget; /* FINISH: it is the first since --forget */
 	uint64_t purge_to;   /* FINISH: for state_commit.purge_tombstones */
 	char unowned[SEED_UNOWNED_MAX]; /* of the last scan that ended */

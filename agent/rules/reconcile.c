@@ -647,6 +647,16 @@ static struct reconcile_out hand_over(const struct reconcile_in *in)
 	return out;
 }
 
+/* `delete: never`. If a client has changed the target's value, the row must go
+ * on showing that, so that the value is saved before it is replaced. */
+static struct reconcile_out keep_deleted(const struct reconcile_in *in)
+{
+	struct reconcile_out out = verdict(RECONCILE_KEEP, STATE_ROW_STALE);
+
+	out.keeps_row = is_mirrored(in) && !is_ours(in);
+	return out;
+}
+
 /* Both sides changed, or it is unknown which one did. One side wins, and only
  * the route that writes to the other side acts. */
 static struct reconcile_out decide_both_changed(const struct reconcile_in *in)
@@ -658,6 +668,10 @@ static struct reconcile_out decide_both_changed(const struct reconcile_in *in)
 	copy.spares_clients = false;
 	if (in->pair == PAIR_TARGET_WINS && copy.conflict != CONF_STOP) {
 		return hand_over(in);
+	}
+	if (!in->source.present && in->delete_policy == CONF_DELETE_NEVER &&
+	    copy.conflict != CONF_STOP) {
+		return keep_deleted(in);
 	}
 	return by_policy(&copy,
 			 in->source.present ? RECONCILE_PUT : RECONCILE_DELETE);

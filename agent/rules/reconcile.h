@@ -210,8 +210,9 @@ struct reconcile_out {
 	 * for a person (agent/context/revived.h). */
 	bool waits;
 	bool spared; /* with FOREIGN: it differs, see spares_clients */
-	/* With QUARANTINE: a side cannot be read. The ledger's row gets
-	 * `row_kind`, but takes nothing from what was read. */
+	/* With QUARANTINE: a side cannot be read. With KEEP: the target's value
+	 * is a client's. The ledger's row gets `row_kind`, but takes nothing
+	 * from what was read. */
 	bool keeps_row;
 	/* PUT and DELETE: the condition of the write. */
 	enum store_guard guard;

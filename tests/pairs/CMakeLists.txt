@@ -72,6 +72,8 @@ foreach(source etcd zk consul)
     bash ${CMAKE_CURRENT_SOURCE_DIR}/no_doubt.sh ${source})
   pairs_test(${source}-to-etcd/refill
     bash ${CMAKE_CURRENT_SOURCE_DIR}/refill.sh ${source})
+  pairs_test(${source}-to-etcd/delete_never
+    bash ${CMAKE_CURRENT_SOURCE_DIR}/delete_never.sh ${source})
 endforeach()
 
 # One end behind a line: each kind of server once as source, and once as target.

@@ -116,7 +116,7 @@ needs_of() {
 	simulation/replay | simulation/*-sanitized) echo asan:sim asan:duo asan:gather ;;
 	simulation/*) echo release:sim release:duo release:gather ;;
 	integration/*) integration_needs "$name" ;;
-	pairs/*/restore | pairs/*/no_doubt | pairs/*/refill)
+	pairs/*/restore | pairs/*/no_doubt | pairs/*/refill | pairs/*/delete_never)
 		echo asan:kvmirror release:kvmirror release:zkhand release:netline get:jq
 		apt sqlite3 jq curl util-linux
 		servers_named <<<"$name"

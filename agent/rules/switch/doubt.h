@@ -4,7 +4,7 @@
  *   MARK      its target has taken over from a store      that mark no longer
  *             that may be its source under another name   counts
  *   ROLLBACK  its source went back or was replaced,       a comparison finds
- *             under `rollback: hold`                      nothing to destroy
+ *             under `rollback: hold`                      nothing to lose
  *
  *   doubt_judge --> a cause --> doubt_counted --> doubt_release
  *                                                       |
