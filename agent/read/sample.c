@@ -56,6 +56,8 @@ static void take_key(const struct sample *s, struct sample_key *k,
 	}
 	k->pair = named_find(read, k->name);
 	k->finding = named_compare(read, k->name, s->side, &k->row);
+	k->has_reused_version = k->finding == ROW_SAME && k->with_value &&
+				!row_has_content(&k->row, k->pair);
 }
 
 static void take_answer(struct sample *s, const struct named *read)
@@ -140,6 +142,7 @@ void sample_read(struct sample *s)
 		k->previous = k->finding;
 		k->finding = ROW_UNKNOWN;
 		k->pair = NULL;
+		k->has_reused_version = false;
 		if (!k->is_skipped) {
 			named_add(read_of(s, k), k->name);
 		}
@@ -153,6 +156,15 @@ void sample_read(struct sample *s)
 		named_start(&s->reads[i]);
 	}
 	end_one(s);
+}
+
+void sample_drop_pairs(struct sample *s)
+{
+	free_reads(s);
+	s->reads = NULL;
+	for (size_t i = 0; i < s->n; i++) {
+		s->keys[i].pair = NULL;
+	}
 }
 
 void sample_cancel(struct sample *s)

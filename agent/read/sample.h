@@ -32,6 +32,9 @@ struct sample_key {
 	enum row_finding finding;
 	enum row_finding previous;     /* the finding of the read before */
 	const struct store_pair *pair; /* or NULL */
+	/* It was read with its value, and has the row's version but other
+	 * content: a store that went back gives out the same versions again. */
+	bool has_reused_version;
 };
 
 /* The caller sets the first members, and zeroes the rest. */
@@ -66,6 +69,8 @@ void sample_add(struct sample *s, const struct state_row *rows, size_t n);
 /* `cb` is called once, perhaps before this function returns. Even a sample
  * without keys asks the store, for `origin`. */
 void sample_read(struct sample *s);
+/* Frees what was read, and keeps the findings. */
+void sample_drop_pairs(struct sample *s);
 /* `cb` is still called. */
 void sample_cancel(struct sample *s);
 /* How many keys have this finding. */

@@ -111,13 +111,6 @@ static bool version_implies_hash(const struct route_env *env,
 	       !store_capabilities(st)->unversioned_attrs;
 }
 
-/* A store that went back gives out the same versions again. */
-static bool has_reused_version(const struct sample_key *k)
-{
-	return k->finding == ROW_SAME && k->with_value &&
-	       !row_has_content(&k->row, k->pair);
-}
-
 static enum history judge_target_keys(struct history_check *c,
 				      bool has_identity)
 {
@@ -140,7 +133,7 @@ static enum history judge_target_keys(struct history_check *c,
 		return HISTORY_DOUBTED;
 	}
 	for (size_t i = 0; i < s->n; i++) {
-		if (has_reused_version(&s->keys[i])) {
+		if (s->keys[i].has_reused_version) {
 			return HISTORY_DOUBTED;
 		}
 	}
@@ -285,7 +278,7 @@ static void judge_at_checkpoint(struct history_check *c,
 		}
 	} else if (k->finding == ROW_MISSING || k->view == SAMPLE_COMPACTED) {
 		c->is_unproven = true;
-	} else if (has_reused_version(k) || is_undeleted(k)) {
+	} else if (k->has_reused_version || is_undeleted(k)) {
 		doubt_source(c);
 	}
 }
@@ -608,6 +601,10 @@ static void read_cb(struct sample *read)
 {
 	struct history_check *c = read->data;
 
+	/* The values may be large, and all routes may be starting at once. */
+	if (read == &c->read[TARGET]) {
+		sample_drop_pairs(read);
+	}
 	if (--c->pending == 0) {
 		check_marks(c);
 	}
