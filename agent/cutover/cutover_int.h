@@ -270,7 +270,9 @@ struct cutover {
 	struct sched_task step;
 	struct scope scope; /* canceled when it is over, or the agent stops */
 	struct scope_timer tick;
-	struct turn turn; /* of a stage that QUEUES */
+	struct turn turn;    /* of a stage that QUEUES */
+	struct turns *queue; /* where it has asked last, or NULL */
+	uint64_t tree_bytes; /* see cutover_weigh_page */
 	struct scope_job job;
 	struct kv_err job_err;
 
@@ -344,6 +346,9 @@ struct agent_switch finish_find(struct agent *a, const char *name);
 
 /* Takes the first stage of the plan soon. */
 void cutover_start(struct cutover *c, const struct cutover_plan *plan);
+/* Call it for each page of the first scan. Later scans of a small tree need
+ * less of a turn. */
+void cutover_weigh_page(struct cutover *c, const struct store_page *page);
 /* Ends the turn of a stage that QUEUES, or the wait for it. */
 void cutover_end_turn(struct cutover *c);
 /* Answers the command that has canceled the cutover, if there is one. */

@@ -343,6 +343,7 @@ enum cutover_result cutover_check_look(struct cutover *c)
 		return check_trial(c) == CUTOVER_OVER ? CUTOVER_OVER
 						      : read_next_page(c);
 	}
+	cutover_weigh_page(c, look->page);
 	note_page(c, look->page);
 	look->has_tried = try_to_write(c);
 	return look->has_tried ? CUTOVER_WAIT : read_next_page(c);

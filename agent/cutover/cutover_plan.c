@@ -44,8 +44,7 @@ static const struct cutover_stage cutover_stages[] = {
     /* Whenever the source changes again, the cutover repeats from here. */
     {CUTOVER_FREEZE, POLLS,  cutover_begin_freeze,   cutover_check_freeze},
     {CUTOVER_DRAIN,  POLLS,  cutover_begin_drain,    cutover_check_drain},
-    /* The writers are stopped, so all routes compare at once. */
-    {CUTOVER_VERIFY, AWAITS, cutover_begin_compare,  cutover_check_compare},
+    {CUTOVER_VERIFY, QUEUES, cutover_begin_compare,  cutover_check_compare},
     {CUTOVER_VERIFY, AWAITS, NULL,                   cutover_check_clients},
     {CUTOVER_VERIFY, POLLS,  cutover_begin_expiry,   cutover_check_expiry},
     {CUTOVER_VERIFY, AWAITS, cutover_begin_judge,    cutover_check_judge},
@@ -69,10 +68,10 @@ static const struct cutover_stage failover_stages[] = {
     {CUTOVER_LOOK,   AWAITS, failover_begin_facts,   failover_check_facts},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_all_check_force},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_check_rival},
-    {CUTOVER_LOOK,   AWAITS, failover_begin_count,   failover_check_count},
+    {CUTOVER_LOOK,   QUEUES, failover_begin_count,   failover_check_count},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_all_check_force},
     {CUTOVER_LOOK,   AWAITS, failover_begin_acl,     failover_check_acl},
-    {CUTOVER_LOOK,   AWAITS, failover_begin_old,     failover_check_old},
+    {CUTOVER_LOOK,   QUEUES, failover_begin_old,     failover_check_old},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_note_servers},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_note_shared_target},
     {CUTOVER_LOOK,   AWAITS, failover_preview_counters, end_dry_run},

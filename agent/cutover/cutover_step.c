@@ -2,6 +2,7 @@
  * plan (cutover_plan.c) for as long as none has to wait, and cleans up when the
  * cutover is over. */
 #include "agent/cutover/cutover_int.h"
+#include "agent/read/paced.h"
 #include "store/base/log.h"
 
 /* How often a stage that POLLS is checked. */
@@ -9,11 +10,44 @@
 
 /* ---- turns ---- */
 
-/* A rejoin may copy for hours, which must not delay a cutover. */
-static struct turns *queue_of(const struct cutover *c)
+/* A tree counts as one more small one for each so many bytes. The limit lets
+ * six large trees be read at once: pages bound the memory that each needs. */
+#define SMALL_TREE_BYTES ((uint64_t)256 * 1024)
+#define WEIGHT_MAX ((uint64_t)11)
+/* What a scan needs for a key besides its name and value. */
+#define KEY_OVERHEAD 256
+
+void cutover_weigh_page(struct cutover *c, const struct store_page *page)
 {
-	return c->st.order.kind == CUTOVER_REJOIN ? &c->agent->rejoins
-						  : &c->agent->previews;
+	c->tree_bytes += paced_page_bytes(page) + page->n * KEY_OVERHEAD;
+}
+
+static unsigned weight_of_tree(uint64_t bytes)
+{
+	return (unsigned)KV_MIN(1 + bytes / SMALL_TREE_BYTES, WEIGHT_MAX);
+}
+
+/* Each kind of scan has its own queue: a rejoin may copy for hours, which must
+ * not delay a preview, and neither may delay a switch. Applications wait for a
+ * switch, so trees that an earlier stage has found small are read together. */
+static void choose_queue(struct cutover *c)
+{
+	struct agent *a = c->agent;
+
+	c->turn.weight = 1;
+	if (c->st.order.kind == CUTOVER_REJOIN) {
+		c->queue = &a->rejoins;
+	} else if (c->stage->step == CUTOVER_VERIFY) {
+		c->queue = &a->comparisons;
+		c->turn.weight = weight_of_tree(c->tree_bytes);
+	} else if (c->stage->begin == failover_begin_count) {
+		c->queue = &a->counts;
+	} else if (c->stage->begin == failover_begin_old) {
+		c->queue = &a->forecasts;
+		c->turn.weight = weight_of_tree(c->tree_bytes);
+	} else {
+		c->queue = &a->previews;
+	}
 }
 
 static void turn_begins(struct turn *turn)
@@ -23,17 +57,14 @@ static void turn_begins(struct turn *turn)
 
 static bool take_turn(struct cutover *c)
 {
-	bool has_asked = c->turn.at != TURN_NONE;
-
-	if (turns_take(queue_of(c), &c->turn)) {
-		return true;
+	if (c->turn.at == TURN_NONE) {
+		choose_queue(c);
+		if (!turns_take(c->queue, &c->turn)) {
+			LOG_INFO("waiting until other routes are compared",
+				 LOG_S("route", c->name));
+		}
 	}
-	if (!has_asked) {
-		LOG_INFO("waiting until other routes are compared",
-			 LOG_S("route", c->name),
-			 LOG_U("at_once", queue_of(c)->max));
-	}
-	return false;
+	return c->turn.at == TURN_TAKEN;
 }
 
 /* A cutover's turn lasts for one stage, because later ones wait for the other
@@ -48,7 +79,9 @@ static bool keeps_turn(const struct cutover *c,
 
 void cutover_end_turn(struct cutover *c)
 {
-	turns_give_back(queue_of(c), &c->turn);
+	if (c->queue != NULL) {
+		turns_give_back(c->queue, &c->turn);
+	}
 }
 
 /* ---- from stage to stage ---- */

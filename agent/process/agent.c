@@ -19,6 +19,10 @@
 #define RECONCILES_MAX 4
 /* The same for each other kind of scan. */
 #define SCANS_MAX 4
+/* The same where a tree's size is known, and a large one counts as several. */
+#define SMALL_SCANS_MAX 64
+/* A failover's count reads only one store, and writes no ledger. */
+#define COUNTS_MAX 10
 
 /* ---- the end of the agent ---- */
 
@@ -55,6 +59,9 @@ void agent_maybe_finish(struct agent *a)
 	turns_clear(&a->audits.turns.requested);
 	turns_clear(&a->previews);
 	turns_clear(&a->rejoins);
+	turns_clear(&a->comparisons);
+	turns_clear(&a->counts);
+	turns_clear(&a->forecasts);
 	turns_clear(&a->old_stores);
 	worker_close(a->worker, worker_closed_cb, a);
 }
@@ -242,6 +249,9 @@ int agent_open(const struct agent_params *p, struct agent **out,
 	turns_init(&a->audits.turns.requested, p->sched, SCANS_MAX);
 	turns_init(&a->previews, p->sched, SCANS_MAX);
 	turns_init(&a->rejoins, p->sched, SCANS_MAX);
+	turns_init(&a->comparisons, p->sched, SMALL_SCANS_MAX);
+	turns_init(&a->counts, p->sched, COUNTS_MAX);
+	turns_init(&a->forecasts, p->sched, SMALL_SCANS_MAX);
 	turns_init(&a->old_stores, p->sched, SCANS_MAX);
 	permits_init(&a->permits, p->sched);
 	*out = a;

@@ -140,7 +140,11 @@ struct agent {
 	struct audit_turns audits;
 	struct turns previews; /* of cutovers and --forget */
 	struct turns rejoins;
-	struct turns old_stores; /* see old_store.h */
+	/* Applications wait for these three: see cutover_step.c. */
+	struct turns comparisons; /* of cutovers, after the freeze */
+	struct turns counts;	  /* of failovers, at the new primary */
+	struct turns forecasts;	  /* of failovers, at the old store */
+	struct turns old_stores;  /* see old_store.h */
 	struct permits permits;
 	struct key_table snapshot_days; /* see struct env_history */
 	struct sources sources;

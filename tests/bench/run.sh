@@ -36,7 +36,8 @@
 #            pause, bytes, and GROUP_SECONDS (120) of idle traffic before and
 #            after it; GROUP_SETTINGS is added to the configuration (group.sh)
 #   turns    peak memory while TURNS_ROUTES (64) routes of 8 MB verify, switch and
-#            rejoin (turns.sh)
+#            rejoin, and the writers' pause; between TURNS_PAIRS (etcd:etcd
+#            zk:consul), with values of TURNS_SIZE (4000) bytes (turns.sh)
 #   zkread   a ZooKeeper tree of ZK_KEYS znodes read both ways, beside a plain
 #            client that keeps 256 requests in flight
 #   zkmem    memory of a watch over that tree, both ways

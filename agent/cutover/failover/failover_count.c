@@ -313,6 +313,8 @@ static bool can_tell_extra(const struct cutover *c)
 
 static enum cutover_result conclude(struct cutover *c)
 {
+	store_page_free(c->count.page);
+	c->count.page = NULL;
 	c->st.count = c->count.found;
 	c->count.found = (struct failover_count){0};
 	if (can_tell_extra(c)) {
@@ -431,6 +433,7 @@ static enum cutover_result after_read(struct cutover *c,
 		       sizeof count->found.unread);
 		return conclude(c);
 	}
+	cutover_weigh_page(c, count->page);
 	count_page(count, conf);
 	if (c->failover.ledger == 0) {
 		return after_comparison(c, conf);

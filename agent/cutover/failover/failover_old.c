@@ -6,7 +6,7 @@
 #include "agent/route/route_lease.h"
 #include "store/internal/paging.h"
 
-/* For all pages together. */
+/* For all pages together, and the wait for a turn. */
 #define PATIENCE_MS 2000
 /* A mirror that is further behind may have keys that the old store has lost. */
 #define CURRENT_MS 15000
@@ -125,6 +125,8 @@ enum cutover_result failover_check_old(struct cutover *c)
 			return CUTOVER_WAIT;
 		}
 	}
+	store_page_free(old->page);
+	old->page = NULL;
 	f->saved = c->failover.saved;
 	forecast_finish(f);
 	cutover_take_forecast(c, f);

@@ -3,6 +3,11 @@
  * caller may stand inside a callback of a route. */
 #include "agent/upkeep/turns/turns.h"
 
+static unsigned weight_of(const struct turn *turn)
+{
+	return KV_MAX(turn->weight, 1U);
+}
+
 /* Gives free turns to those who wait, in the order in which they asked. */
 static void task_run(struct sched_task *task)
 {
@@ -12,7 +17,7 @@ static void task_run(struct sched_task *task)
 	while (t->n < t->max && (elem = list_pop_front(&t->waiting)) != NULL) {
 		struct turn *turn = kv_container_of(elem, struct turn, link);
 
-		t->n++;
+		t->n += weight_of(turn);
 		turn->at = TURN_TAKEN;
 		turn->begin(turn);
 	}
@@ -35,7 +40,7 @@ void turns_clear(struct turns *t)
 bool turns_take(struct turns *t, struct turn *turn)
 {
 	if (turn->at == TURN_NONE && t->n < t->max && list_empty(&t->waiting)) {
-		t->n++;
+		t->n += weight_of(turn);
 		turn->at = TURN_TAKEN;
 	} else if (turn->at == TURN_NONE) {
 		turn->at = TURN_AWAITED;
@@ -51,7 +56,7 @@ void turns_force(struct turns *t, struct turn *turn)
 		list_remove(&turn->link);
 	}
 	if (turn->at != TURN_TAKEN) {
-		t->n++;
+		t->n += weight_of(turn);
 		turn->at = TURN_TAKEN;
 	}
 }
@@ -61,8 +66,8 @@ void turns_give_back(struct turns *t, struct turn *turn)
 	if (turn->at == TURN_AWAITED) {
 		list_remove(&turn->link);
 	} else if (turn->at == TURN_TAKEN) {
-		PRE(t->n > 0);
-		t->n--;
+		PRE(t->n >= weight_of(turn));
+		t->n -= weight_of(turn);
 		if (!list_empty(&t->waiting)) {
 			sched_post(t->sched, &t->task);
 		}

@@ -14,7 +14,7 @@
 struct turns {
 	struct sched *sched;
 	unsigned max;
-	unsigned n; /* taken now */
+	unsigned n; /* the weight of the turns that are taken */
 	struct list waiting;
 	struct sched_task task;
 };
@@ -24,6 +24,9 @@ struct turns {
 struct turn {
 	struct list link;
 	enum { TURN_NONE, TURN_AWAITED, TURN_TAKEN } at;
+	/* It counts as so many turns; 0 counts as 1. Change it only while `at`
+	 * is TURN_NONE. */
+	unsigned weight;
 	/* Called after turns_take has returned false, when the turn is taken.
 	 */
 	void (*begin)(struct turn *turn);
