@@ -9,16 +9,24 @@ static void end(struct session_count *c)
 	upkeep_end_stage(c->u, &c->err);
 }
 
-/* The copies that exist are counted. Open puts may add to them. */
+static void reserve(struct session *s, struct slice key)
+{
+	if (session_use_of(s, key) == SESSION_OFF) {
+		session_set(s, key, SESSION_RESERVED);
+	}
+}
+
+/* The listing has ended. Adds the keys that it could not show. */
 static void finish(struct session_count *c)
 {
 	struct session *s = &c->u->env->session;
 
+	for (size_t i = 0; c->has_hidden && i < c->n_rows; i++) {
+		session_set(s, c->rows[i].key, SESSION_ON);
+	}
 	for (size_t i = 0; i < c->n_intents; i++) {
-		const struct state_intent *in = &c->intents[i];
-
-		if (in->leased && session_use_of(s, in->key) == SESSION_OFF) {
-			session_set(s, in->key, SESSION_RESERVED);
+		if (c->intents[i].leased) {
+			reserve(s, c->intents[i].key);
 		}
 	}
 	if (session_is_overfull(s)) {
@@ -38,6 +46,7 @@ static void list_after(struct session_count *c, struct slice after);
 static void take_page(struct session_count *c, const struct store_page *page)
 {
 	for (size_t i = 0; i < page->n; i++) {
+		c->has_hidden = c->has_hidden || page->pairs[i].unreadable;
 		if (page->pairs[i].own_lease) {
 			session_set(&c->u->env->session, page->pairs[i].key,
 				    SESSION_ON);
@@ -106,16 +115,8 @@ static void load_done(void *ctx)
 		return;
 	}
 	session_clear(&env->session);
-	for (size_t i = 0; i < c->n_rows; i++) {
-		session_set(&env->session, c->rows[i].key, SESSION_ON);
-	}
-	if (env->pos.cp.counters.released > 0 ||
-	    session_is_overfull(&env->session)) {
-		session_clear(&env->session);
-		list_after(c, slice_of(NULL, 0));
-	} else {
-		finish(c);
-	}
+	c->has_hidden = false;
+	list_after(c, slice_of(NULL, 0));
 }
 
 bool session_count_is_needed(const struct session_count *c)

@@ -1,12 +1,10 @@
 /* session_count.h: finds the keys on the route's session (context/session.h),
  * in the stage LEASE.
  *
- * The ledger's leased rows and the open intents name them. The target is listed
- * instead of the rows in two cases:
- *   - A filter has excluded mirrored keys. Their copies stay on the session,
- *     but have no rows.
- *   - The rows exceed the limit. Some may be of an earlier session, which must
- *     not raise an alarm. */
+ * The target is listed for that. The ledger alone would miss copies that a
+ * restore has brought back, that a filter has excluded, or that a client has
+ * edited. Its leased rows are added if an ACL hides a part of the target, and
+ * the open intents in any case. */
 #ifndef KV_UPKEEP_SESSION_COUNT_H
 #define KV_UPKEEP_SESSION_COUNT_H
 
@@ -26,6 +24,7 @@ struct session_count {
 
 	struct store_scan scan;
 	struct scope_work listing;
+	bool has_hidden; /* it has met an unreadable znode */
 };
 
 bool session_count_is_needed(const struct session_count *c);

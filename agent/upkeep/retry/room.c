@@ -83,9 +83,20 @@ static void try_keys(struct room *m)
 	}
 	m->tried = true;
 	m->refused = env->counts.no_room;
+	m->quarantined = env->lists.quarantine;
 	m->handed = b;
 	reread_hand_over(env, b);
 	m->delay_ms = KV_MIN(m->delay_ms * 2, ROOM_LAST_MS);
+}
+
+/* A full session gains a little room with every delete, which must not start
+ * one comparison after another. Its keys are tried in turn while that works. */
+static bool refills_session(const struct room *m)
+{
+	const struct route_env *env = m->u->env;
+
+	return env->session.has_refused &&
+	       env->lists.quarantine < m->quarantined;
 }
 
 static void find_done(void *ctx)
@@ -98,7 +109,7 @@ static void find_done(void *ctx)
 		m->tried = false; /* room_step() starts the timer again */
 		m->is_first_try = false;
 		m->refused = m->u->env->counts.no_room;
-	} else if (m->tried) {
+	} else if (m->tried && !refills_session(m)) {
 		upkeep_want(m->u)->reconcile =
 		    "the target has free space again";
 	} else {

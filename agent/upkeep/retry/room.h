@@ -25,8 +25,9 @@ struct room {
 	size_t n;
 	struct slice last; /* the last key that was tried before; allocated */
 	struct kv_err err;
-	bool tried;	  /* keys were tried */
-	uint64_t refused; /* env.counts.no_room before they were tried */
+	bool tried;	      /* keys were tried */
+	uint64_t refused;     /* env.counts.no_room before they were tried */
+	uint64_t quarantined; /* env.lists.quarantine at that time */
 	const struct batch *handed; /* while they are being tried */
 	bool is_first_try;	    /* since the route has resumed */
 	uint64_t delay_ms, all_delay_ms;

@@ -67,3 +67,18 @@ source delete /l10..15; wait 1m; expect /l30 = 1^ and health = fine
 room_for 0; source put /l10..24 1^; start; settle; restart_with 80
 target end_lease; wait 2m
 expect count:/l = 10 and quarantine = 5 and health = degraded
+
+== copies that a restore brings back count
+room_for 80; source put /l20..29 1^; start; settle; let backup = target.index
+source delete /l20..29; settle; source put /l10..19 1^; settle
+target restore $backup; wait 10m; expect count:/l = 10
+
+== so do those that an ACL hides
+room_for 100; target set czxid 1; target set denies_keys 1
+source put /d/l10..19 1^; start; settle; target hide /d; restart_with 100
+source put /l10 1^; wait 5s; expect /l10 = none
+
+== room for some of the waiting keys starts no comparison
+room_for 320; source put /l10..99 1^; start; wait 5s
+source delete /l10..44; wait 1m
+expect count:/l = 40 and quarantine = 15 and counters.reconciles = 1
