@@ -10,6 +10,9 @@
  * all large writes of several keys, because any of them may contain the value.
  * The caller divides those, so that only a value that fails alone is left out.
  *
+ * A small edit seldom changes that byte. So after a second such value, all
+ * large values of its key fail in the same way.
+ *
  * The record is in the client, which all stores with these servers share. */
 #include "store/base/hash.h"
 #include "store/consul/write/consul_write.h"
@@ -21,7 +24,8 @@
 /* A key of http_client.elections. */
 struct write_id {
 	struct kv_hash datacenter;
-	struct kv_hash value; /* zeros: any write of several keys */
+	/* One of these; neither: any write of several keys. */
+	struct kv_hash value, key;
 };
 
 static bool may_be_split(const struct consul_writing *w)
@@ -51,6 +55,15 @@ static struct write_id id_of(const struct consul_writing *w)
 	if (w->req->n_ops == 1) {
 		id.value = kv_hash(w->req->ops[0].value);
 	}
+	return id;
+}
+
+static struct write_id id_of_key(const struct consul_writing *w)
+{
+	struct write_id id = id_of_batches(w->c);
+
+	PRE(w->req->n_ops == 1);
+	id.key = kv_hash(w->items[0].key);
 	return id;
 }
 
@@ -86,6 +99,18 @@ static void withhold(const struct consul_writing *w)
 {
 	note_election(w->c, id_of(w), true);
 	note_election(w->c, id_of_batches(w->c), true);
+	if (w->req->n_ops == 1) {
+		bool is_second = find_election(w->c, id_of_key(w)) != NULL;
+
+		note_election(w->c, id_of_key(w), is_second);
+	}
+}
+
+static bool is_withheld(struct consul *c, struct write_id id)
+{
+	const struct consul_election *e = find_election(c, id);
+
+	return e != NULL && e->is_blamed;
 }
 
 static int fail_withheld(struct kv_err *err)
@@ -98,12 +123,14 @@ static int fail_withheld(struct kv_err *err)
 
 int consul_check_withheld(const struct consul_writing *w, struct kv_err *err)
 {
-	const struct consul_election *e = NULL;
-
-	if (may_be_split(w)) {
-		e = find_election(w->c, id_of(w));
+	if (!may_be_split(w)) {
+		return KV_OK;
 	}
-	return e != NULL && e->is_blamed ? fail_withheld(err) : KV_OK;
+	if (is_withheld(w->c, id_of(w)) ||
+	    (w->req->n_ops == 1 && is_withheld(w->c, id_of_key(w)))) {
+		return fail_withheld(err);
+	}
+	return KV_OK;
 }
 
 void consul_blame_write(const struct consul_writing *w, struct kv_err *err)

@@ -97,8 +97,18 @@ await 60 lists_withheld
 note "a changed value is sent at once"
 put_from_file app/large harmless
 await 60 equals_file copy/large harmless
-stop_agent
 cost_elections 1
+
+note "but not if the key's values keep failing"
+for serial in 1 2 3; do
+	{ printf %s $serial && tail -c +2 harmful; } >edited
+	put_from_file app/large edited
+	check "wait" kv_here wait app
+done
+cost_elections 1
+put_from_file app/large small
+await 60 equals_file copy/large small
+stop_agent
 
 note "the server is mended"
 touch wal
