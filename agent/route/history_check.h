@@ -81,7 +81,10 @@ struct history_check {
 	struct kv_err err; /* a store or the state could not be read */
 	enum history source_history;
 	enum history target_history;
-	bool is_unproven;   /* see above */
+	bool is_unproven; /* see above */
+	/* Of the newest keys, some are gone, and none is unchanged or hidden.
+	 */
+	bool lacks_newest;
 	bool source_forgot; /* the doubt is routine: caps.local_indexes */
 	bool target_lacks;  /* one of the keys that were read is missing */
 	struct store_origin source;

@@ -8,6 +8,7 @@
  *   a key is older than its row        the source went back (merge.h)
  *   a change that the watch missed     the source is doubted
  *   an old key that the ledger lacks   likewise: a restore may have revived it
+ *   no copied key is left as it was    see looks_wiped()
  *   none of these                      the route continues
  *
  * A following route is audited, too, for changes that ZooKeeper has withheld
@@ -17,6 +18,9 @@
 #include "agent/route/route_int.h"
 #include "agent/write/history.h"
 #include "store/base/log.h"
+
+/* Fewer keys may well all be deleted during a gap. */
+#define WIPED_KEYS_MIN 10
 
 /* A watch that cannot resume (Consul's) does all this when it is opened, if
  * the ledger has every key. ZooKeeper's only asks for newer changes. */
@@ -51,6 +55,38 @@ static bool is_left_to_watch(const struct route_audit *a,
 	return !item->source->unreadable && item->source->index > a->checkpoint;
 }
 
+static void count_owned(struct route_audit *a, const struct merge_item *item)
+{
+	enum row_finding finding =
+	    row_compare(ROW_AT_SOURCE, item->row, item->source);
+
+	if (finding == ROW_MISSING && !item->may_exist && !item->skipped) {
+		a->missing++;
+	} else if (finding == ROW_NEWER) {
+		a->rewritten++;
+	} else {
+		a->others++;
+	}
+}
+
+/* A wiped ZooKeeper or Consul leaves no proof once its index has caught up.
+ * Other routes then stop at the fuse, but `delete: never` has no deletes for it
+ * to hold. Applications may already have written some defaults. */
+static bool looks_wiped(const struct route *r)
+{
+	const struct conf_route *conf = r->p.conf;
+	const struct route_audit *a = &r->scan.audit;
+	bool allows_any_loss = conf->max_delete.kind == CONF_FUSE_PERCENT &&
+			       conf->max_delete.n >= 100;
+
+	if (conf->delete_policy != CONF_DELETE_NEVER ||
+	    conf->rollback != CONF_ROLLBACK_HOLD || allows_any_loss) {
+		return false;
+	}
+	return r->check.lacks_newest && a->others == 0 &&
+	       a->missing >= WIPED_KEYS_MIN && a->missing > a->rewritten;
+}
+
 static bool note_key(void *ctx, const struct merge_item *item)
 {
 	struct route *r = ctx;
@@ -58,6 +94,9 @@ static bool note_key(void *ctx, const struct merge_item *item)
 
 	if (!is_left_to_watch(a, item) && missed_in_listing(&r->env, item)) {
 		a->is_clean = false;
+	}
+	if (merge_has_row(item, STATE_ROW_OWNED) && !item->outside) {
+		count_owned(a, item);
 	}
 	if (item->source == NULL ||
 	    !change_is_covered(item->source, a->checkpoint)) {
@@ -96,9 +135,13 @@ static void merge_closed(void *ctx)
 	if (!scope_end(&a->work)) {
 		return;
 	}
-	/* That is no proof: the watch also misses changes that an ACL hides for
-	 * a while. */
-	if (a->has_missed_change) {
+	if (looks_wiped(r)) {
+		history_note(&r->env, HISTORY_REPLACED, HISTORY_SAME);
+		route_restart(
+		    r, "the source was a different store, or was rolled back");
+	} else if (a->has_missed_change) {
+		/* That is no proof: the watch also misses changes that an ACL
+		 * hides for a while. */
 		history_note(&r->env, HISTORY_DOUBTED, HISTORY_SAME);
 		route_restart(r,
 			      "the source has changes that it never reported");

@@ -132,6 +132,8 @@ struct route_audit {
 	 */
 	bool is_clean;
 	struct merge_progress read; /* when it has ended */
+	/* The owned keys: those that are gone, rewritten, or neither. */
+	uint64_t missing, rewritten, others;
 };
 
 /* The passes over all keys. See route_reconcile.c. */

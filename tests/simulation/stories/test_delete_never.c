@@ -65,6 +65,42 @@ static void a_wiped_source_is_refilled(void **state KV_UNUSED)
 	refill_undoes_defaults(host_a);
 }
 
+static void begin_gap_with_many_keys(void)
+{
+	infer_deletes(east);
+	begin_with_kept_copy(KEEPS);
+	put_many(east, "/app/job", 40);
+	run(host_a, "wait app", 0, "");
+	kill_agent(host_a);
+}
+
+static void a_wipe_leaves_no_proof(void **state KV_UNUSED)
+{
+	begin_gap_with_many_keys();
+	fake_restore(east, 0, false);
+	for (int i = 0; i < 200; i++) {
+		put(east, "/elsewhere", "busy");
+	}
+	put(east, "/app/a", "default");
+	start_agent(host_a);
+	await_text(host_a, "lacks 41 mirrored keys", PATIENCE_MS);
+	run(host_a, "refill app", 0, "42 keys written");
+	assert_true(has(east, "/app/a", "1") && has(east, "/app/c", NULL));
+}
+
+static void but_a_drained_queue_is_no_wipe(void **state KV_UNUSED)
+{
+	char name[32];
+
+	begin_gap_with_many_keys();
+	for (int i = 0; i < 40; i++) {
+		(void)snprintf(name, sizeof name, "/app/job%05d", i);
+		erase(east, name);
+	}
+	start_agent(host_a);
+	run(host_a, "wait app", 0, "");
+}
+
 static void a_restore_loses_only_a_new_key(void **state KV_UNUSED)
 {
 	uint64_t backup;
@@ -209,6 +245,8 @@ int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
 	    STORY(a_wiped_source_is_refilled),
+	    STORY(a_wipe_leaves_no_proof),
+	    STORY(but_a_drained_queue_is_no_wipe),
 	    STORY(a_restore_loses_only_a_new_key),
 	    STORY(a_source_is_rebuilt_at_a_new_address),
 	    STORY(the_doubt_outlasts_a_restart),
