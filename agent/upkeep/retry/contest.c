@@ -6,10 +6,12 @@
 /* Between two looks. With more than 1,000 keys, it is a millisecond for each.
  */
 #define PAUSE_MS 1000
-/* A key that keeps changing is tried at the 4th, 16th, 64th and 256th look, and
- * then at every 1,024th. */
+/* A key that keeps changing is tried at the 4th and 16th look, and then at
+ * every 64th. */
 #define TRY_FACTOR 4
-#define TRY_EVERY 1024
+#define TRY_EVERY 64
+/* The size of a round's first batch. */
+#define FEW_KEYS 4
 
 static const struct slice_map *keys_of(const struct contest_retries *c)
 {
@@ -116,6 +118,21 @@ static void try_all(struct contest_retries *c)
 	wake(c);
 }
 
+/* A key that loses fails the write of its whole batch. So unless a command is
+ * waiting, batches grow only while all of their keys succeed. */
+static size_t next_batch_size(const struct contest_retries *c)
+{
+	size_t most = c->u->env->pace.batch_ops;
+
+	if (c->stage == CONTEST_TRIES_ALL) {
+		return most;
+	}
+	if (c->handed != NULL && keys_of(c)->n + c->n_handed <= c->n_before) {
+		return KV_MIN(4 * c->n_handed, most);
+	}
+	return KV_MIN((size_t)FEW_KEYS, most);
+}
+
 /* The stream gets one batch at a time, so that the source's changes go between
  * them. False: no key is due. */
 static bool hand_over_due(struct contest_retries *c)
@@ -123,8 +140,9 @@ static bool hand_over_due(struct contest_retries *c)
 	struct route_env *env = c->u->env;
 	const struct slice_map *keys = keys_of(c);
 	struct batch *b = batch_new(sched_now(env->sched));
+	size_t size = next_batch_size(c);
 
-	for (size_t i = 0; i < keys->n && b->n < env->pace.batch_ops; i++) {
+	for (size_t i = 0; i < keys->n && b->n < size; i++) {
 		struct slice source_key = keys->items[i]->key;
 		struct contested_key *k = keys->items[i]->value;
 
@@ -139,6 +157,8 @@ static bool hand_over_due(struct contest_retries *c)
 		return false;
 	}
 	c->handed = b;
+	c->n_handed = b->n;
+	c->n_before = keys->n;
 	reread_hand_over(env, b);
 	return true;
 }
@@ -164,6 +184,9 @@ void contest_step(struct contest_retries *c)
 {
 	if (!upkeep_may_work(c->u) || is_waiting(c)) {
 		return;
+	}
+	if (c->stage == CONTEST_LOOKS && c->wanted_ms > c->tried_ms) {
+		end_round(c); /* the next one tries its keys, too */
 	}
 	if (c->stage != CONTEST_RESTS) {
 		if (hand_over_due(c)) {

@@ -410,6 +410,7 @@ void apply_start(struct apply *a, struct batch *b)
 	a->stopped = false;
 	a->limit = UINT32_MAX;
 	a->n_writes = 0;
+	a->n_raced = 0;
 	a->ends.is_trial = false;
 	a->write.n_ops = 0;
 	apply_step(a);

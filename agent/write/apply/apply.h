@@ -201,7 +201,10 @@ struct apply {
 	size_t *op_items; /* ops[i] is for items[op_items[i]] */
 	uint32_t limit; /* operations in a write; halved when the target finds a
 			   write too large */
-	unsigned n_writes;    /* that were sent for the batch */
+	unsigned n_writes; /* that were sent for the batch */
+	/* Of those, the ones in which a further key lost a race after its READ.
+	 */
+	unsigned n_raced;
 	bool writes_all;      /* the write has every key that is not done */
 	uint64_t target_was;  /* the target's greatest index before the write */
 	uint64_t answered_ms; /* when the answer to the last write came */

@@ -550,7 +550,9 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	row = it->row;
 	in.row = &row;
 	reconcile_keep_index(&in);
-	if (!contested_has(&env->contested, it->source_key)) {
+	if (contested_has(&env->contested, it->source_key)) {
+		in.drift = CONF_DRIFT_REPAIR; /* a write is still owed */
+	} else {
 		note_sign(env, it->key, &in, target);
 	}
 	apply_verdict(a, it, &in, source);

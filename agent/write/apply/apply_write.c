@@ -15,6 +15,8 @@
 #include "store/base/point.h"
 
 #define PLACE_MS 10
+/* See set_rivals_aside(). */
+#define RACED_WRITES_MAX 2
 
 static void count_written(struct apply *a, struct batch_item *it)
 {
@@ -224,12 +226,31 @@ static bool op_result(struct apply *a, struct batch_item *it,
 	}
 }
 
+/* One failed guard fails a whole transaction. With many heartbeats in a batch,
+ * another one fails each time, although each key loses only now and then. So
+ * all keys that have lost step aside together. */
+static void set_rivals_aside(struct apply *a)
+{
+	for (size_t i = 0; i < a->batch->n; i++) {
+		struct batch_item *it = &a->batch->items[i];
+		bool tries_again =
+		    it->step == ITEM_READ || it->step == ITEM_WRITE;
+
+		if (tries_again && it->tries.lost_races > 0 &&
+		    it->tries.earlier == WRITES_ANSWERED) {
+			apply_refuse(a, it, STATE_CAUSE_NO_ROOM,
+				     CONTESTED_REASON);
+		}
+	}
+}
+
 /* Handles the results of all operations. `all_unknown`: none of them can be
  * trusted. */
 static void ops_results(struct apply *a, bool all_unknown)
 {
 	size_t guards = 0;
 	size_t unknown = 0;
+	bool has_new_rival = false;
 
 	for (size_t i = 0; i < a->write.n_ops; i++) {
 		struct batch_item *it = &a->batch->items[a->op_items[i]];
@@ -237,8 +258,17 @@ static void ops_results(struct apply *a, bool all_unknown)
 		if (all_unknown) {
 			a->ops[i].status = KV_UNKNOWN_OUTCOME;
 		}
-		guards += op_result(a, it, &a->ops[i]) ? 1 : 0;
+		if (op_result(a, it, &a->ops[i])) {
+			guards++;
+			/* The first failure is an ordinary conflict. */
+			has_new_rival =
+			    has_new_rival || it->tries.lost_races == 2;
+		}
 		unknown += it->tries.earlier == WRITES_OPEN ? 1 : 0;
+	}
+	a->n_raced += has_new_rival ? 1 : 0;
+	if (guards > 0 && a->n_raced >= RACED_WRITES_MAX && a->env->follows) {
+		set_rivals_aside(a);
 	}
 	if (guards > 0 && a->write.n_ops > 1) {
 		env_count_split(a->env, "a guard failed");

@@ -1,5 +1,7 @@
 /* test_contest.c: commands, teams and pairs beside a client that keeps
  * rewriting /app/a at west. */
+#include <stdio.h>
+
 #include "story.h"
 
 #define PAIR                                                       \
@@ -38,6 +40,58 @@ static void so_does_a_cutover(void **state KV_UNUSED)
 	fake_contest_end(west);
 	run(host_a, "cutover app", 0, "");
 	assert_true(has(west, "/app/a", "2"));
+}
+
+static void also_after_the_freeze(void **state KV_UNUSED)
+{
+	struct process *p;
+
+	contest(APP, "2");
+	p = start(host_a, "cutover app --accept-differences --quiet 100ms");
+	await_point("cutover.freeze");
+	fake_contest_end(west);
+	ends(p, 0, "");
+	assert_true(has(west, "/app/a", "2"));
+}
+
+#define CROWD 50U
+static unsigned writes;
+
+/* Before each write arrives, the next of many clients renews its key. */
+static int renew_next(struct fake_world *w, enum fake_access access,
+		      struct slice key KV_UNUSED)
+{
+	char name[32];
+
+	if (access == FAKE_WRITES) {
+		(void)snprintf(name, sizeof name, "/app/beat%05u",
+			       writes++ % CROWD);
+		put(w, name, "renewed");
+	}
+	return KV_OK;
+}
+
+static void slow_heartbeats_step_aside_together(void **state KV_UNUSED)
+{
+	char name[32];
+
+	begin_mirror(APP);
+	put_many(west, "/app/beat", CROWD);
+	west->screen = renew_next;
+	fake_begin(east);
+	for (unsigned i = 0; i < CROWD; i++) {
+		(void)snprintf(name, sizeof name, "/app/beat%05u", i);
+		fake_put(east, slice_str(name), slice_str("east"), FAKE_OWNER);
+	}
+	fake_end(east);
+	AWAIT(writes > 0);
+	put(east, "/app/b", "2");
+	AWAIT(has(west, "/app/b", "2"));
+	assert_in_range(writes, 1, 8);
+	west->screen = NULL;
+	pass_time(10 * SECONDS);
+	run(host_a, "status app --json", 0, "\"quarantine\":0");
+	assert_int_equal(count_keys(west, "/app/beat", "east"), CROWD);
 }
 
 static void a_new_leader_goes_on_trying(void **state KV_UNUSED)
@@ -107,6 +161,8 @@ int main(int argc, char **argv)
 	const struct CMUnitTest tests[] = {
 	    STORY(wait_tries_the_key_first),
 	    STORY(so_does_a_cutover),
+	    STORY(also_after_the_freeze),
+	    STORY(slow_heartbeats_step_aside_together),
 	    STORY(a_new_leader_goes_on_trying),
 	    STORY(a_pair_keeps_the_preferred_value),
 	    STORY(or_saves_it_if_the_preference_changes),

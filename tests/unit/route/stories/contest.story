@@ -18,10 +18,10 @@ target relent; until quarantine = 0
 target contest /hot; source put /hot 3; until quarantine = 1
 expect log:'another client keeps changing' = 2
 
-== a long contest starts no comparison, and lists few conflicts
+== a long contest starts no comparison, and lists a conflict a minute
 contest; repeat 65 wait 1m
 expect counters.reconciles = 1 and lag_ms < 1m
-expect counters.conflicts > 4 and counters.conflicts < 10
+expect counters.conflicts > 30 and counters.conflicts < 70
 
 define beat_at_source VALUE
 source put /hot $1; wait 200
@@ -53,6 +53,10 @@ target relent; wait 3s; expect /hot = none and quarantine = 0 and held_keys = 0
 
 == `drift: keep` does not swallow the source's change
 set drift keep; contest; wait 1m; target relent; wait 3s; expect /hot = 2
+
+== not even if the source returns to the old value
+set drift keep; contest; source put /hot 1; wait 1m
+target relent; wait 3s; expect /hot = 1
 
 == a new policy applies to the key
 contest; stop; set conflict target-wins; start; wait 10s
