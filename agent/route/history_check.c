@@ -465,8 +465,7 @@ static void judge_source_keys(struct history_check *c)
 		}
 	}
 	c->newest_matches = s->keys[0].finding == ROW_SAME;
-	c->lacks_newest =
-	    sample_count(s, ROW_MISSING) > 0 &&
+	c->all_newest_differ =
 	    sample_count(s, ROW_MISSING) + sample_count(s, ROW_NEWER) == s->n;
 	c->looks_familiar =
 	    sample_count(s, ROW_SAME) > 0 || sample_count(s, ROW_NEWER) == s->n;
@@ -506,7 +505,7 @@ static void judge_answers(struct history_check *c)
 	    c->has_gap || c->source.epoch != env->history.source_epoch;
 	bool needs_proof = has_gap && !c->read[SOURCE].unbroken;
 
-	c->lacks_newest = false;
+	c->all_newest_differ = false;
 	judge_target(c);
 	judge_source_origin(c);
 	if (!env_has_witnesses(env)) {

@@ -82,9 +82,9 @@ struct history_check {
 	enum history source_history;
 	enum history target_history;
 	bool is_unproven; /* see above */
-	/* Of the newest keys, some are gone, and none is unchanged or hidden.
+	/* Each of the newest keys is gone or rewritten.
 	 */
-	bool lacks_newest;
+	bool all_newest_differ;
 	bool source_forgot; /* the doubt is routine: caps.local_indexes */
 	bool target_lacks;  /* one of the keys that were read is missing */
 	struct store_origin source;

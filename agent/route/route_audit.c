@@ -18,6 +18,7 @@
 #include "agent/route/route_int.h"
 #include "agent/write/history.h"
 #include "store/base/log.h"
+#include "store/internal/unreadable.h"
 
 /* Fewer keys may well all be deleted during a gap. */
 #define WIPED_KEYS_MIN 10
@@ -28,6 +29,27 @@ static bool watch_audits(const struct route *r)
 {
 	return !store_capabilities(r->env.source)->resumable &&
 	       known_has_all_keys(&r->known);
+}
+
+/* A wiped ZooKeeper or Consul leaves no proof once its index has caught up.
+ * Other routes then stop at the fuse, but `delete: never` has no deletes for it
+ * to hold. */
+static bool suspects_wipe(const struct route *r)
+{
+	const struct conf_route *conf = r->p.conf;
+	const struct store_caps *caps = store_capabilities(r->env.source);
+	bool allows_any_loss = conf->max_delete.kind == CONF_FUSE_PERCENT &&
+			       conf->max_delete.n >= 100;
+	/* Had the prefix been recreated, it would have another identity. */
+	bool has_its_prefix =
+	    caps->hierarchical && r->check.source.identity[0] != '\0';
+
+	if (conf->delete_policy != CONF_DELETE_NEVER ||
+	    conf->rollback != CONF_ROLLBACK_HOLD || allows_any_loss) {
+		return false;
+	}
+	return r->check.all_newest_differ && !caps->told_deletes &&
+	       !has_its_prefix && store_why_hiding(r->env.source) == NULL;
 }
 
 bool route_needs_audit(const struct route *r, bool reconciles)
@@ -42,7 +64,8 @@ bool route_needs_audit(const struct route *r, bool reconciles)
 	if (r->p.dry_run) {
 		return true;
 	}
-	return r->check.is_unproven && (reconciles || !watch_audits(r));
+	return r->check.is_unproven &&
+	       (reconciles || !watch_audits(r) || suspects_wipe(r));
 }
 
 /* The resumed watch reports deletes, and the changes after the checkpoint. */
@@ -55,12 +78,17 @@ static bool is_left_to_watch(const struct route_audit *a,
 	return !item->source->unreadable && item->source->index > a->checkpoint;
 }
 
-static void count_owned(struct route_audit *a, const struct merge_item *item)
+static void count_key(struct route_audit *a, const struct merge_item *item)
 {
-	enum row_finding finding =
-	    row_compare(ROW_AT_SOURCE, item->row, item->source);
+	enum row_finding finding;
 
-	if (finding == ROW_MISSING && !item->may_exist && !item->skipped) {
+	a->added += item->row == NULL && item->source != NULL ? 1 : 0;
+	if (!merge_has_row(item, STATE_ROW_OWNED) || item->outside ||
+	    item->row->leased || item->skipped) {
+		return;
+	}
+	finding = row_compare(ROW_AT_SOURCE, item->row, item->source);
+	if (finding == ROW_MISSING && !item->may_exist) {
 		a->missing++;
 	} else if (finding == ROW_NEWER) {
 		a->rewritten++;
@@ -69,22 +97,17 @@ static void count_owned(struct route_audit *a, const struct merge_item *item)
 	}
 }
 
-/* A wiped ZooKeeper or Consul leaves no proof once its index has caught up.
- * Other routes then stop at the fuse, but `delete: never` has no deletes for it
- * to hold. Applications may already have written some defaults. */
+/* Applications may already have written heartbeats and defaults. A queue or a
+ * registry replaces its keys with new ones. */
 static bool looks_wiped(const struct route *r)
 {
-	const struct conf_route *conf = r->p.conf;
 	const struct route_audit *a = &r->scan.audit;
-	bool allows_any_loss = conf->max_delete.kind == CONF_FUSE_PERCENT &&
-			       conf->max_delete.n >= 100;
+	bool lacks_many = a->missing >= WIPED_KEYS_MIN &&
+			  5 * a->missing > a->missing + a->rewritten;
+	bool has_turned_over = 2 * a->added >= a->missing;
 
-	if (conf->delete_policy != CONF_DELETE_NEVER ||
-	    conf->rollback != CONF_ROLLBACK_HOLD || allows_any_loss) {
-		return false;
-	}
-	return r->check.lacks_newest && a->others == 0 &&
-	       a->missing >= WIPED_KEYS_MIN && a->missing > a->rewritten;
+	return suspects_wipe(r) && a->others == 0 && lacks_many &&
+	       !has_turned_over;
 }
 
 static bool note_key(void *ctx, const struct merge_item *item)
@@ -95,9 +118,7 @@ static bool note_key(void *ctx, const struct merge_item *item)
 	if (!is_left_to_watch(a, item) && missed_in_listing(&r->env, item)) {
 		a->is_clean = false;
 	}
-	if (merge_has_row(item, STATE_ROW_OWNED) && !item->outside) {
-		count_owned(a, item);
-	}
+	count_key(a, item);
 	if (item->source == NULL ||
 	    !change_is_covered(item->source, a->checkpoint)) {
 		return true;

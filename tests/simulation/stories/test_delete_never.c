@@ -70,6 +70,7 @@ static void begin_gap_with_many_keys(void)
 	infer_deletes(east);
 	begin_with_kept_copy(KEEPS);
 	put_many(east, "/app/job", 40);
+	put_many(east, "/app/beat", 12);
 	run(host_a, "wait app", 0, "");
 	kill_agent(host_a);
 }
@@ -82,13 +83,14 @@ static void a_wipe_leaves_no_proof(void **state KV_UNUSED)
 		put(east, "/elsewhere", "busy");
 	}
 	put(east, "/app/a", "default");
+	put_many(east, "/app/beat", 12);
 	start_agent(host_a);
 	await_text(host_a, "lacks 41 mirrored keys", PATIENCE_MS);
 	run(host_a, "refill app", 0, "42 keys written");
 	assert_true(has(east, "/app/a", "1") && has(east, "/app/c", NULL));
 }
 
-static void but_a_drained_queue_is_no_wipe(void **state KV_UNUSED)
+static void consume_jobs_during_gap(void)
 {
 	char name[32];
 
@@ -97,6 +99,22 @@ static void but_a_drained_queue_is_no_wipe(void **state KV_UNUSED)
 		(void)snprintf(name, sizeof name, "/app/job%05d", i);
 		erase(east, name);
 	}
+	put_many(east, "/app/beat", 12);
+}
+
+static void but_a_drained_queue_is_no_wipe(void **state KV_UNUSED)
+{
+	consume_jobs_during_gap();
+	start_agent(host_a);
+	run(host_a, "wait app", 0, "");
+}
+
+static void nor_is_a_tree_that_has_turned_over(void **state KV_UNUSED)
+{
+	consume_jobs_during_gap();
+	erase(east, "/app/a");
+	erase(east, "/app/b");
+	put_many(east, "/app/next", 30);
 	start_agent(host_a);
 	run(host_a, "wait app", 0, "");
 }
@@ -247,6 +265,7 @@ int main(int argc, char **argv)
 	    STORY(a_wiped_source_is_refilled),
 	    STORY(a_wipe_leaves_no_proof),
 	    STORY(but_a_drained_queue_is_no_wipe),
+	    STORY(nor_is_a_tree_that_has_turned_over),
 	    STORY(a_restore_loses_only_a_new_key),
 	    STORY(a_source_is_rebuilt_at_a_new_address),
 	    STORY(the_doubt_outlasts_a_restart),
