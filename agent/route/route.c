@@ -393,10 +393,9 @@ bool route_has_as_of(struct route *r, uint64_t when_ms)
 	bool is_intact = target_watch_has_checked(&r->target, when_ms) &&
 			 !reverse_doubts_target(&r->env);
 	bool is_saved = backup_has_as_of(&r->files.backup, when_ms);
-	bool has_tried = route_has_tried_contested(r, when_ms);
+	bool has_tried = has_caught_up && route_has_tried_contested(r, when_ms);
 
-	return has_caught_up && is_intact && is_saved && has_tried &&
-	       !route_looks_for_hidden(r);
+	return has_tried && is_intact && is_saved && !route_looks_for_hidden(r);
 }
 
 int route_raise_counters(struct route *r, struct route_raise *raise,

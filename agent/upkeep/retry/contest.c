@@ -10,8 +10,9 @@
  * every 64th. */
 #define TRY_FACTOR 4
 #define TRY_EVERY 64
-/* The size of a round's first batch. */
+/* A round's first batch has a few keys, or that share of all. */
 #define FEW_KEYS 4
+#define FIRST_SHARE 16
 
 static const struct slice_map *keys_of(const struct contest_retries *c)
 {
@@ -123,6 +124,7 @@ static void try_all(struct contest_retries *c)
 static size_t next_batch_size(const struct contest_retries *c)
 {
 	size_t most = c->u->env->pace.batch_ops;
+	size_t first = KV_MAX(keys_of(c)->n / FIRST_SHARE, (size_t)FEW_KEYS);
 
 	if (c->stage == CONTEST_TRIES_ALL) {
 		return most;
@@ -130,7 +132,7 @@ static size_t next_batch_size(const struct contest_retries *c)
 	if (c->handed != NULL && keys_of(c)->n + c->n_handed <= c->n_before) {
 		return KV_MIN(4 * c->n_handed, most);
 	}
-	return KV_MIN((size_t)FEW_KEYS, most);
+	return KV_MIN(first, most);
 }
 
 /* The stream gets one batch at a time, so that the source's changes go between

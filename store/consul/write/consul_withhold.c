@@ -117,7 +117,8 @@ static int fail_withheld(struct kv_err *err)
 {
 	return kv_fail_tagged(
 	    err, KV_TOO_LARGE, KV_TAG_REMEDY,
-	    "consul: this value makes the leader step down; shorten it, or set "
+	    "consul: this value makes the leader step down; shorten it to 500 "
+	    "KiB, or set "
 	    "raft_logstore { backend = \"wal\" } on Consul's servers");
 }
 
