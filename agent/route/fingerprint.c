@@ -432,6 +432,12 @@ bool fingerprint_is_apart(const char *stores, const struct store *tree)
 	return text.n == 0;
 }
 
+bool fingerprint_never_deletes(const char *saved)
+{
+	return slice_eq(value_of(slice_str(saved), "delete"),
+			slice_str("never"));
+}
+
 bool fingerprint_same_policies(struct slice saved, struct slice now)
 {
 	static const char *const names[] = {"conflict", "drift", "pair",

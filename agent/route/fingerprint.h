@@ -83,6 +83,9 @@ bool fingerprint_same_trees(struct slice saved, struct slice now);
 bool fingerprint_has_filters_of(const char *saved,
 				const struct conf_route *conf);
 
+/* Does a saved `filters` text say `delete: never`? */
+bool fingerprint_never_deletes(const char *saved);
+
 /* Do two ledgers of one target have the same trees, and the same source? */
 enum state_stores fingerprint_compare_ledgers(const struct state_summary *a,
 					      const struct state_summary *b);

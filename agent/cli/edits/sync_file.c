@@ -64,6 +64,13 @@ static bool has_same_side(const struct search *s, const char *stores,
 static bool is_same_job(const struct search *s,
 			const struct state_summary *sync)
 {
+	bool never_deletes = s->conf.delete_policy == CONF_DELETE_NEVER;
+
+	/* With a common ledger, one job would delete what the other keeps. */
+	if (s->copies &&
+	    never_deletes != fingerprint_never_deletes(sync->filters)) {
+		return false;
+	}
 	return fingerprint_same(slice_str(sync->stores),
 				slice_str(s->ends.stores)) &&
 	       fingerprint_has_filters_of(sync->filters, &s->conf);

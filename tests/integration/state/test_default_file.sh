@@ -80,6 +80,14 @@ for source in "$A,$B/users" "$B/users" "$A?raw_prefix=/users/"; do
 	expect_state_files 2
 done
 
+note "a job does not delete what another one keeps"
+rm -r state
+by_servers sync "$A" --delete never
+check "delete" ectl e del /users/8
+by_servers sync "$A,$B"
+check "the deleted key" key_is sqlite:copy.db /8 x
+expect_state_files 2
+
 note "a target at another path is another job, but one at other servers may not be"
 for target in sqlite:tuesday.db "etcd://$A/copy" "etcd://$A/other"; do
 	check "sync" "$KVMIRROR" sync "etcd://$A/users" "$target"
