@@ -357,19 +357,21 @@ static void read_side(struct diff *d, enum stage stage)
  * may hide it; with `owned`, also if kvmirror is not responsible for it. */
 static bool is_left_out(const struct diff *d, const struct merge_item *item)
 {
-	enum state_row_kind kind =
-	    item->row == NULL ? STATE_ROW_NONE : item->row->kind;
-
 	if (item->outside || item->may_exist) {
 		return true;
 	}
-	if (!d->p.owned || (d->p.with_held && kind == STATE_ROW_STALE &&
-			    item->source == NULL)) {
+	if (!d->p.owned) {
 		return false;
 	}
 	/* An unreadable key is excused only once it is in quarantine. */
-	return (item->refused != NULL && item->cause == STATE_CAUSE_UNFIT) ||
-	       diff_is_excused(item->row, item->source != NULL);
+	if (item->refused != NULL && item->cause == STATE_CAUSE_UNFIT) {
+		return true;
+	}
+	if (merge_has_row(item, STATE_ROW_STALE)) {
+		return item->source == NULL ? !d->p.with_held
+					    : !d->p.with_outdated;
+	}
+	return diff_is_excused(item->row, item->source != NULL);
 }
 
 /* A directory that only the target has is not a difference, unless it is the

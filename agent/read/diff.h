@@ -59,6 +59,9 @@ struct diff_params {
 	bool owned;
 	/* With `owned`: also report keys whose delete may be waiting. */
 	bool with_held;
+	/* With `owned`: also report a stale copy of a key that the source has,
+	 * unless it is quarantined. */
+	bool with_outdated;
 	struct worker *worker;
 	struct state *state;
 	int64_t route;
