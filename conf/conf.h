@@ -137,7 +137,17 @@ struct conf_route {
 	bool omits_leases;
 	/* Not a setting: `sync` or `diff` of two URIs, without --follow. */
 	bool is_once;
+	/* Not a setting: `sync -c` makes one pass over the route, by the rules
+	 * of `run`. */
+	bool is_file_pass;
 };
+
+/* Are its settings keys in a file, and not options? Advice has to spell them
+ * accordingly. */
+static inline bool conf_is_from_file(const struct conf_route *r)
+{
+	return r->line != 0;
+}
 
 /* How long the route keeps the values that it has replaced; 0: it saves none.
  */

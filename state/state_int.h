@@ -185,6 +185,7 @@ struct tally {
 uint64_t tally_count(int64_t n);
 /* The id that a person sees of the deletes that wait. */
 uint64_t hold_id(const struct tally *t);
+/* Route 0 is empty: a dry run has that number if the route has never run. */
 int tally_get(struct state *st, int64_t route, struct tally *t,
 	      struct kv_err *err) KV_MUSTCHECK;
 /* Adds differences. Writes nothing when all are 0. */

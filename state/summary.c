@@ -33,14 +33,23 @@ int state_live_save(struct state *st, int64_t route,
 	return status;
 }
 
-int state_live_forget(struct state *st, struct kv_err *err)
+int state_live_forget(struct state *st, const char *only, struct kv_err *err)
 {
-	return sql_exec(st,
-			"DELETE FROM live WHERE route < 0;"
-			"UPDATE live SET phase = '', seen = 0, applied = 0,"
-			" held = '', error = '' WHERE route NOT IN (SELECT id"
-			" FROM route JOIN stamp USING(name) WHERE exact);",
-			err);
+	int status = sql_exec(st, "DELETE FROM live WHERE route < 0", err);
+	struct sql q;
+
+	if (status != KV_OK) {
+		return status;
+	}
+	q = sql_open_once(st,
+			  "UPDATE live SET phase = '', seen = 0, applied = 0,"
+			  " held = '', error = '' WHERE route NOT IN (SELECT id"
+			  " FROM route JOIN stamp USING(name) WHERE exact)"
+			  " AND (?1 = '' OR route IN"
+			  " (SELECT id FROM route WHERE name = ?1))");
+	sql_text(&q, only == NULL ? "" : only);
+	(void)sql_run(&q);
+	return sql_close(&q, err);
 }
 
 static void live_read(struct sql *q, struct state_live *live)

@@ -31,9 +31,11 @@ int64_t state_live_number(const char *name);
  */
 int state_live_load(struct state *st, int64_t route, struct state_live *live,
 		    struct kv_err *err) KV_MUSTCHECK;
-/* Removes what agents saved about all routes, as none of them runs. How old the
- * targets are stays, and so does a status that came from a journal. */
-int state_live_forget(struct state *st, struct kv_err *err) KV_MUSTCHECK;
+/* Removes what agents saved about the route `only`, or with NULL about all
+ * routes, as none of them runs. How old the targets are stays, and so does a
+ * status that came from a journal. */
+int state_live_forget(struct state *st, const char *only,
+		      struct kv_err *err) KV_MUSTCHECK;
 
 struct state_summary {
 	int64_t route;

@@ -82,7 +82,7 @@ int tally_get(struct state *st, int64_t route, struct tally *t,
 		if (sql_get_int(&q) != tally_sum(route, numbers)) {
 			sql_stop(&q, KV_BROKEN, "a route's counts");
 		}
-	} else if (q.query.at_end) {
+	} else if (q.query.at_end && route != 0) {
 		progress_fail_missing(&q);
 	}
 	return sql_close(&q, err);

@@ -91,7 +91,9 @@ static void say_route(struct announce *a, const char *name,
 	say_copy(a, name, &st->copied, rest);
 	if (list != NULL && a->state_path != NULL) {
 		(void)snprintf(line, sizeof line,
-			       "  see kvmirror status%s --list %s",
+			       "  see kvmirror status%s%s%s --list %s",
+			       a->only != NULL ? " " : "",
+			       a->only != NULL ? ROUTE_WORD(a->only) : "",
 			       suggest_options(), list);
 		progress_say(&a->line, line);
 	}
@@ -104,7 +106,7 @@ void announce_result(struct announce *a, const struct route_status *st)
 	if (!a->is_on || (st->copied.n == 0 && st->copied.filtered == 0)) {
 		return;
 	}
-	say_route(a, NULL, st, false);
+	say_route(a, a->only, st, false);
 }
 
 static void add_to_sum(struct announce *a, const struct copy_result *c)
@@ -174,6 +176,16 @@ static void say_following(struct announce *a, const struct sight *s)
 
 /* ---- the routes ---- */
 
+/* As agent_next, for the routes that are announced. */
+static struct agent_route *next_route(const struct announce *a,
+				      struct agent_route *r)
+{
+	if (a->only == NULL) {
+		return agent_next(a->agent, r);
+	}
+	return r == NULL ? agent_find(a->agent, a->only) : NULL;
+}
+
 static void add_progress(struct sight *s, const struct route_status *st)
 {
 	const struct copy_progress *p = &st->progress;
@@ -231,10 +243,10 @@ static void look_at_all(struct announce *a, uint64_t now, struct sight *s)
 	struct agent_route *r = NULL;
 	unsigned n = 0;
 
-	while ((r = agent_next(a->agent, r)) != NULL) {
+	while ((r = next_route(a, r)) != NULL) {
 		n++;
 	}
-	while ((r = agent_next(a->agent, r)) != NULL) {
+	while ((r = next_route(a, r)) != NULL) {
 		struct route_status st;
 
 		agent_status(r, &st);
@@ -282,8 +294,7 @@ static bool fill_line(const struct announce *a, const struct sight *s,
 		return true;
 	}
 	if (s->all == 1 &&
-	    waiting_for_file(agent_source(agent_next(a->agent, NULL)), buf,
-			     cap)) {
+	    waiting_for_file(agent_source(next_route(a, NULL)), buf, cap)) {
 		return true;
 	}
 	if (s->copying == 0 && s->probing != NULL && !a->follows) {
@@ -299,6 +310,8 @@ static bool fill_line(const struct announce *a, const struct sight *s,
 		(void)snprintf(of, sizeof of, " (%u of %u %s following)",
 			       s->following, s->all,
 			       plural(s->all, "route", "routes"));
+	} else if (a->only != NULL) {
+		(void)snprintf(of, sizeof of, " %s", a->only);
 	}
 	summary_progress(&s->sum, progress, sizeof progress);
 	(void)snprintf(buf, cap, "%s%s: %s%s%s", activity(a, s), of, progress,
@@ -343,6 +356,11 @@ void announce_start(struct announce *a, struct agent *agent,
 		filter_log(a);
 	}
 	progress_start(&a->line, sched, text_cb, a);
+}
+
+void announce_only_route(struct announce *a, const char *name)
+{
+	a->only = name;
 }
 
 void announce_only_errors(void)

@@ -26,6 +26,7 @@ struct announce {
 	struct agent *agent;
 	enum announce_kind kind;
 	const char *state_path;
+	const char *only; /* see announce_only_route */
 	bool is_on;
 	bool replaces_log;
 	bool follows; /* all routes have begun to follow */
@@ -47,6 +48,9 @@ bool announce_replaces_log(const struct cli_args *args,
 void announce_start(struct announce *a, struct agent *agent,
 		    enum announce_kind kind, const char *state_path,
 		    bool replaces_log);
+/* After announce_start: the pass is that of this route of a file. It is named,
+ * and the agent's other routes are ignored. `name` must stay valid. */
+void announce_only_route(struct announce *a, const char *name);
 /* For --quiet: no log lines about what the command itself says at its end. */
 void announce_only_errors(void);
 /* Says what a pass has done; `st` is the route's last status. It may be called

@@ -40,12 +40,12 @@ struct cli_option {
 
 /* clang-format off */
 static const struct cli_option own_options[] = {
-	{"config", 'c', "FILE", RUN | DIFF | STATUS | CHECK | CONTROL, KIND_TEXT, AT(conf),
+	{"config", 'c', "FILE", SYNC | RUN | DIFF | STATUS | CHECK | CONTROL, KIND_TEXT, AT(conf),
 	 "the configuration file (YAML)"},
 	{"state", 0, "FILE", SYNC | RUN | DIFF | STATUS | CONTROL, KIND_TEXT, AT(state),
 	 "the state file (default: the one named in the configuration, or "
 	 "one in ~/.local/state/kvmirror)"},
-	{"route", 0, "ROUTE", DIFF | STATUS | CTL | WAIT | CUTOVER | FAILOVER | REFILL,
+	{"route", 0, "ROUTE", SYNC | DIFF | STATUS | CTL | WAIT | CUTOVER | FAILOVER | REFILL,
 	 KIND_ARGUMENT, 0,
 	 "the same as the argument ROUTE, for a name that begins with '-'"},
 	{"follow", 'f', NULL, SYNC, KIND_FLAG, AT(follow),

@@ -158,6 +158,10 @@ int cli_check_conf(const struct cli *cli, const char *path,
 		   struct conf_mistakes *all, struct conf **out,
 		   struct kv_err *err) KV_MUSTCHECK;
 
+/* For a command that takes either SOURCE TARGET or -c FILE [ROUTE]. Prints what
+ * is wrong, and returns the exit code. */
+int cli_check_uris_or_file(const struct cli_args *args);
+
 /* Completes args->route from the arguments SOURCE TARGET. Its name is "sync".
  * Checks both URIs without opening a store. */
 int cli_route_of_args(const struct cli *cli, struct cli_args *args,

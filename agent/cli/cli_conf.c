@@ -204,6 +204,31 @@ static int prepare_stores(const struct cli *cli, struct cli_args *args,
 	return KV_OK;
 }
 
+int cli_check_uris_or_file(const struct cli_args *args)
+{
+	const char *command = args->command->name;
+
+	if (args->conf == NULL && args->n_args != 2) {
+		return cli_complain(
+		    CLI_USAGE,
+		    "%s: arguments are missing: give SOURCE TARGET, or -c FILE "
+		    "[ROUTE]; see kvmirror %s --help",
+		    command, command);
+	}
+	if (args->conf != NULL && args->n_args > 1) {
+		return cli_complain(CLI_USAGE,
+				    "%s: with -c FILE, give at most one ROUTE",
+				    command);
+	}
+	if (args->conf != NULL && args->route_given) {
+		return cli_complain(CLI_USAGE,
+				    "%s: with -c FILE, route settings must "
+				    "be in the file, not in options",
+				    command);
+	}
+	return CLI_OK;
+}
+
 int cli_route_of_args(const struct cli *cli, struct cli_args *args,
 		      struct kv_err *err)
 {
@@ -343,14 +368,16 @@ int cli_log_of(const struct cli_args *args, const struct conf *conf,
 {
 	int status = KV_OK;
 
-	*out = (struct cli_log){.level = args->quiet ? LOG_LEVEL_WARN
-						     : LOG_LEVEL_INFO,
+	*out = (struct cli_log){.level = LOG_LEVEL_INFO,
 				.format = LOG_FORMAT_TEXT,
 				.format_given = args->log_format != NULL};
 	if (conf != NULL) {
 		out->level = conf->log_level;
 		out->format = conf->log_format;
 		out->format_given = out->format_given || conf->log_format_given;
+	}
+	if (args->quiet && out->level != LOG_LEVEL_ERROR) {
+		out->level = LOG_LEVEL_WARN;
 	}
 	if (args->log_level != NULL) {
 		status = conf_log_level(args->log_level, &out->level, err);

@@ -47,20 +47,6 @@ static void unlisten_cb(void *ctx)
 	endpoint_close(run->endpoint);
 }
 
-static int check_ledgers(struct run *run, struct kv_err *err)
-{
-	json_t *warnings = json_array();
-	int status;
-
-	ledgers_load(&run->ledgers, run->cli->registry, run->state_path);
-	status = ledgers_check(&run->ledgers, run->conf, NULL, warnings, err);
-	if (status == KV_OK) {
-		ledgers_log(&run->ledgers, warnings);
-	}
-	json_decref(warnings);
-	return status;
-}
-
 static int start(struct run *run, struct kv_err *err)
 {
 	struct agent_params p = {
@@ -86,7 +72,8 @@ static int start(struct run *run, struct kv_err *err)
 		status = run_check_earlier_sync(run, run->conf, err);
 	}
 	if (status == KV_OK) {
-		status = check_ledgers(run, err);
+		ledgers_load(&run->ledgers, p.registry, p.state_path);
+		status = ledgers_check_at_start(&run->ledgers, run->conf, err);
 	}
 	if (status == KV_OK) {
 		status = host_open(&run->host, &p, err);

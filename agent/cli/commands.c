@@ -14,17 +14,21 @@
 
 /* clang-format off */
 static const struct cli_command commands[] = {
-	{"sync", SYNC, 2, 2, cmd_sync,
-	 .synopsis = "SOURCE TARGET [options]",
+	{"sync", SYNC, 0, 2, cmd_sync,
+	 .synopsis = "SOURCE TARGET | -c FILE [ROUTE] [options]",
 	 .summary = "copy keys from one store to another",
-	 .common = "follow dry-run include exclude conflict delete rollback json quiet",
+	 .common = "follow config dry-run include exclude conflict delete rollback json quiet",
 	 .example =
 	 "  kvmirror sync zk://zk1:2181/app etcd://etcd1:2379/app\n"
-	 "  kvmirror sync etcd://etcd1:2379/app sqlite:app.db --follow --rollback hold\n",
+	 "  kvmirror sync etcd://etcd1:2379/app sqlite:app.db --follow --rollback hold\n"
+	 "  kvmirror sync -c kvmirror.yaml\n",
 	 .help =
 	 "Copies the keys of SOURCE to TARGET and exits. With --follow, it keeps\n"
 	 "running and copies each change as it happens. A key that was copied earlier\n"
 	 "and is no longer in SOURCE is deleted from TARGET.\n"
+	 "\n"
+	 "With -c, it makes one pass over the file's routes, or over ROUTE, with the\n"
+	 "same settings and state file as `run`. The worst exit code counts.\n"
 	 "\n"
 	 "In a pipe, \"index N\" means that TARGET has all changes of SOURCE up to N.\n"
 	 "After an interruption, run the same command again to continue.\n"
@@ -34,8 +38,8 @@ static const struct cli_command commands[] = {
 	 "unless --delete is all.\n",
 	 .exit_codes =
 	 "  0  all keys were copied\n"
-	 "  1  some keys could not be copied, or deletes or a conflict need your decision\n"
-	 "  2  invalid command line\n"
+	 "  1  keys or routes were left out, or deletes or a conflict need your decision\n"
+	 "  2  invalid command line or configuration\n"
 	 "  3  a store or the state file failed, or the copy was interrupted\n"},
 	{"inspect", INSPECT, 1, 2, cmd_inspect,
 	 .synopsis = "SOURCE [TARGET] [options]",

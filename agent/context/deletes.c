@@ -120,6 +120,7 @@ ask_fuse(struct route_env *env, const struct delete_load *load, uint64_t recent,
 			     .yielded = load->yielded,
 			     .source_empty = load->source_empty,
 			     .follows = env->follows,
+			     .is_from_file = conf_is_from_file(env->conf),
 			     .recent = recent + env->fuse.pending,
 			     .hold = *hold};
 

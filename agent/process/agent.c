@@ -132,7 +132,7 @@ static void clear_saved_status(struct agent *a)
 {
 	struct kv_err err = {0};
 
-	if (state_live_forget(a->state, &err) != KV_OK) {
+	if (state_live_forget(a->state, a->p.only_route, &err) != KV_OK) {
 		LOG_DEBUG("status not saved", LOG_S("reason", err.text));
 	}
 }
@@ -266,17 +266,6 @@ struct sched *agent_sched(struct agent *a)
 const char *agent_saves_beside(const struct agent *a)
 {
 	return a->saves.state;
-}
-
-int agent_note_route(struct agent *a, const char *name, struct kv_err *err)
-{
-	struct state_fingerprint fp = {
-	    .name = name, .stores = "", .filters = ""};
-	enum state_match match;
-	int64_t route;
-
-	PRE((a->p.state_flags & STATE_MEMORY) != 0);
-	return state_route_open(a->state, &fp, &route, &match, err);
 }
 
 int agent_signal(const struct agent *a)

@@ -60,6 +60,9 @@ struct agent_params {
 	/* Replaced values are saved beside this path if `state_path` is NULL.
 	 * It may be NULL, too. */
 	const char *saves_beside;
+	/* The one route that will run, or NULL. agent_load leaves the saved
+	 * status of the others as it is. */
+	const char *only_route;
 	/* For every route, see route_params. */
 	bool follow;
 	bool dry_run;
@@ -103,16 +106,16 @@ void agent_load(struct agent *a, struct agent_load *load);
 
 struct sched *agent_sched(struct agent *a);
 
-/* For a dry run of a route that has no state file: makes a row for the route in
- * a state that is in memory (STATE_MEMORY). */
-int agent_note_route(struct agent *a, const char *name,
-		     struct kv_err *err) KV_MUSTCHECK;
-
 /* Opens a route and its stores. Takes over what `conf` holds, also on failure;
  * it is empty afterwards. KV_BAD_ARGUMENT, KV_BACKEND_NOT_SUPPORTED and
  * KV_CALL_NOT_SUPPORTED mean that the configuration has to be changed. */
 int agent_add(struct agent *a, struct conf_route *conf,
 	      struct agent_route **out, struct kv_err *err) KV_MUSTCHECK;
+
+/* agent_add does not open a route with conf->is_file_pass, because those run
+ * one at a time. This opens one that is not cut. Errors are those of agent_add,
+ * but the route stays in the agent. */
+int agent_open_route(struct agent_route *r, struct kv_err *err) KV_MUSTCHECK;
 
 /* Adds to the configuration, for each of its routes that was cut over and not
  * finished, the route in the other direction. Call this before agent_add.
@@ -185,6 +188,9 @@ struct agent_route *agent_find_running(struct agent *a, const char *name);
 struct agent_route *agent_way_back(const struct agent_route *r);
 /* Is it the way back of a route that was cut over? */
 bool agent_is_way_back(struct agent *a, const char *name);
+
+/* Does a primary mark, a notice or `cut: yes` keep the route from writing? */
+bool agent_is_barred_by_switch(const struct agent_route *r);
 
 /* How long ago the route was added. */
 uint64_t agent_age_ms(const struct agent_route *r);

@@ -215,10 +215,16 @@ static bool is_target_of_other(struct agent_route *r)
 	return false;
 }
 
-/* False for the route of `kvmirror sync`. */
+/* Is it a route of `run` or of `sync -c`? */
+static bool has_rules_of_run(const struct agent_route *r)
+{
+	return r->agent->p.reload || r->conf.is_file_pass;
+}
+
+/* False for the route of `kvmirror sync SOURCE TARGET`. */
 static bool is_configured(const struct agent_route *r)
 {
-	return r->agent->p.reload || strcmp(r->conf.name, "sync") != 0;
+	return has_rules_of_run(r) || strcmp(r->conf.name, "sync") != 0;
 }
 
 static int open_stores(struct agent_route *r, struct kv_err *err)
@@ -264,7 +270,7 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 			r->at.marks.route = "";
 		}
 		r->at.marks.found_news = found_news_cb;
-		r->at.marks.awaits_rejoin = a->p.reload && !is_pass(r);
+		r->at.marks.awaits_rejoin = has_rules_of_run(r) && !is_pass(r);
 		r->at.marks.is_way_back =
 		    !is_pass(r) && agent_is_way_back(a, r->conf.name);
 		agent_marks_update(&r->at, &r->conf);
@@ -284,12 +290,12 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 }
 
 /* Another route may switch the source of one that cannot switch itself. */
-static struct marks *source_marks_of(struct agent_route *r, bool follows)
+static struct marks *source_marks_of(struct agent_route *r, bool is_wanted)
 {
 	bool can_switch = !store_capabilities(r->source)->local_indexes;
 
-	return follows && can_switch && r->at.agent != NULL ? &r->at.marks
-							    : NULL;
+	return is_wanted && can_switch && r->at.agent != NULL ? &r->at.marks
+							      : NULL;
 }
 
 static int open_route(struct agent_route *r, struct kv_err *err)
@@ -344,7 +350,8 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 		r->end.target = p.target = r->target;
 		if (!marks_can_turn(r->source, r->target)) {
 			r->at.marks.checked = true; /* there can be none */
-			p.source_marks = source_marks_of(r, p.follow);
+			p.source_marks = source_marks_of(
+			    r, p.follow || r->conf.is_file_pass);
 		} else if (r->at.agent != NULL) {
 			p.marks = &r->at.marks;
 		}
@@ -471,14 +478,14 @@ static struct agent_route *new_route(struct agent *a, struct conf_route *conf)
 
 /* A route that was cut over is only shown. A command that runs it alone, such
  * as `diff --repair`, would write. */
-static int refuse_cut(const struct agent *a, const char *name,
-		      struct kv_err *err)
+static int refuse_cut(const struct agent_route *r, struct kv_err *err)
 {
-	return a->p.follow
-		   ? KV_OK
-		   : kv_fail(err, KV_BAD_ARGUMENT,
-			     "route %s was cut over and will not write again",
-			     name);
+	if (r->agent->p.follow || r->conf.is_file_pass) {
+		return KV_OK;
+	}
+	return kv_fail(err, KV_BAD_ARGUMENT,
+		       "route %s was cut over and will not write again",
+		       r->conf.name);
 }
 
 /* See target_of() in agent_related.c. */
@@ -504,10 +511,13 @@ int agent_add(struct agent *a, struct conf_route *conf,
 	if (a->p.idle) {
 		status = KV_OK;
 	} else if (r->cut) {
-		status = refuse_cut(a, r->conf.name, err);
+		status = refuse_cut(r, err);
 		if (agent_find_cut(a, r->conf.name)->row.waiting) {
 			keep_place_at_target(r);
 		}
+	} else if (r->conf.is_file_pass) {
+		status = KV_OK;
+		keep_place_at_target(r);
 	} else {
 		status = open_route(r, err);
 	}
@@ -536,6 +546,13 @@ int agent_add(struct agent *a, struct conf_route *conf,
 	agent_prune_soon(a);
 	*out = r;
 	return KV_OK;
+}
+
+int agent_open_route(struct agent_route *r, struct kv_err *err)
+{
+	PRE(r->conf.is_file_pass && !r->started);
+	r->agent->shared_is_known = false;
+	return open_route(r, err);
 }
 
 int agent_open_pass(struct agent *a, struct conf_route *conf,

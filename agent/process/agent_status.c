@@ -30,6 +30,11 @@ struct agent_route *agent_find(struct agent *a, const char *name)
 	return NULL;
 }
 
+bool agent_is_barred_by_switch(const struct agent_route *r)
+{
+	return r->refused || r->at.marks.cut;
+}
+
 uint64_t agent_age_ms(const struct agent_route *r)
 {
 	return sched_now(r->agent->p.sched) - r->added_ms;

@@ -160,6 +160,31 @@ static int check_each(const struct conf *conf, const struct stores_of_conf *p,
 	return rv;
 }
 
+int check_find_partners(const struct store_registry *registry,
+			const struct conf *conf, const char *path,
+			const struct conf_route ***out, struct kv_err *err)
+{
+	struct stores_of_conf p = {0};
+	int rv = name_stores(registry, conf, path, &p, err);
+
+	*out = kv_calloc(conf->n_routes + 1, sizeof(struct conf_route *));
+	for (size_t i = 0; i < p.n && rv == KV_OK; i++) {
+		struct pair_end *partner;
+
+		if (pair_find(&p.ends[i], NULL, &partner, err) != KV_OK) {
+			rv = kv_wrap(err, "%s:%u", path, conf->routes[i].line);
+		} else if (partner != NULL) {
+			(*out)[i] = partner->conf;
+		}
+	}
+	forget_stores(&p);
+	if (rv != KV_OK) {
+		kv_free(*out);
+		*out = NULL;
+	}
+	return rv;
+}
+
 /* ---- the same target ---- */
 
 /* What the search for shared targets notes of each route. */

@@ -15,6 +15,13 @@ int check_routes(const struct store_registry *registry, const struct conf *conf,
 		 struct conf_mistakes *all, char **shared,
 		 struct kv_err *err) KV_MUSTCHECK;
 
+/* Sets *out to a new array with an entry for each route of the file at `path`:
+ * the other route of its pair, or NULL. Fails if routes form any other ring. */
+int check_find_partners(const struct store_registry *registry,
+			const struct conf *conf, const char *path,
+			const struct conf_route ***out,
+			struct kv_err *err) KV_MUSTCHECK;
+
 /* Refuses the routes that cannot run with `ha`, if the file at `path` has it.
  * Call it before ways back are added. `all` is as for conf_mistake. */
 int check_ha(const struct store_registry *registry, const struct conf *conf,

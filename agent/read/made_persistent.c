@@ -27,17 +27,18 @@ void made_persistent_note(struct made_persistent *l,
 	}
 }
 
-void made_persistent_text(const struct made_persistent *l, char *text,
-			  size_t cap)
+void made_persistent_text(const struct made_persistent *l,
+			  const struct conf_route *conf, char *text, size_t cap)
 {
 	bool one = l->n == 1;
 
 	PRE(l->n > 0);
-	(void)snprintf(text, cap,
-		       "%" PRIu64
-		       " %s attached to a lease or session at the source, for "
-		       "example %s: a single pass makes %s at the target; "
-		       "--leases skip leaves such keys out",
-		       l->n, one ? "key is" : "keys are", l->key,
-		       one ? "it a persistent key" : "them persistent keys");
+	(void)snprintf(
+	    text, cap,
+	    "%" PRIu64 " %s attached to a lease or session at the source, for "
+	    "example %s: a single pass makes %s at the target; "
+	    "%s leaves such keys out",
+	    l->n, one ? "key is" : "keys are", l->key,
+	    one ? "it a persistent key" : "them persistent keys",
+	    conf_is_from_file(conf) ? "`leases: skip`" : "--leases skip");
 }

@@ -28,7 +28,8 @@ void made_persistent_note(struct made_persistent *l,
 
 /* Writes the warning: how many keys, one example, and what to do. l->n must not
  * be 0. */
-void made_persistent_text(const struct made_persistent *l, char *text,
+void made_persistent_text(const struct made_persistent *l,
+			  const struct conf_route *conf, char *text,
 			  size_t cap);
 
 #endif /* KV_MADE_PERSISTENT_H */

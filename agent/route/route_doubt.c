@@ -90,6 +90,19 @@ static void explain_counts(const struct route *r, char *text, size_t cap)
 	}
 }
 
+/* An agent's `status` lists the ways out. */
+static const char *advice_after_rollback(const struct route *r)
+{
+	if (r->p.follow) {
+		return "";
+	}
+	if (conf_is_from_file(r->p.conf)) {
+		return "; check the source, or copy it by setting `rollback: "
+		       "follow` for one pass";
+	}
+	return "; check the source, or copy it with --rollback follow";
+}
+
 static void explain(const struct route *r, char *text, size_t cap)
 {
 	char counts[160];
@@ -102,10 +115,7 @@ static void explain(const struct route *r, char *text, size_t cap)
 	(void)snprintf(
 	    text, cap,
 	    "the source went back or was replaced (rollback: hold); %s%s",
-	    counts,
-	    r->p.follow
-		? ""
-		: "; check the source, or copy it with --rollback follow");
+	    counts, advice_after_rollback(r));
 }
 
 void route_recall_doubt(struct route *r)

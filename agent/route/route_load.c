@@ -191,6 +191,37 @@ static int move_ledger(struct route *r, struct route_load *l,
 	return status == KV_OK ? ended : status;
 }
 
+/* "source", "target", or NULL if only --escape differs from the ledger's. */
+static const char *other_side(const struct route_load *l)
+{
+	if (l->sameness[MARK_SOURCE] == SAMENESS_NEW) {
+		return "source";
+	}
+	return l->sameness[MARK_TARGET] == SAMENESS_NEW ? "target" : NULL;
+}
+
+static int refuse_other_stores(struct route_load *l,
+			       const struct state_summary *saved)
+{
+	const char *side = other_side(l);
+	char *uri;
+
+	if (side == NULL) {
+		return kv_fail(
+		    &l->err, KV_BAD_ARGUMENT,
+		    "the state file belongs to a different --escape; "
+		    "use --escape %s, or a separate --state file",
+		    fingerprint_escapes(saved->stores) ? "percent" : "none");
+	}
+	uri = fingerprint_uri(saved->stores, side);
+	(void)kv_fail(&l->err, KV_BAD_ARGUMENT,
+		      "the state file belongs to a different %s, %s; use that "
+		      "%s, or a separate --state file",
+		      side, uri != NULL ? uri : "which it does not name", side);
+	kv_free(uri);
+	return KV_BAD_ARGUMENT;
+}
+
 /* Finds the row of the route in the state, or makes it. */
 static int load_route_row(struct route *r, struct route_load *l)
 {
@@ -222,12 +253,11 @@ static int load_route_row(struct route *r, struct route_load *l)
 	}
 	is_other = has_ledger && !is_of_these_stores(l, saved);
 	if (is_other && r->p.keep_others) {
-		return kv_fail(
-		    &l->err, KV_BAD_ARGUMENT,
-		    "the state file belongs to a different source, target "
-		    "or --escape; use a separate --state file");
+		return refuse_other_stores(l, saved);
 	}
-	if (has_ledger && !is_other) {
+	if (is_other) {
+		note_other_source(l);
+	} else if (has_ledger) {
 		note_rebuilt(l, saved);
 	}
 	/* A dry run changes nothing, and makes no row either. */
@@ -244,7 +274,6 @@ static int load_route_row(struct route *r, struct route_load *l)
 	}
 	if (is_other) {
 		l->lost = LOST_OWN_LEDGER;
-		note_other_source(l);
 	}
 	if (!is_other && moves_ledger(l)) {
 		return move_ledger(r, l, &fp);
@@ -360,7 +389,9 @@ static void load_work(void *ctx)
 	struct state *st = r->env.state;
 	struct state_summary *reverse = NULL;
 
-	if (load_route_row(r, l) != KV_OK) {
+	if (load_route_row(r, l) != KV_OK ||
+	    state_orders_load(st, r->p.conf->name, &l->orders, &l->err) !=
+		KV_OK) {
 		return;
 	}
 	if (l->route == 0) {
@@ -383,10 +414,6 @@ static void load_work(void *ctx)
 	}
 	if (r->p.dry_run || save_replaced(st, l, reverse) == KV_OK) {
 		l->err.status = load_intents(r, l);
-	}
-	if (l->err.status == KV_OK) {
-		l->err.status =
-		    state_orders_load(st, r->p.conf->name, &l->orders, &l->err);
 	}
 	if (l->err.status == KV_OK && l->match != STATE_ROUTE_STORES) {
 		l->err.status =

@@ -212,7 +212,7 @@ void route_status(const struct route *r, struct route_status *out)
 	/* A route that follows deletes them when they end at the source. */
 	if (!r->p.follow && !r->p.dry_run && r->seed.made_persistent.n > 0) {
 		out->made_persistent = r->seed.made_persistent.n;
-		made_persistent_text(&r->seed.made_persistent,
+		made_persistent_text(&r->seed.made_persistent, r->p.conf,
 				     out->made_persistent_text,
 				     sizeof out->made_persistent_text);
 	}
@@ -277,11 +277,12 @@ void route_status(const struct route *r, struct route_status *out)
 static enum route_phase phase_to_save(const struct route *r,
 				      const struct route_status *st)
 {
+	bool is_sync = r->p.conf->is_once || r->p.conf->is_file_pass;
+
 	if (r->stage != STAGE_DONE) {
 		return st->phase;
 	}
-	if (r->p.conf->is_once && st->exit_status == KV_OK &&
-	    st->held == NULL) {
+	if (is_sync && st->exit_status == KV_OK && st->held == NULL) {
 		return ROUTE_DONE;
 	}
 	return ROUTE_CLOSED;

@@ -411,8 +411,9 @@ static void end_one_shot(struct route *r)
 	(void)snprintf(
 	    text, sizeof text,
 	    "the route is paused, and writes nothing until it is resumed: "
-	    "start it with run or sync --follow, then run kvmirror ctl resume "
-	    "%s%s",
+	    "start it with %s, then run kvmirror ctl resume %s%s",
+	    conf_is_from_file(r->env.conf) ? "kvmirror run"
+					   : "run or sync --follow",
 	    ROUTE_WORD(r->env.conf->name), suggest_options());
 	held_set(&r->held, WAIT_PAUSED, text);
 	route_done(r, KV_OK);
@@ -437,6 +438,9 @@ void route_steer_loaded(struct route *r)
 		r->u.orders = r->load.orders;
 		r->steer.no_intents = r->steer.no_intents || r->load.n == 0;
 		await_end(r); /* also of a pause that ended while nobody ran */
+	} else if (r->p.conf->is_file_pass) {
+		r->u.orders.paused_ms = r->load.orders.paused_ms;
+		r->u.orders.until_ms = r->load.orders.until_ms;
 	}
 }
 

@@ -133,24 +133,52 @@ static const char *recent_text(const struct fuse_in *in, char text[64])
 	return text;
 }
 
+static bool is_off(const struct fuse_in *in)
+{
+	return in->rule.kind == CONF_FUSE_PERCENT && in->rule.n >= 100;
+}
+
+/* A key that came back with a restore may be somebody else's, so it waits for
+ * `ctl release` even without a fuse. A single pass between two URIs has no
+ * other way to be released than --max-delete. */
+static bool outlasts_fuse(const struct fuse_in *in)
+{
+	return in->hold.cause == STATE_HOLD_REVIVED &&
+	       (in->follows || in->is_from_file);
+}
+
+/* A value of `max_delete` that lets these deletes pass. */
+static const char *enough_text(const struct fuse_in *in, char text[24])
+{
+	uint64_t all = in->deletes + in->foreign + in->recent;
+
+	if (in->source_empty) {
+		return "100%";
+	}
+	(void)snprintf(text, 24, "%" PRIu64, KV_MAX(all, in->hold.needs_count));
+	return text;
+}
+
 /* What a person can do. */
 static const char *advice(const struct fuse_in *in, char text[KV_ERR_TEXT_MAX])
 {
-	uint64_t all = in->deletes + in->foreign + in->recent;
+	char enough[24];
 
 	if (in->follows) {
 		(void)snprintf(text, KV_ERR_TEXT_MAX,
 			       "`kvmirror status%s` shows what you can do",
 			       suggest_options());
-		return text;
+	} else if (in->is_from_file) {
+		(void)snprintf(text, KV_ERR_TEXT_MAX,
+			       "check the source, or allow them by setting "
+			       "`max_delete: %s` for one pass",
+			       enough_text(in, enough));
+	} else {
+		(void)snprintf(
+		    text, KV_ERR_TEXT_MAX,
+		    "check the source, or allow them with --max-delete %s",
+		    enough_text(in, enough));
 	}
-	if (in->source_empty) {
-		return "check the source, or allow them with --max-delete 100%";
-	}
-	(void)snprintf(
-	    text, KV_ERR_TEXT_MAX,
-	    "check the source, or allow them with --max-delete %" PRIu64,
-	    KV_MAX(all, in->hold.needs_count));
 	return text;
 }
 
@@ -195,15 +223,11 @@ static void explain(const struct fuse_in *in, enum state_hold_cause cause,
 enum state_hold_cause fuse_judge(const struct fuse_in *in, char *reason,
 				 size_t cap)
 {
-	bool off = in->rule.kind == CONF_FUSE_PERCENT && in->rule.n >= 100;
 	enum state_hold_cause was = (enum state_hold_cause)in->hold.cause;
 	enum state_hold_cause cause = STATE_HOLD_NONE;
 
-	/* A key that came back with a restore may be somebody else's, so an
-	 * agent asks even without a fuse. A single pass has no other way to be
-	 * released. */
 	if (in->deletes + in->foreign == 0 ||
-	    (off && !(was == STATE_HOLD_REVIVED && in->follows))) {
+	    (is_off(in) && !outlasts_fuse(in))) {
 		return STATE_HOLD_NONE;
 	}
 	if (in->source_empty) {

@@ -34,7 +34,8 @@ struct fuse_in {
 	uint64_t ledger;  /* mirrored keys before these deletes */
 	uint64_t yielded; /* of them, those that the target has won */
 	bool source_empty;
-	bool follows; /* kvmirror ctl reaches the route while it runs */
+	bool follows;	   /* kvmirror ctl reaches the route while it runs */
+	bool is_from_file; /* `run` could start it, and it takes no options */
 	struct state_hold hold;
 };
 

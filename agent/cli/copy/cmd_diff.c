@@ -13,6 +13,7 @@
 #include "agent/cli/cli.h"
 #include "agent/cli/copy/diff_out.h"
 #include "agent/cli/copy/diff_repair.h"
+#include "agent/cli/copy/sharers.h"
 #include "agent/cli/out.h"
 #include "agent/cli/progress.h"
 #include "agent/cli/state_path.h"
@@ -25,6 +26,7 @@
 #include "agent/read/diff.h"
 #include "agent/read/excluded_files.h"
 #include "agent/report/no_route.h"
+#include "agent/route/fingerprint.h"
 #include "agent/route/login_hint.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/no_keys.h"
@@ -39,7 +41,7 @@ struct job {
 	bool is_one_of_many;	 /* text names the route, too */
 	const struct conf *file; /* the file; NULL: SOURCE TARGET was given */
 	struct conf_route *conf;
-	enum diff_sharing sharing;
+	const struct conf_route *sharer; /* see sharers.h */
 	const char *state_path;
 	struct out *out;
 	struct loop loop;
@@ -48,6 +50,7 @@ struct job {
 	struct worker *worker;
 	struct state *state;
 	int64_t route;
+	bool ran_without_deletes; /* its ledger was made with `delete: never` */
 	/* The route's state file, if it has one and lists several servers. */
 	struct state *survey_state;
 	struct survey_ends surveys;
@@ -212,7 +215,11 @@ static int find_ledger(struct job *j)
 	int status =
 	    state_summary_of(j->state, j->conf->name, &arena, &row, &j->err);
 
-	j->route = status == KV_OK && row != NULL ? row->route : 0;
+	if (status == KV_OK && row != NULL) {
+		j->route = row->route;
+		j->ran_without_deletes =
+		    fingerprint_never_deletes(row->filters);
+	}
 	arena_free(&arena);
 	return status;
 }
@@ -320,6 +327,14 @@ static int check_one_way(struct job *j)
 	return KV_OK;
 }
 
+/* Are the copies of deleted keys meant to stay? A `diff` of two URIs need not
+ * repeat the --delete of its `sync`. */
+static bool keeps_deleted_keys(const struct job *j)
+{
+	return j->conf->delete_policy == CONF_DELETE_NEVER ||
+	       (j->file == NULL && j->ran_without_deletes);
+}
+
 static int open_all(struct job *j)
 {
 	static const int signums[] = {SIGTERM, SIGINT};
@@ -352,6 +367,8 @@ static int open_all(struct job *j)
 				 .target = j->target,
 				 .conf = j->conf,
 				 .owned = j->args->owned,
+				 .with_held = !keeps_deleted_keys(j),
+				 .with_outdated = true,
 				 .with_unlisted = !j->args->owned,
 				 .worker = j->worker,
 				 .state = j->state,
@@ -450,15 +467,14 @@ static void warn_of_no_keys(const struct job *j)
 /* A repair runs one route alone. Could it destroy another route's values? */
 static bool repair_harms_others(const struct job *j)
 {
-	if (j->sharing == SHARES_NOTHING) {
+	if (j->sharer == NULL) {
 		return false;
 	}
 	if (j->conf->delete_policy == CONF_DELETE_ALL) {
 		return true;
 	}
-	/* --owned does not show the keys that are overridden. */
-	return j->sharing == SHARES_WITH_EARLIER &&
-	       (j->has_changed_key || j->args->owned);
+	/* An earlier route overrides keys, which --owned does not show. */
+	return j->sharer < j->conf && (j->has_changed_key || j->args->owned);
 }
 
 static int handle_differences(struct job *j)
@@ -474,7 +490,7 @@ static int handle_differences(struct job *j)
 	if (j->args->repair) {
 		return diff_repair(j->cli, j->args, j->conf, j->state_path);
 	}
-	if (j->sharing != SHARES_NOTHING && !j->args->owned) {
+	if (j->sharer != NULL && !j->args->owned) {
 		return cli_complain(CLI_DIFFERENT,
 				    "diff: route %s shares its target; --owned "
 				    "leaves out the other routes' keys",
@@ -556,7 +572,8 @@ static int add_way_back(struct job *j, struct conf *conf, const char *name)
 
 static int run_routes(struct job *base, struct conf *conf, const char *only)
 {
-	enum diff_sharing *sharing = diff_find_sharing(base->cli, conf);
+	const struct conf_route **sharers =
+	    sharers_find(base->cli->registry, conf);
 	int worst = CLI_OK;
 	bool found = false;
 	size_t i;
@@ -573,7 +590,7 @@ static int run_routes(struct job *base, struct conf *conf, const char *only)
 		j.label = j.conf->name;
 		j.is_one_of_many = only == NULL && conf->n_routes > 1;
 		j.file = conf;
-		j.sharing = sharing[i];
+		j.sharer = sharers[i];
 		if (!progress_has_terminal() ||
 		    !announce_replaces_log(j.args, NULL)) {
 			LOG_INFO("comparing", LOG_S("route", j.label));
@@ -584,7 +601,7 @@ static int run_routes(struct job *base, struct conf *conf, const char *only)
 			break;
 		}
 	}
-	kv_free(sharing);
+	kv_free(sharers);
 	if (!found) {
 		(void)no_route_in_conf(conf, only, &base->err);
 		return cli_error(&base->err);
@@ -613,30 +630,11 @@ static int run_file(struct job *j)
 	return code;
 }
 
-static int check_args(const struct cli_args *a)
-{
-	if (a->conf == NULL && a->n_args != 2) {
-		return cli_complain(CLI_USAGE,
-				    "diff: give SOURCE TARGET, or -c FILE "
-				    "[ROUTE]");
-	}
-	if (a->conf != NULL && a->n_args > 1) {
-		return cli_complain(
-		    CLI_USAGE, "diff: with -c FILE, give at most one ROUTE");
-	}
-	if (a->conf != NULL && a->route_given) {
-		return cli_complain(CLI_USAGE,
-				    "diff: with -c FILE, route settings must "
-				    "be in the file, not in options");
-	}
-	return CLI_OK;
-}
-
 int cmd_diff(const struct cli *cli, struct cli_args *args)
 {
 	struct out out;
 	struct job j = {.cli = cli, .args = args, .out = &out};
-	int code = check_args(args);
+	int code = cli_check_uris_or_file(args);
 
 	out_init(&out);
 	if (code == CLI_OK && cli_apply_log(args, NULL, &j.err) != KV_OK) {

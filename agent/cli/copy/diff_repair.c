@@ -9,18 +9,21 @@
 #include "agent/cli/summary.h"
 #include "agent/cutover/cutover.h"
 #include "agent/process/host.h"
-#include "agent/process/trees.h"
+#include "conf/suggest.h"
 
 struct repair {
 	struct oneshot shot;
 	struct announce announce;
+	enum conf_delete wanted_deletes; /* before the lack of a state file */
 };
 
 static void changed_cb(struct agent_route *r, void *ctx)
 {
 	struct repair *repair = ctx;
 
-	oneshot_changed(&repair->shot, r);
+	if (oneshot_changed(&repair->shot, r)) {
+		agent_stop(repair->shot.agent);
+	}
 }
 
 static void plan_cb(struct agent_route *r, const struct route_plan *p,
@@ -37,6 +40,33 @@ static void stopping_cb(void *ctx)
 	struct repair *repair = ctx;
 
 	announce_stop(&repair->announce);
+}
+
+/* Says that extra keys stay for lack of a state file. Returns the exit code. */
+static int report_kept(const struct repair *repair, const struct cli_args *args)
+{
+	const struct conf_route *conf = &repair->shot.conf;
+	uint64_t n = repair->shot.last.foreign;
+	bool wants_all = repair->wanted_deletes == CONF_DELETE_ALL;
+	char keys[64], *route;
+	int code;
+
+	if (n == 0 || conf->delete_policy == repair->wanted_deletes) {
+		return CLI_OK;
+	}
+	route = args->conf != NULL ? kv_asprintf(" of route %s", conf->name)
+				   : kv_strdup("");
+	code = cli_complain(
+	    wants_all ? CLI_DIFFERENT : CLI_OK,
+	    "diff: repair: kept %s%s, because a repair deletes nothing without "
+	    "a state file; %s, use kvmirror sync%s",
+	    summary_count(keys, sizeof keys, n, "extra key", "extra keys"),
+	    route,
+	    wants_all ? "to delete such keys" : "to mirror future deletes",
+	    args->conf != NULL ? suggest_switch_options()
+			       : " (or sync -c for a file of routes)");
+	kv_free(route);
+	return code;
 }
 
 static int repair_report(struct repair *repair, const struct cli_args *args)
@@ -64,6 +94,9 @@ static int repair_report(struct repair *repair, const struct cli_args *args)
 		return cli_complain(CLI_DIFFERENT, "diff: repair: held: %s",
 				    st->held == NULL ? "reason unknown"
 						     : st->held);
+	}
+	if (report_kept(repair, args) != CLI_OK) {
+		code = CLI_DIFFERENT;
 	}
 	LOG_INFO("repaired", LOG_U("written", st->written),
 		 LOG_U("index", st->end_index));
@@ -103,7 +136,8 @@ int diff_repair(const struct cli *cli, const struct cli_args *args,
 		struct conf_route *conf, const char *state_path)
 {
 	struct repair repair = {.shot = {.timeout_ms = args->timeout_ms,
-					 .is_stateless = args->is_stateless}};
+					 .is_stateless = args->is_stateless},
+				.wanted_deletes = conf->delete_policy};
 	char *saves_beside = state_path_of_restores();
 	unsigned spills = args->is_stateless ? STATE_SPILLS : 0;
 	struct agent_params p = {
@@ -112,6 +146,7 @@ int diff_repair(const struct cli *cli, const struct cli_args *args,
 	    .state_path = state_path,
 	    .state_flags = has_state(state_path) ? 0 : STATE_MEMORY | spills,
 	    .saves_beside = saves_beside,
+	    .only_route = conf->name,
 	    .repair = true,
 	    .keep_others = args->conf == NULL,
 	    .timeout_ms = args->timeout_ms,
@@ -152,49 +187,4 @@ int diff_repair(const struct cli *cli, const struct cli_args *args,
 	oneshot_free(&repair.shot);
 	kv_free(saves_beside);
 	return code;
-}
-
-static enum diff_sharing sharing_of(const struct cli *cli,
-				    const struct pair_end *route)
-{
-	enum diff_sharing sharing = SHARES_NOTHING;
-	struct pair_ends writers = {0};
-
-	trees_list(route, TREE_WRITERS, &writers);
-	for (size_t i = 0; i < writers.n && sharing == SHARES_NOTHING; i++) {
-		const struct pair_end *other = writers.at[i];
-
-		if (other != route &&
-		    cutover_routes_share_keys(cli->registry, route->conf,
-					      other->conf)) {
-			sharing = other->order < route->order
-				      ? SHARES_WITH_EARLIER
-				      : SHARES_WITH_LATER;
-		}
-	}
-	kv_free(writers.at);
-	return sharing;
-}
-
-enum diff_sharing *diff_find_sharing(const struct cli *cli,
-				     const struct conf *conf)
-{
-	size_t n = conf->n_routes;
-	enum diff_sharing *sharing = kv_calloc(n + 1, sizeof *sharing);
-	struct pair_end *routes = kv_calloc(n + 1, sizeof *routes);
-	struct trees trees = {0};
-
-	for (size_t i = 0; i < n; i++) {
-		routes[i].conf = &conf->routes[i];
-		routes[i].name = conf->routes[i].name;
-		trees_add(&trees, cli->registry, &routes[i]);
-	}
-	for (size_t i = 0; i < n; i++) {
-		sharing[i] = sharing_of(cli, &routes[i]);
-	}
-	for (size_t i = 0; i < n; i++) {
-		trees_remove(&trees, &routes[i]);
-	}
-	kv_free(routes);
-	return sharing;
 }

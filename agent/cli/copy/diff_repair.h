@@ -12,10 +12,4 @@ int diff_check_repair(const char *state_path, struct kv_err *err) KV_MUSTCHECK;
 int diff_repair(const struct cli *cli, const struct cli_args *args,
 		struct conf_route *conf, const char *state_path);
 
-/* Which other routes of the file can write keys of a route's target? */
-enum diff_sharing { SHARES_NOTHING, SHARES_WITH_LATER, SHARES_WITH_EARLIER };
-/* Returns a new array with an entry for each route. */
-enum diff_sharing *diff_find_sharing(const struct cli *cli,
-				     const struct conf *conf);
-
 #endif /* KV_DIFF_REPAIR_H */

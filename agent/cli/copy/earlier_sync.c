@@ -261,9 +261,19 @@ static char *with_path(char *command, const char *option, const char *path)
 	return longer;
 }
 
+static const char *steps_to_continue(const struct search *s)
+{
+	if (s->e->is_pass) {
+		return "stop using that sync, and run this once, until the "
+		       "route follows";
+	}
+	return sync_is_running(s) ? "stop that sync and this agent, then run"
+				  : "stop this agent, then run";
+}
+
 static int warn_of_route(struct search *s, const struct candidate *c)
 {
-	char *command;
+	char *advice, *command;
 
 	if (shares_keys(s, c)) {
 		advise_review(s, c, "another route writes the same keys");
@@ -274,13 +284,11 @@ static int warn_of_route(struct search *s, const struct candidate *c)
 	if (s->e->args->state != NULL) {
 		command = with_path(command, "--state", s->e->args->state);
 	}
-	say(s, c,
-	    sync_is_running(s)
-		? "To continue from it (saves and deletes those keys), "
-		  "stop that sync and this agent, then run"
-		: "To continue from it (saves and deletes those keys), "
-		  "stop this agent, then run",
-	    command);
+	advice = kv_asprintf(
+	    "To continue from it (saves and deletes those keys), %s",
+	    steps_to_continue(s));
+	say(s, c, advice, command);
+	kv_free(advice);
 	kv_free(command);
 	return KV_OK;
 }

@@ -17,6 +17,7 @@ struct earlier_sync {
 	const struct conf *conf;
 	const char *state_path; /* of `run` */
 	struct agent *agent;	/* at a reload; NULL before the agent starts */
+	bool is_pass;		/* the command is `sync -c` */
 	bool is_for_terminal;	/* sentences instead of log lines */
 };
 

@@ -1,5 +1,4 @@
-/* oneshot.c: keeps the newest status of a route and stops the agent when the
- * route is finished. */
+/* oneshot.c: keeps the newest status of a route until it is finished. */
 #include "agent/cli/copy/oneshot.h"
 
 #include <inttypes.h>
@@ -82,12 +81,12 @@ static bool is_over(struct oneshot *o)
 	}
 }
 
-void oneshot_changed(struct oneshot *o, const struct agent_route *r)
+bool oneshot_changed(struct oneshot *o, const struct agent_route *r)
 {
 	struct route_status st;
 
 	if (o->done) {
-		return;
+		return false;
 	}
 	if (o->conf.name == NULL) {
 		conf_route_copy(agent_conf(r), &o->conf);
@@ -103,8 +102,8 @@ void oneshot_changed(struct oneshot *o, const struct agent_route *r)
 		if (st.forecast != NULL) {
 			o->findings = report_findings(st.forecast);
 		}
-		agent_stop(o->agent);
 	}
+	return o->done;
 }
 
 void oneshot_note_key(struct oneshot *o, const struct route_plan *p)
@@ -157,7 +156,9 @@ static void report_skipped(const struct oneshot *o, const char *command)
 
 	if (o->last.skipped > 0) {
 		(void)cli_complain(
-		    CLI_OK, "%s: --leases skip left out %s", command,
+		    CLI_OK, "%s: %s left out %s", command,
+		    conf_is_from_file(&o->conf) ? "`leases: skip`"
+						: "--leases skip",
 		    summary_count(keys, sizeof keys, o->last.skipped,
 				  "leased key", "leased keys"));
 	}

@@ -1,7 +1,7 @@
 /* oneshot.h: decides when a single route is finished and how it ended, for
  * `sync` and `diff --repair`.
  *
- *   changed --> oneshot_changed --> DONE, HELD, FAILED, or stuck --> agent_stop
+ *   changed --> oneshot_changed --> DONE, HELD, FAILED, or stuck
  */
 #ifndef KV_ONESHOT_H
 #define KV_ONESHOT_H
@@ -42,9 +42,10 @@ struct oneshot {
  * Call it before announce_start. */
 void oneshot_mute_log(const struct oneshot *o);
 
-/* Call this from the `changed` callback of the agent. It stops the agent when
- * the route is finished. */
-void oneshot_changed(struct oneshot *o, const struct agent_route *r);
+/* Call this from the `changed` callback of the agent. True, once: the route is
+ * finished, and the caller must remove it or stop the agent. */
+bool oneshot_changed(struct oneshot *o,
+		     const struct agent_route *r) KV_MUSTCHECK;
 
 /* Call this from the `plan` callback of the agent. */
 void oneshot_note_key(struct oneshot *o, const struct route_plan *p);

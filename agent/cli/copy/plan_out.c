@@ -16,14 +16,16 @@ enum {
 	FOR_HELD = 'h'	 /* if deletes are held */
 };
 
-void plan_out_init(struct plan_out *o, struct out *out, bool json)
+void plan_out_init(struct plan_out *o, struct out *out, bool json,
+		   const char *route)
 {
-	*o = (struct plan_out){.out = out, .json = json};
+	*o = (struct plan_out){.out = out, .json = json, .route = route};
 }
 
 /* ---- lines --------------------------------------------------------------*/
 
-static void print_json(struct out *out, const struct route_plan *p)
+static void print_json(struct out *out, const char *route,
+		       const struct route_plan *p)
 {
 	json_t *object = json_object();
 
@@ -38,11 +40,23 @@ static void print_json(struct out *out, const struct route_plan *p)
 	if (p->reason != NULL) {
 		json_add_text(object, "reason", p->reason);
 	}
+	if (route != NULL) {
+		json_add_text(object, "route", route);
+	}
 	out_json(out, object);
 }
 
-static void print_text(struct out *out, const struct route_plan *p)
+static void print_route(struct out *out, const char *route)
 {
+	if (route != NULL) {
+		out_text(out, "%s\t", route);
+	}
+}
+
+static void print_text(struct out *out, const char *route,
+		       const struct route_plan *p)
+{
+	print_route(out, route);
 	out_text(out, "%s ", reconcile_verdict_name(p->verdict));
 	out_key(out, p->key);
 	if (p->conflict) {
@@ -61,9 +75,9 @@ static void print(const struct plan_out *o, struct out *out,
 
 	line.reason = p->spared ? RECONCILE_SPARED : p->reason;
 	if (o->json) {
-		print_json(out, &line);
+		print_json(out, o->route, &line);
 	} else {
-		print_text(out, &line);
+		print_text(out, o->route, &line);
 	}
 }
 
@@ -202,6 +216,7 @@ void plan_out_sum(const struct plan_out *o)
 	const char *comma = "";
 	char part[64];
 
+	print_route(o->out, o->route);
 	out_text(o->out, "plan:");
 	for (unsigned v = RECONCILE_NOTHING + 1; v < PLAN_VERDICTS; v++) {
 		if (o->n[v] == 0) {

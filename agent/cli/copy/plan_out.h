@@ -18,14 +18,16 @@
 struct plan_out {
 	struct out *out;
 	bool json;
-	struct out later; /* the temporary file; f is NULL without one */
+	const char *route; /* each line names it; or NULL */
+	struct out later;  /* the temporary file; f is NULL without one */
 	uint64_t n[PLAN_VERDICTS]; /* keys with each verdict */
 	uint64_t conflicts;
 	uint64_t bytes;	      /* of the puts */
 	uint64_t value_bytes; /* of the values alone, as `inspect` counts */
 };
 
-void plan_out_init(struct plan_out *o, struct out *out, bool json);
+void plan_out_init(struct plan_out *o, struct out *out, bool json,
+		   const char *route);
 /* Prints or keeps the line of one key, and counts it. */
 void plan_out_line(struct plan_out *o, const struct route_plan *p);
 /* Call this after the last line. It prints those that were kept: deletes as

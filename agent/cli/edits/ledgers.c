@@ -14,6 +14,7 @@ struct known_ledger {
 	uint64_t used_ms;	/* by the wall clock */
 	bool has_keys;
 	bool is_cut;
+	bool has_cut_row;
 	bool is_configured;
 };
 
@@ -66,6 +67,7 @@ static void note_cut(struct ledgers *l, const struct state_cut *cut)
 	struct known_ledger *k = find_or_add(l, cut->name);
 	const struct known_ledger *back = find_way_back(l, cut->name);
 
+	k->has_cut_row = true;
 	k->is_cut = cut->cut_ms != 0;
 	if (!state_cut_runs_back(cut) || back == NULL || cut->stores == NULL) {
 		return;
@@ -122,6 +124,13 @@ static void note_running(struct ledgers *l, const struct agent_route *r,
 	} else if (st.phase == ROUTE_FOLLOWING) {
 		k->has_keys = false;
 	}
+}
+
+bool ledgers_have_switch(const struct ledgers *l, const char *route)
+{
+	const struct known_ledger *k = find(l, route);
+
+	return k != NULL && k->has_cut_row;
 }
 
 void ledgers_free(struct ledgers *l)
@@ -365,4 +374,17 @@ void ledgers_log(const struct ledgers *l, const json_t *warnings)
 		    LOG_S("command", command));
 		kv_free(command);
 	}
+}
+
+int ledgers_check_at_start(struct ledgers *l, const struct conf *conf,
+			   struct kv_err *err)
+{
+	json_t *warnings = json_array();
+	int status = ledgers_check(l, conf, NULL, warnings, err);
+
+	if (status == KV_OK) {
+		ledgers_log(l, warnings);
+	}
+	json_decref(warnings);
+	return status;
 }

@@ -3,19 +3,40 @@
  * the work. */
 #include "agent/cutover/keeper/keeper_int.h"
 
-void keeper_wake_route(struct agent_route *r)
+void keeper_read_marks(struct agent_route *r)
 {
 	struct agent *a = r->agent;
 	const char *name = agent_base_name(a, r->conf.name);
-	struct keeper *k;
+	struct keeper *k = keeper_need(a, agent_need_cut(a, name));
 
-	if (!a->p.reload || a->p.idle) {
-		return;
-	}
-	k = keeper_need(a, agent_need_cut(a, name));
 	/* The agent that leads may have switched the route. */
 	k->settled = k->settled && agent_leads(r);
 	keeper_wake(k);
+}
+
+void keeper_wake_route(struct agent_route *r)
+{
+	if (r->agent->p.reload && !r->agent->p.idle) {
+		keeper_read_marks(r);
+	}
+}
+
+static bool is_busy(const struct keeper *k)
+{
+	if (k->stage == KEEPER_REST) {
+		return k->rest_ms == 0;
+	}
+	return k->stage != KEEPER_IDLE;
+}
+
+bool keeper_any_is_busy(struct agent *a)
+{
+	for (struct agent_cut *c = NULL; (c = agent_next_cut(a, c)) != NULL;) {
+		if (c->keeper != NULL && is_busy(c->keeper)) {
+			return true;
+		}
+	}
+	return false;
 }
 
 int keeper_ask(struct agent *a, const char *name, struct keeper_ask *q,

@@ -151,8 +151,12 @@ uint64_t keeper_next_generation_of(struct agent *a, const char *name);
 /* The switch of this generation is off: removes the route's pending mark. */
 void keeper_withdraw(struct agent *a, const char *name, uint64_t generation);
 
-/* Has the route's keeper read the marks soon. */
+/* Makes the route's keeper read the marks soon. */
+void keeper_read_marks(struct agent_route *r);
+/* The same, but only in the agent of `run`. */
 void keeper_wake_route(struct agent_route *r);
+/* Is a keeper in a round, or about to begin one? */
+bool keeper_any_is_busy(struct agent *a);
 
 /* ---- for hooks.c ---- */
 

@@ -101,6 +101,7 @@ state: $T/run.db
 routes:
   - {name: app, source: "sqlite:$T/a.db", target: "sqlite:$T/c.db"}
 YAML
+fits_schema sync sync -c "$T/run.yaml"
 proc_start agent "$KVMIRROR" run -c "$T/run.yaml"
 check "wait" "$KVMIRROR" wait -c "$T/run.yaml" --timeout 60
 fits_schema switch failover app -c "$T/run.yaml" --force --dry-run --timeout 60

@@ -796,7 +796,7 @@ static void test_summaries(void **state)
 	assert_string_equal(s[1].live.phase, "");
 	assert_int_equal(s[1].keys, 0);
 	/* The next agent is in none of the phases of the last one. */
-	OK(&w, state_live_forget(w.st, &w.err));
+	OK(&w, state_live_forget(w.st, NULL, &w.err));
 	OK(&w, state_summaries(w.st, &w.arena, &s, &n, &w.err));
 	assert_int_equal(n, 2);
 	assert_string_equal(s[0].live.phase, "");
