@@ -34,7 +34,8 @@ static bool parse(struct expanded_file *file, enum document_format format,
 		return true;
 	}
 	clear(file);
-	rv = document_parse(format, lists, text, &file->document, &err);
+	rv = document_parse(format, lists, DOCUMENT_NAMES_RELATIVE, text,
+			    &file->document, &err);
 	if (rv == KV_BAD_ARGUMENT) {
 		file->why = kv_strdup(err.text);
 	}

@@ -65,9 +65,11 @@ static void read_pairs(struct doc_reader *r, enum document_format format)
 }
 
 int document_parse(enum document_format format, enum document_lists lists,
-		   struct slice text, struct document *out, struct kv_err *err)
+		   enum document_names names, struct slice text,
+		   struct document *out, struct kv_err *err)
 {
-	struct doc_reader r = {.line = 1, .lists = lists, .out = out};
+	struct doc_reader r = {
+	    .line = 1, .lists = lists, .names = names, .out = out};
 	bool is_export = format >= DOCUMENT_CONSUL;
 
 	document_free(out);

@@ -25,6 +25,12 @@ enum document_format {
 /* How YAML and JSON are expanded: the option `lists`. */
 enum document_lists { DOCUMENT_LISTS_JSON, DOCUMENT_LISTS_NUMBERED };
 
+/* What a top-level name such as "/a" means in a configuration file. */
+enum document_names {
+	DOCUMENT_NAMES_RELATIVE, /* "//a", as for a nested name */
+	DOCUMENT_NAMES_FULL	 /* "/a", because the file is a whole store */
+};
+
 struct document_pair {
 	/* In a configuration file: "/db/host", or empty if the whole file is
 	 * one list. In an export: the name as the file has it, never
@@ -60,8 +66,8 @@ static inline bool document_is_from_consul(enum document_format format)
  * invalid, empty, or beyond a limit; the error reads "line 3: ...".
  * KV_NO_MEMORY. After an error, the document is empty. */
 int document_parse(enum document_format format, enum document_lists lists,
-		   struct slice text, struct document *out,
-		   struct kv_err *err) KV_MUSTCHECK;
+		   enum document_names names, struct slice text,
+		   struct document *out, struct kv_err *err) KV_MUSTCHECK;
 
 /* Chooses the format of a file by its text and its name, which may be NULL.
  * KV_BAD_ARGUMENT: that is not possible, or the text is invalid. KV_NO_MEMORY.

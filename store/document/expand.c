@@ -118,13 +118,12 @@ static void add_children(struct doc_reader *r, const struct doc_node *n)
 
 	for (const struct doc_node *c = n->first; c != NULL && doc_ok(r);
 	     c = c->next) {
-		doc_append(r, &r->key, slice_str("/"));
 		if (n->kind == DOC_MAP) {
-			doc_append(r, &r->key, c->name);
+			doc_append_name(r, c->name);
 		} else {
 			(void)snprintf(number, sizeof number, "%zu",
 				       position++);
-			doc_append(r, &r->key, slice_str(number));
+			doc_append_name(r, slice_str(number));
 		}
 		add_keys(r, c);
 		r->key.n = path_length;

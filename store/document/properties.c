@@ -67,8 +67,9 @@ static void unescape(struct doc_reader *r, struct slice s,
 static void add_property(struct doc_reader *r, struct slice line)
 {
 	r->key.n = r->value.n = 0;
-	doc_append(r, &r->key, slice_str("/"));
-	unescape(r, take_name(&line), &r->key);
+	unescape(r, take_name(&line), &r->value);
+	doc_append_name(r, doc_bytes(&r->value));
+	r->value.n = 0;
 	if (doc_at(line, 0, "=:")) {
 		doc_take(&line, 1);
 		doc_skip(&line, BLANKS);

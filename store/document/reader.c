@@ -64,6 +64,17 @@ void doc_append(struct doc_reader *r, struct doc_buffer *b, struct slice s)
 	b->n += s.n;
 }
 
+void doc_append_name(struct doc_reader *r, struct slice name)
+{
+	bool is_full = r->names == DOCUMENT_NAMES_FULL && r->key.n == 0 &&
+		       doc_at(name, 0, "/");
+
+	if (!is_full) {
+		doc_append(r, &r->key, slice_str("/"));
+	}
+	doc_append(r, &r->key, name);
+}
+
 struct slice doc_keep(struct doc_reader *r, struct arena *a, struct slice s)
 {
 	struct slice copy = slice_dup(a, s);

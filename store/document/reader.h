@@ -36,6 +36,7 @@ struct doc_reader {
 	struct arena nodes;
 	size_t node_bytes, pair_bytes; /* counted against DOC_EXPANDED_MIB */
 	enum document_lists lists;
+	enum document_names names;
 	struct document *out;
 	struct kv_err err;
 };
@@ -118,6 +119,8 @@ void doc_no_memory(struct doc_reader *r);
 /* Refuses a total above DOC_EXPANDED_MIB. Returns doc_ok(). */
 bool doc_fits(struct doc_reader *r, size_t total);
 void doc_append(struct doc_reader *r, struct doc_buffer *b, struct slice s);
+/* Extends the path in r->key by a name. */
+void doc_append_name(struct doc_reader *r, struct slice name);
 /* A copy in the arena. It is empty if memory is out. */
 struct slice doc_keep(struct doc_reader *r, struct arena *a, struct slice s);
 /* Adds a pair whose bytes are in the document's arena. */

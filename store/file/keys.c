@@ -119,8 +119,8 @@ int file_keys_parse(struct file_keys *k, struct slice text, struct kv_err *err)
 		rv = document_guess(path, text, &k->format, err);
 	}
 	if (rv == KV_OK) {
-		rv = document_parse(k->format, k->lists, text, &k->document,
-				    err);
+		rv = document_parse(k->format, k->lists, DOCUMENT_NAMES_FULL,
+				    text, &k->document, err);
 	}
 	if (rv == KV_OK && k->document.n > 0 &&
 	    k->document.pairs[0].key.n == 0) {

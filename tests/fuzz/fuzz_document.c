@@ -29,7 +29,8 @@ static void parse_as(enum document_format f, enum document_lists lists,
 	struct document d = {0};
 	struct kv_err err = {0};
 
-	if (document_parse(f, lists, text, &d, &err) != KV_OK) {
+	if (document_parse(f, lists, DOCUMENT_NAMES_FULL, text, &d, &err) !=
+	    KV_OK) {
 		FUZZ_CHECK(d.n == 0 && strncmp(err.text, "line ", 5) == 0);
 	}
 	for (size_t i = 0; i < d.n; i++) {

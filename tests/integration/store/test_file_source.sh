@@ -104,6 +104,24 @@ refuse "unreadable" 1 kvmirror sync file:closed.json "$E/closed"
 refuse "an unreadable prefix" 1 kvmirror sync 'file:closed.json?prefix=/b' "$E/closed/b" --delete all
 check "the copy" etcd_has /closed/b/c 1
 
+note "top-level names that begin with a slash"
+keys_of_document() { kvmirror store list "$1" / | xargs; }
+mkdir full
+echo '{/shop/db: {host: pg}, //b: 1, c: {/d: 1}, "": {e: 1}}' >full/a.yml
+echo '{"\/shop/db/host": "pg", "//b": 1, "c": {"/d": 1}, "": {"e": 1}}' >full.json
+printf '%s\n' '\u002fshop/db/host=pg' //b=1 c//d=1 //e=1 >full.properties
+for file in full/a.yml 'full/a.yml?lists=numbered' full.json full.properties; do
+	equal "$file" "//b //e /c//d /shop/db/host" "$(keys_of_document "file:$file")"
+done
+equal "a prefix" /db/host "$(keys_of_document 'file:full.json?prefix=/shop')"
+equal "a folder" "/a///b /a//e /a//shop/db/host /a/c//d" "$(keys_of_document 'dir:full?expand=yaml')"
+check "an export keeps its names" kvmirror diff file:full.json file:<(kvmirror store tree file:full.json --json)
+for twin in 'a/b: 2' 'a: {b: 2}'; do
+	printf '/a/b: 1\n%s\n' "$twin" >twins.yml
+	refuse "$twin" 1 kvmirror sync file:twins.yml "$E/twins"
+	said "line 2: duplicate name '/a/b', first in line 1"
+done
+
 note "pipes"
 check "one input" kvmirror sync file:- "$E/pipe" <<<'{"a": 1, "b": 1}'
 check "another" kvmirror sync file:- "$E/pipe" <<<'{"b": 2}'

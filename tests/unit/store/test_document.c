@@ -265,7 +265,8 @@ static struct result load_with(enum document_lists lists, const char *name,
 
 	r.status = document_guess(name, text, &r.format, &err);
 	if (r.status == KV_OK) {
-		r.status = document_parse(r.format, lists, text, &d, &err);
+		r.status = document_parse(
+		    r.format, lists, DOCUMENT_NAMES_RELATIVE, text, &d, &err);
 	}
 	assert_true(r.status == KV_OK || d.n == 0);
 	fputs(err.text, f);
@@ -479,6 +480,7 @@ static void test_lists_agree_with_jansson(void **state KV_UNUSED)
 		for (enum document_format f = DOCUMENT_YAML; f <= DOCUMENT_JSON;
 		     f++) {
 			assert_int_equal(document_parse(f, DOCUMENT_LISTS_JSON,
+							DOCUMENT_NAMES_RELATIVE,
 							slice_str(text), &d,
 							NULL),
 					 KV_OK);
