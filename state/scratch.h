@@ -57,9 +57,7 @@ struct state_sorted {
 	struct slice value;
 	struct slice attrs;
 	uint64_t index;
-	bool unreadable;  /* the source does not tell the value */
-	bool leased;	  /* it is leased there (store.h) */
-	bool other_lease; /* ... and the lease is not ours */
+	struct slice rest; /* whatever else the caller knows of the pair */
 };
 
 int state_sort_put(struct state *st, int64_t route,

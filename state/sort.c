@@ -4,8 +4,6 @@
 #include "state/scratch.h"
 #include "state/state_int.h"
 
-enum { SORTED_UNREADABLE = 1, SORTED_LEASED = 2, SORTED_OTHER_LEASE = 4 };
-
 static int ready(struct state *st, struct kv_err *err)
 {
 	int status;
@@ -17,7 +15,7 @@ static int ready(struct state *st, struct kv_err *err)
 			  "CREATE TEMP TABLE IF NOT EXISTS sorted("
 			  " route INTEGER NOT NULL, key BLOB NOT NULL,"
 			  " source_key BLOB NOT NULL, value BLOB NOT NULL,"
-			  " attrs BLOB NOT NULL, flags INTEGER NOT NULL,"
+			  " attrs BLOB NOT NULL, rest BLOB NOT NULL,"
 			  " position INTEGER NOT NULL, PRIMARY KEY(route, key))"
 			  " WITHOUT ROWID;"
 			  "PRAGMA temp.journal_mode = MEMORY;"
@@ -38,9 +36,7 @@ static int put(struct state *st, int64_t route, const struct state_sorted *rows,
 		sql_blob(&q, rows[i].source_key);
 		sql_blob(&q, rows[i].value);
 		sql_blob(&q, rows[i].attrs);
-		sql_int(&q, (rows[i].unreadable ? SORTED_UNREADABLE : 0) |
-				(rows[i].leased ? SORTED_LEASED : 0) |
-				(rows[i].other_lease ? SORTED_OTHER_LEASE : 0));
+		sql_blob(&q, rows[i].rest);
 		sql_u64(&q, rows[i].index);
 		(void)sql_run(&q);
 		sql_again(&q);
@@ -66,16 +62,11 @@ int state_sort_put(struct state *st, int64_t route,
 /* Copies the row into the arena. */
 static void row_copy(struct sql *q, struct arena *arena, struct state_sorted *r)
 {
-	int64_t flags;
-
 	r->key = slice_dup(arena, sql_get_blob(q));
 	r->source_key = slice_dup(arena, sql_get_blob(q));
 	r->value = slice_dup(arena, sql_get_blob(q));
 	r->attrs = slice_dup(arena, sql_get_blob(q));
-	flags = sql_get_int(q);
-	r->unreadable = (flags & SORTED_UNREADABLE) != 0;
-	r->leased = (flags & SORTED_LEASED) != 0;
-	r->other_lease = (flags & SORTED_OTHER_LEASE) != 0;
+	r->rest = slice_dup(arena, sql_get_blob(q));
 	r->index = sql_get_u64(q);
 }
 

@@ -5,6 +5,7 @@
 #include "agent/route/plan.h"
 
 #include "agent/rules/filter.h"
+#include "agent/write/apply/decide.h"
 #include "store/base/job.h"
 
 /* The queue is full at this many lines, keys to be read, or bytes. An answer of
@@ -180,14 +181,7 @@ static void decide_again(struct plan *p, struct plan_line *line,
 
 	env_map_and_check(p->env->mapping, p->env->source, p->env->target,
 			  pair->key, content_of_pair(pair), &p->arena, &mapped);
-	in->source =
-	    (struct reconcile_side){.present = true,
-				    .index = pair->index,
-				    .version = pair->version,
-				    .hash = content_hash(content_of_pair(pair)),
-				    .leased = pair->leased,
-				    .unreadable = pair->unreadable,
-				    .other_lease = pair->other_lease};
+	in->source = decide_side_of(pair, pair->index);
 	in->obstacle = mapped.refused != NULL ? OBSTACLE_UNFIT : OBSTACLE_NONE;
 	in->same_data = kv_hash_eq(&in->source.hash, &in->target.hash);
 	reconcile_keep_index(in);

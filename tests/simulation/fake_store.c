@@ -529,6 +529,30 @@ static uint64_t scan_index(struct fake_world *w, const struct store_scan *scan)
 	return w->index;
 }
 
+/* See fake_kind.has_directories. */
+static bool is_directory(const struct fake_world *w, struct slice key,
+			 const struct fake_rev *r, uint64_t at)
+{
+	if (!w->kind.has_directories || r->value.n > 0) {
+		return false;
+	}
+	for (size_t i = 0; i < w->n_keys; i++) {
+		const struct fake_key *child = w->keys[i];
+
+		if (!slice_below(child->key, key)) {
+			continue;
+		}
+		for (size_t j = 0; j < child->n; j++) {
+			const struct fake_rev *c = &child->revs[j];
+
+			if (c->present && c->era == w->era && c->index <= at) {
+				return true;
+			}
+		}
+	}
+	return false;
+}
+
 static void add_pair(const struct fake_store *fs, struct store_page *page,
 		     size_t *cap, const struct fake_rev *r, struct slice key,
 		     bool names)
@@ -560,6 +584,7 @@ static void add_pair(const struct fake_store *fs, struct store_page *page,
 	if (meta) {
 		return;
 	}
+	p->directory = is_directory(fs->w, key, r, page->at);
 	p->leased = store_tells_leases(fs->st) && fake_is_leased(r->value);
 	own = r->lease != 0 && fs->st->lease != NULL &&
 	      fs->st->lease->lease == r->lease;

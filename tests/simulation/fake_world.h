@@ -94,6 +94,9 @@ struct fake_kind {
 	/* As Consul and ZooKeeper: a watch that compares lists reports no put
 	 * at an index that it has passed. A restore makes such puts. */
 	bool only_newer;
+	/* As ZooKeeper: an empty key that has or had keys below it is a
+	 * directory; see store_pair.directory. */
+	bool has_directories;
 	/* As a distant Consul: a page has the index from before its keys were
 	 * read, and a watch leaves some deletes to its next list. */
 	bool reads_in_steps;

@@ -51,6 +51,41 @@ static void keep_after(struct sorter *s, struct slice key)
 	s->after = slice_dup(&s->after_arena, key);
 }
 
+/* ---- pairs and rows -------------------------------------------------------*/
+
+/* The members of a pair from `version` on are copied as one block, so that none
+ * can be forgotten. They must not contain pointers. */
+#define REST_OFFSET offsetof(struct store_pair, version)
+#define REST_SIZE (sizeof(struct store_pair) - REST_OFFSET)
+
+_Static_assert(REST_OFFSET == 3 * sizeof(struct slice) + sizeof(uint64_t),
+	       "each member before `version` needs a column");
+
+/* The row points into the pair. */
+static struct state_sorted row_of(struct slice target_key,
+				  const struct store_pair *pair)
+{
+	return (struct state_sorted){
+	    .key = target_key,
+	    .source_key = pair->key,
+	    .value = pair->value,
+	    .attrs = pair->attrs,
+	    .index = pair->index,
+	    .rest = slice_of((const uint8_t *)pair + REST_OFFSET, REST_SIZE)};
+}
+
+static struct store_pair pair_of(const struct state_sorted *row)
+{
+	struct store_pair pair = {.key = row->source_key,
+				  .value = row->value,
+				  .attrs = row->attrs,
+				  .index = row->index};
+
+	PRE(row->rest.n == REST_SIZE);
+	memcpy((uint8_t *)&pair + REST_OFFSET, row->rest.p, REST_SIZE);
+	return pair;
+}
+
 /* ---- out of the table -----------------------------------------------------*/
 
 static struct store_page *build_page(struct sorter *s)
@@ -63,13 +98,7 @@ static struct store_page *build_page(struct sorter *s)
 	    arena_alloc(&page->arena, (s->n + 1) * sizeof *page->pairs);
 	memset(page->pairs, 0, (s->n + 1) * sizeof *page->pairs);
 	for (size_t i = 0; i < s->n; i++) {
-		page->pairs[i].key = s->rows[i].source_key;
-		page->pairs[i].value = s->rows[i].value;
-		page->pairs[i].attrs = s->rows[i].attrs;
-		page->pairs[i].index = s->rows[i].index;
-		page->pairs[i].unreadable = s->rows[i].unreadable;
-		page->pairs[i].leased = s->rows[i].leased;
-		page->pairs[i].other_lease = s->rows[i].other_lease;
+		page->pairs[i] = pair_of(&s->rows[i]);
 	}
 	page->n = s->n;
 	page->more = s->n > 0;
@@ -162,25 +191,18 @@ static void map_page(struct sorter *s)
 	s->rows = arena_alloc(&s->arena, (page->n + 1) * sizeof *s->rows);
 	for (size_t i = 0; i < page->n; i++) {
 		const struct store_pair *pair = &page->pairs[i];
-		struct state_sorted *row = &s->rows[s->n];
+		struct slice key;
 
 		if (!filter_pass(s->p.conf, pair->key)) {
 			continue;
 		}
 		/* Keys without a name at the target sort before all others,
 		 * which begin with a slash. */
-		if (mapping_to_target(s->p.mapping, pair->key, &s->arena,
-				      &row->key, NULL) != KV_OK) {
-			row->key = mapping_nameless(&s->arena, pair->key);
+		if (mapping_to_target(s->p.mapping, pair->key, &s->arena, &key,
+				      NULL) != KV_OK) {
+			key = mapping_nameless(&s->arena, pair->key);
 		}
-		row->source_key = pair->key;
-		row->value = pair->value;
-		row->attrs = pair->attrs;
-		row->index = pair->index;
-		row->unreadable = pair->unreadable;
-		row->leased = pair->leased;
-		row->other_lease = pair->other_lease;
-		s->n++;
+		s->rows[s->n++] = row_of(key, pair);
 	}
 }
 

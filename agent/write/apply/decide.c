@@ -7,7 +7,7 @@
 #include "agent/write/replaced/replaced.h"
 #include "agent/write/snapshot_day.h"
 
-static struct reconcile_side side_of(const struct store_pair *pair, uint64_t at)
+struct reconcile_side decide_side_of(const struct store_pair *pair, uint64_t at)
 {
 	struct reconcile_side side = {.present = pair != NULL, .index = at};
 
@@ -96,8 +96,8 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 {
 	ends_saw_key(env->marks, read->source, read->target);
 	*in = (struct reconcile_in){
-	    .source = side_of(read->source, read->source_at),
-	    .target = side_of(read->target, read->target_at),
+	    .source = decide_side_of(read->source, read->source_at),
+	    .target = decide_side_of(read->target, read->target_at),
 	    .source_at = read->source_at,
 	    .row = read->row,
 	    .pair = pair_of(env),

@@ -27,6 +27,10 @@ struct decide_read {
 	const struct state_row *row; /* the ledger's, or NULL */
 };
 
+/* pair == NULL: the store lacks the key as of the index `at`. */
+struct reconcile_side decide_side_of(const struct store_pair *pair,
+				     uint64_t at);
+
 /* Fills `in` with both sides, the row and the route's policies. The caller adds
  * what only it knows, such as open intents; that part is zeroed. The key also
  * counts as evidence for ends.h. */

@@ -59,10 +59,10 @@ zk_lines_at_a "put /one/tree/a/b 1"
 check "recursive delete" "$KVMIRROR" store delete "$Z" /tree --recursive
 check "a recursive delete takes any parent" znode_is_missing /one/tree
 
-note "the way back of a cutover"
+note "the way back of a cutover; the keys are sorted, because of escape"
 Z=$(zk_uri a /back)
 zk_lines_at_a "put /back/a 1" "put /back/b 1" "put /back/c 1" "put /back/queue/x 1" "null /back/locks"
-start_routes back "name: back, source: '$Z', target: '$(db back)'"
+start_routes back "name: back, source: '$Z', target: '$(db back)', escape: percent"
 expect_cutover back
 put_in_db back /locks/x 1
 await 30 znode_exists /back/locks/x

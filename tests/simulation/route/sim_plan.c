@@ -75,6 +75,8 @@ static void draw_kind(struct sim *sim, struct fake_world *w)
 	sim_rand_init(&own, sim->seed, 6);
 	k->keeps_equal = !k->czxid && sim_chance(&own, 1, 3);
 	k->runs = k->czxid;
+	/* The checks do not know the rules for a directory at the target. */
+	k->has_directories = k->czxid && w == &sim->source;
 	k->caps.names_tell_versions = sim_chance(&own, 1, 2);
 	k->caps.asks_by_name = !k->caps.told_deletes && sim_chance(&own, 1, 2);
 	k->watch_buffers = one_in(sim, 2);

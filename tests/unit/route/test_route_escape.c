@@ -368,6 +368,26 @@ static void diff_sorts(void **state)
 	world_finish(w);
 }
 
+static void a_sorted_directory_is_no_difference(void **state)
+{
+	struct world *w = escape_world(false);
+	struct found f;
+
+	(void)state;
+	w->source.kind.has_directories = true;
+	put(&w->source, "/leaf", "", FAKE_OWNER);
+	put(&w->source, "/queue", "", FAKE_OWNER);
+	put(&w->source, "/queue/job", "1", FAKE_OWNER);
+	del(&w->source, "/queue/job", FAKE_OWNER);
+	start(w);
+	settle(w);
+	del(&w->target, "/leaf", FAKE_FOREIGN);
+	del(&w->target, "/queue", FAKE_FOREIGN);
+	compare(w, w->state, false, &f);
+	assert_int_equal(f.missing, 1); /* the leaf */
+	world_finish(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -380,6 +400,7 @@ int main(void)
 	    cmocka_unit_test(held_before_what_has_no_source_key_goes),
 	    cmocka_unit_test(every_byte_comes_back),
 	    cmocka_unit_test(diff_sorts),
+	    cmocka_unit_test(a_sorted_directory_is_no_difference),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -91,7 +91,7 @@ static void intents_say_it_too(void **state)
 	world_tear_down(&w);
 }
 
-static void changes_and_sorted_pairs_say_it(void **state)
+static void changes_say_it(void **state)
 {
 	struct state_backlog d[2] = {{.key = slice_str("/a"),
 				      .source_key = slice_str("/a"),
@@ -101,14 +101,7 @@ static void changes_and_sorted_pairs_say_it(void **state)
 				      .source_key = slice_str("/b"),
 				      .index = 2,
 				      .unreadable = true}};
-	struct state_sorted s[2] = {{.key = slice_str("/a"),
-				     .source_key = slice_str("/a"),
-				     .leased = true},
-				    {.key = slice_str("/b"),
-				     .source_key = slice_str("/b"),
-				     .unreadable = true}};
 	struct state_backlog *backlog;
-	struct state_sorted *sorted;
 	struct world w;
 	size_t n;
 
@@ -120,12 +113,6 @@ static void changes_and_sorted_pairs_say_it(void **state)
 	assert_int_equal(n, 2);
 	assert_true(backlog[0].leased && !backlog[0].unreadable);
 	assert_true(!backlog[1].leased && backlog[1].unreadable);
-	OK(&w, state_sort_put(w.st, w.route, s, 2, &w.err));
-	OK(&w, state_sort_page(w.st, w.route, slice_str(""), 10, 1000, &w.arena,
-			       &sorted, &n, &w.err));
-	assert_int_equal(n, 2);
-	assert_true(sorted[0].leased && !sorted[0].unreadable);
-	assert_true(!sorted[1].leased && sorted[1].unreadable);
 	world_tear_down(&w);
 }
 
@@ -233,7 +220,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(rows_say_that_they_are_leased),
 	    cmocka_unit_test(intents_say_it_too),
-	    cmocka_unit_test(changes_and_sorted_pairs_say_it),
+	    cmocka_unit_test(changes_say_it),
 	    cmocka_unit_test(a_lease_is_kept),
 	    cmocka_unit_test(it_goes_with_the_ledger),
 	    cmocka_unit_test(damage_is_seen),

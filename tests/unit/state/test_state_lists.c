@@ -604,6 +604,7 @@ static void test_sort(void **state)
 	    {.key = slice_str("/b"),
 	     .value = slice_str("2"),
 	     .attrs = slice_str("beside"),
+	     .rest = slice_of("\0\1", 2),
 	     .index = 7},
 	    {.key = slice_of("/\xff", 2), .source_key = slice_str("/s")},
 	    {.key = slice_str("/a"), .value = slice_str("1")}};
@@ -640,6 +641,7 @@ static void test_sort(void **state)
 	assert_true(slice_eq(rows[1].attrs, slice_str("beside")));
 	assert_int_equal(rows[0].attrs.n, 0);
 	assert_int_equal(rows[1].index, 7);
+	assert_true(slice_eq(rows[1].rest, in[0].rest));
 	OK(&w, state_sort_clear(w.st, w.route + 1, &w.err));
 	OK(&w, state_sort_page(w.st, w.route, none, 9, SIZE_MAX, &w.arena,
 			       &rows, &n, &w.err));
