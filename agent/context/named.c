@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "agent/rules/content.h"
 #include "store/internal/page_nodes.h"
 
 /* The keys of one scan if the store sets no limit. */
@@ -135,11 +136,11 @@ const struct store_pair *named_find(const struct named *n, struct slice key)
 static struct store_node node_of(const struct named *n, struct slice key)
 {
 	for (size_t i = 0; i < n->n_scans; i++) {
-		for (const struct store_node *node = n->scans[i].page->nodes;
-		     node != NULL; node = node->next) {
-			if (slice_eq(node->key, key)) {
-				return *node;
-			}
+		const struct store_node *node =
+		    store_page_find_node(n->scans[i].page, key);
+
+		if (node != NULL) {
+			return *node;
 		}
 	}
 	return (struct store_node){0};
@@ -148,6 +149,13 @@ static struct store_node node_of(const struct named *n, struct slice key)
 bool named_is_released(const struct named *n, struct slice key)
 {
 	return node_of(n, key).is_released;
+}
+
+bool named_stands_in(const struct named *n, struct slice key,
+		     const struct kv_hash *written)
+{
+	return content_may_stand_in(n->store, named_find(n, key), written) &&
+	       node_of(n, key).children > 0;
 }
 
 enum row_finding named_compare(const struct named *n, struct slice key,

@@ -247,6 +247,9 @@ static void take_target(struct verify *v)
 		struct suspect *s = &v->all[i];
 
 		s->target = diff_side_of(named_find(&v->read, s->e.key));
+		if (named_stands_in(&v->read, s->e.key, &s->e.source.hash)) {
+			s->target.hash = s->e.source.hash;
+		}
 		v->index = KV_MAX(v->index,
 				  index_to_pass(&s->target, v->read.page->at));
 	}

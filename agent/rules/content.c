@@ -32,6 +32,31 @@ struct kv_hash content_hash(struct content c)
 	return c.leased ? leased_hash(plain) : plain;
 }
 
+bool content_may_stand_in(const struct store *target,
+			  const struct store_pair *pair,
+			  const struct kv_hash *written)
+{
+	struct slice null_attrs;
+	struct kv_hash null;
+
+	if (pair == NULL || pair->bare ||
+	    !content_eq(content_of_pair(pair), content_none())) {
+		return false;
+	}
+	null_attrs = store_capabilities(target)->null_attrs;
+	null = content_hash(content_of(pair->value, null_attrs));
+	return null_attrs.n > 0 && kv_hash_eq(written, &null);
+}
+
+struct store_pair content_as_null(const struct store *target,
+				  const struct store_pair *pair)
+{
+	struct store_pair null = *pair;
+
+	null.attrs = store_capabilities(target)->null_attrs;
+	return null;
+}
+
 struct content content_dup(struct arena *a, struct content c)
 {
 	c.value = slice_dup(a, c.value);

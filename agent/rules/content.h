@@ -54,6 +54,16 @@ bool content_eq(struct content a, struct content b);
  * attributes it is the hash of the value. */
 struct kv_hash content_hash(struct content c);
 
+/* Null data would make no key of a znode with children, so the backend writes
+ * empty data in its place (zk_plan.h). If `pair` has children, is it such a
+ * stand-in for the content with this hash? Not if it is NULL. */
+bool content_may_stand_in(const struct store *target,
+			  const struct store_pair *pair,
+			  const struct kv_hash *written);
+/* The stand-in with the content that it stands for. */
+struct store_pair content_as_null(const struct store *target,
+				  const struct store_pair *pair);
+
 /* Copies the content into the arena. */
 struct content content_dup(struct arena *a, struct content c) KV_MUSTCHECK;
 

@@ -1,7 +1,9 @@
 /* page_nodes.h: what the pairs of a ZooKeeper's page do not show. A scan with
  * STORE_ACLS_ALL lists it in store_page.nodes, in the order of the keys. So
- * does a read by name. A folder's pages list only `is_closed`, and Consul's
- * reads by name only `is_released`. This header is not installed. */
+ * does a read by name. With STORE_ATTRS, a scan with STORE_ACLS_NONE lists the
+ * parents with empty data, which may stand in for null (zk_plan.h). A folder's
+ * pages list only `is_closed`, and Consul's reads by name only `is_released`.
+ * This header is not installed. */
 #ifndef KV_PAGE_NODES_H
 #define KV_PAGE_NODES_H
 
@@ -23,6 +25,18 @@ struct store_node {
 	/* A session has held the key, and none does now. */
 	bool is_released;
 };
+
+/* NULL: the page does not list it. */
+static inline const struct store_node *
+store_page_find_node(const struct store_page *page, struct slice key)
+{
+	const struct store_node *node = page->nodes;
+
+	while (node != NULL && !slice_eq(node->key, key)) {
+		node = node->next;
+	}
+	return node;
+}
 
 /* Appends a copy. False: memory is out. */
 static inline bool store_page_add_node(struct store_page *page,

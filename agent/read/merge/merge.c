@@ -11,6 +11,7 @@
 #include "agent/read/merge/merge_int.h"
 
 #include "agent/rules/filter.h"
+#include "store/internal/page_nodes.h"
 #include "store/internal/refused.h"
 
 void merge_key_set(struct key_buf *b, struct slice key)
@@ -141,12 +142,27 @@ static void fill_source(struct merge *m, struct merge_item *item)
 	item->cause = m->source.head.cause;
 }
 
+/* Does the target's empty data stand in for null data that the route wrote? */
+static bool is_stand_in(const struct merge *m, const struct merge_item *item)
+{
+	const struct store_node *node;
+
+	if (!merge_is_mirrored(item) ||
+	    !content_may_stand_in(m->p.target, item->target,
+				  &item->row->hash)) {
+		return false;
+	}
+	node = store_page_find_node(m->target.page, item->key);
+	return node != NULL && node->children > 0;
+}
+
 /* Reports the smallest key and moves past it, if merge_admits() it. False:
  * item() wants to pause. */
 static bool report_next_key(struct merge *m)
 {
 	struct merge_item item = {0};
 	struct state_row *row = merge_ledger_head(m);
+	struct store_pair null;
 	bool go_on = true;
 
 	item.key = smallest_key(m);
@@ -163,6 +179,10 @@ static bool report_next_key(struct merge *m)
 	}
 	if (row != NULL && slice_eq(row->key, item.key)) {
 		item.row = row;
+	}
+	if (is_stand_in(m, &item)) {
+		null = content_as_null(m->p.target, item.target);
+		item.target = &null;
 	}
 	item.may_exist = merge_is_hidden(m, item.key) && item.source == NULL &&
 			 !item.skipped;

@@ -566,6 +566,19 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	}
 }
 
+/* Does the target's empty data stand in for null data that the route wrote? */
+static bool is_stand_in(const struct named *target, const struct batch_item *it)
+{
+	for (size_t i = 0; i < it->tries.n_intents; i++) {
+		if (named_stands_in(target, it->key,
+				    &it->tries.intents[i].hash)) {
+			return true;
+		}
+	}
+	return row_is_ours(&it->row) &&
+	       named_stands_in(target, it->key, &it->row.hash);
+}
+
 void apply_decide(struct apply *a)
 {
 	const struct named *source = &a->read[APPLY_SOURCE];
@@ -573,8 +586,13 @@ void apply_decide(struct apply *a)
 
 	for (size_t i = 0; i < target->n_keys; i++) {
 		struct batch_item *it = batch_find(a->batch, target->keys[i]);
+		const struct store_pair *copy = named_find(target, it->key);
+		struct store_pair null;
 
-		decide_item(a, it, named_find(source, it->source_key),
-			    named_find(target, it->key));
+		if (is_stand_in(target, it)) {
+			null = content_as_null(target->store, copy);
+			copy = &null;
+		}
+		decide_item(a, it, named_find(source, it->source_key), copy);
 	}
 }

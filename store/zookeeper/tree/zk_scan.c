@@ -362,6 +362,19 @@ static int add_unreadable(struct scan *s, const struct zk_walk_node *n,
 	return KV_OK;
 }
 
+/* See page_nodes.h. */
+static bool wants_node(const struct scan *s, const struct zk_data *d)
+{
+	bool is_empty_parent =
+	    !d->null && d->stat.data_length == 0 && d->stat.num_children > 0;
+
+	if (s->req->acls == STORE_ACLS_ALL || s->req->keys != NULL) {
+		return true;
+	}
+	return is_empty_parent && s->zk->attrs &&
+	       s->req->acls == STORE_ACLS_NONE;
+}
+
 /* False: memory is out. */
 static bool add_node(struct scan *s, const struct zk_walk_node *n)
 {
@@ -369,8 +382,7 @@ static bool add_node(struct scan *s, const struct zk_walk_node *n)
 	bool is_prefix = slice_eq(n->path, slice_str(s->zk->root));
 	struct store_node node;
 
-	if (s->req->acls != STORE_ACLS_ALL && s->req->keys == NULL &&
-	    !is_prefix) {
+	if (!is_prefix && !wants_node(s, &n->data)) {
 		return true;
 	}
 	node =

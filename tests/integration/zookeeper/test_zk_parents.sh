@@ -197,6 +197,29 @@ zk_lines_at_a "delall /from/job"
 check "nothing" "$KVMIRROR" sync "$FROM" "$TO"
 check "the copy is gone" znode_is_missing /to/job
 
+note "a null leaf whose copy still has a child is no conflict"
+zk_lines_at_a "put /busy/queue/x 1" "put /busy/a 1"
+start_routes never "name: never, source: '$(zk_uri a /busy)', target: '$(zk_uri a /never)', delete: never,
+    conflict: stop, verify: {every: 1h, repair: yes}"
+ask_never() { check "$*" "$KVMIRROR" "$@" never -c "$T/run.yaml"; }
+zk_lines_at_a "del /busy/queue/x"
+ask_never wait
+before=$(stat_at_a /never/queue)
+ask_never ctl verify --wait
+ask_never diff --owned
+ask_never ctl reconcile
+ask_never wait
+equal "it is written once" "$before" "$(stat_at_a /never/queue)"
+zk_lines_at_a "put /busy/queue/y 1"
+await 30 znode_exists /never/queue/y
+zk_lines_at_a "del /busy/queue/y"
+ask_never wait
+check "no conflicts" route_matches never '.conflicts == 0'
+stop_run
+zk_lines_at_a "del /never/queue/x" "del /never/queue/y"
+refuse "without children, empty data is not null" 1 "$KVMIRROR" diff never -c "$T/run.yaml" --owned
+said "changed /queue"
+
 note "directories whose children are all skipped"
 mkfifo "$T/client"
 zk_do a <"$T/client" >/dev/null &
