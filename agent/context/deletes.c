@@ -109,9 +109,11 @@ static uint64_t count_recent(struct route_env *env, uint64_t keys)
 	return fuse_recent_net(&env->pos.cp, now, keys);
 }
 
-static enum state_hold_cause
-ask_fuse(struct route_env *env, const struct delete_load *load, uint64_t recent,
-	 const struct state_hold *hold, char *reason, size_t cap)
+static enum state_hold_cause ask_fuse(const struct route_env *env,
+				      const struct delete_load *load,
+				      uint64_t recent,
+				      const struct state_hold *hold,
+				      char *reason, size_t cap)
 {
 	struct fuse_in in = {.rule = env->conf->max_delete,
 			     .deletes = load->ours,
@@ -165,6 +167,30 @@ static bool may_delete_list(struct route_env *env, uint64_t missing)
 	}
 	env->fuse.pending += missing;
 	return true;
+}
+
+bool delete_would_wait(const struct route_env *env, uint64_t missing)
+{
+	struct delete_load load = {.ours = missing,
+				   .keys = env->lists.keys,
+				   .yielded = env->lists.yielded};
+	struct state_hold alone = {.keys = present_keys(env)};
+	char reason[KV_ERR_TEXT_MAX];
+
+	return env->conf->delete_policy != CONF_DELETE_NEVER &&
+	       ask_fuse(env, &load, 0, &alone, reason, sizeof reason) !=
+		   STATE_HOLD_NONE;
+}
+
+void delete_note_loss(struct route_env *env, uint64_t index, bool is_total)
+{
+	env->fuse.loss_index = index;
+	env->fuse.is_total_loss = is_total;
+}
+
+bool delete_came_with_loss(const struct route_env *env, uint64_t index)
+{
+	return IN(1, index, env->fuse.loss_index) && env_has_witnesses(env);
 }
 
 void delete_judge_list(struct route_env *env, uint64_t missing)

@@ -95,6 +95,14 @@ enum state_hold_cause delete_must_wait(struct route_env *env,
  * env->fuse.tripped for them. */
 void delete_judge_list(struct route_env *env, uint64_t missing);
 
+/* Would the deletes wait if a reconcile found so many keys missing? */
+bool delete_would_wait(const struct route_env *env, uint64_t missing);
+/* A list with changes up to `index` lacks too many keys. */
+void delete_note_loss(struct route_env *env, uint64_t index, bool is_total);
+/* Was the put at this index found together with such a loss? Then the key may
+ * have been lost too, and the new value may be an application's default. */
+bool delete_came_with_loss(const struct route_env *env, uint64_t index);
+
 /* An audit has found so many keys missing. Returns the reason for their
  * deletes, which go or wait together. */
 enum delete_why delete_judge_audit(struct route_env *env, uint64_t missing);

@@ -202,6 +202,10 @@ struct env_fuse {
 	bool tripped;
 	/* The release of a doubt has allowed the deletes of this reconcile. */
 	bool is_released;
+	/* A list of the source lacked too many keys, and had changes up to this
+	 * index. 0: there was none. See delete_came_with_loss(). */
+	uint64_t loss_index;
+	bool is_total_loss; /* no key of that list was unchanged */
 };
 
 /* Owner: unchecked.c. */

@@ -11,6 +11,9 @@
  *   no copied key is left as it was    see looks_wiped()
  *   none of these                      the route continues
  *
+ * Before a reconcile, it also shows whether too many keys are missing. The scan
+ * knows that only at its end, when it has already replaced the other values.
+ *
  * A following route is audited, too, for changes that ZooKeeper has withheld
  * (agent/upkeep/rights/audit.h). A clean result here saves that second listing.
  */
@@ -52,6 +55,16 @@ static bool suspects_wipe(const struct route *r)
 	       !has_its_prefix && store_why_hiding(r->env.source) == NULL;
 }
 
+/* May the whole prefix have been deleted, with enough keys for a hold? */
+static bool may_be_emptied(const struct route *r)
+{
+	uint64_t keys = r->env.lists.keys;
+
+	/* Unless at least one key is back, no value is replaced. */
+	return r->check.all_newest_differ && keys > 0 &&
+	       delete_would_wait(&r->env, keys - 1);
+}
+
 bool route_needs_audit(const struct route *r, bool reconciles)
 {
 	if (!env_has_witnesses(&r->env) || r->p.adopt != NULL) {
@@ -64,8 +77,10 @@ bool route_needs_audit(const struct route *r, bool reconciles)
 	if (r->p.dry_run) {
 		return true;
 	}
-	return r->check.is_unproven &&
-	       (reconciles || !watch_audits(r) || suspects_wipe(r));
+	if (reconciles) {
+		return r->check.is_unproven || may_be_emptied(r);
+	}
+	return r->check.is_unproven && (!watch_audits(r) || suspects_wipe(r));
 }
 
 /* The resumed watch reports deletes, and the changes after the checkpoint. */
@@ -92,6 +107,7 @@ static void count_key(struct route_audit *a, const struct merge_item *item)
 		a->missing++;
 	} else if (finding == ROW_NEWER) {
 		a->rewritten++;
+		a->rewritten_to = KV_MAX(a->rewritten_to, item->source->index);
 	} else {
 		a->others++;
 	}
@@ -148,6 +164,16 @@ static void note_page(void *ctx, const struct store_page *page)
 	}
 }
 
+/* A resumed watch counts the missing keys itself. */
+static void note_loss(struct route *r)
+{
+	const struct route_audit *a = &r->scan.audit;
+
+	if (r->restart.reconciles && delete_would_wait(&r->env, a->missing)) {
+		delete_note_loss(&r->env, a->rewritten_to, a->others == 0);
+	}
+}
+
 static void merge_closed(void *ctx)
 {
 	struct route *r = ctx;
@@ -171,6 +197,7 @@ static void merge_closed(void *ctx)
 		history_note(&r->env, HISTORY_DOUBTED, HISTORY_SAME);
 		route_restart(r, "the source has keys that it never reported");
 	} else {
+		note_loss(r);
 		route_work_done(r, STAGE_AUDIT);
 	}
 }

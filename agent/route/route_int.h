@@ -134,7 +134,8 @@ struct route_audit {
 	struct merge_progress read; /* when it has ended */
 	/* The owned keys: those that are gone, rewritten, or neither. */
 	uint64_t missing, rewritten, others;
-	uint64_t added; /* keys without a row */
+	uint64_t rewritten_to; /* the greatest index of a rewritten key */
+	uint64_t added;	       /* keys without a row */
 };
 
 /* The passes over all keys. See route_reconcile.c. */

@@ -37,7 +37,10 @@ enum save_need {
 	 * left no trace would look the same. The write goes ahead even if the
 	 * value cannot be saved. */
 	SAVE_ROUTINE,
-	SAVE_REQUIRED
+	SAVE_REQUIRED,
+	/* Required too: the source lost the key along with many others, and a
+	 * client created it again before the route could hold its delete. */
+	SAVE_LOST
 };
 
 /* For the same keys as superseded(). `may_be_lost`: a restore may have removed

@@ -129,4 +129,74 @@ note "the printed command brings back what the first refill has replaced"
 check "undo" bash -ec "$(jq -r .undo result.json)"
 equal "values that are still missing" "" "$(comm -23 <(echo "$RESTORED") <(source_keys))"
 stop_agent
+
+# ---- keys are deleted while no route follows, and defaults are written -------
+
+tree_of() { source_keys | grep "^/$1/"; }
+# lose_keys TREE COUNT: the first and the last key come back with a default.
+lose_keys() {
+	write_source seq -f "del /app/$1/k%g" "$2"
+	write_source printf "put /app/$1/k%s default\n" 1 "$2"
+}
+sync_tree() { kvmirror sync "${SOURCE/\/app//app/$1}" "sqlite:$1.db" --state "$1.state"; }
+take_refill_way() {
+	check "the way out" bash -ec "$(sed -n '/refill it/,/^  If /p' "$T/check.out" | grep '^      ')"
+}
+
+note "the way out of a sync replaces the defaults, and revives no earlier delete"
+write_source numbered job/k 61 real
+check "first copy" sync_tree job
+write_source echo "del /app/job/k61"
+check "a routine save" sync_tree job
+NEWEST=$(tree_of job)
+lose_keys job 60
+refuse "after the loss" 1 sync_tree job
+take_refill_way
+equal "the source" "$NEWEST" "$(tree_of job)"
+check "the next run" sync_tree job
+
+note "after a partial loss, it undoes no ordinary change"
+write_source numbered part/other 2 first
+write_source numbered part/k 60 real
+check "first copy" sync_tree part
+write_source numbered part/other 1 second
+lose_keys part 60
+refuse "after the loss" 1 sync_tree part
+said "3 values of the target were saved"
+take_refill_way
+check "the change" key_is "$SOURCE" /part/other1 second
+[ "$KIND" != zk ] || check "a recreated znode" key_is "$SOURCE" /part/k1 real
+
+note "the way out of a route that was paused"
+cat >run.yaml <<-END
+	state: paused.state
+	routes: [{name: job, source: "${SOURCE/\/app//app/job}", target: "sqlite:paused.db"}]
+END
+start_here
+await 60 route_shows job '.phase == "FOLLOWING"'
+check "pause" kv_here ctl pause job
+await 60 route_shows job '.phase == "PAUSED"'
+lose_keys job 60
+# Otherwise these stores report the deletes, and none is held.
+case $KIND in
+etcd) check "compact" ectl s1 compact "$(ectl s1 get / -w json | jq .header.revision)" ;;
+zk) zk_restart s1 ;;
+esac
+check "resume" kv_here ctl resume job
+await 60 route_shows job '.held_keys == 58 and .advice.reason == "deletes_held"'
+check "status" kv_here status job
+take_refill_way
+equal "the source" "$NEWEST" "$(tree_of job)"
+
+if [ "$KIND" = consul ]; then
+	note "a running route finds the loss and the default in one round"
+	check "wait" kv_here wait job
+	check "the loss" consul_call s1 PUT /v1/txn \
+		'[{"KV": {"Verb": "delete-tree", "Key": "app/job/"}}, {"KV": {"Verb": "set", "Key": "app/job/k2"}}]'
+	await 60 route_shows job '.held_keys == 59 and .hold_saved == 1 and .advice != null'
+	check "status" kv_here status job
+	take_refill_way
+	equal "the source" "$NEWEST" "$(tree_of job)"
+fi
+stop_agent
 echo PASS

@@ -287,6 +287,9 @@ static void judge_missing_keys(struct follow *f, const struct store_batch *b)
 	if (b->relisted && b->inferred_deletes > 0 &&
 	    f->env->conf->delete_policy != CONF_DELETE_NEVER) {
 		delete_judge_list(f->env, b->inferred_deletes);
+		if (f->env->fuse.tripped && f->mode == FOLLOW_LIVE) {
+			delete_note_loss(f->env, b->origin.index, false);
+		}
 	}
 }
 

@@ -28,6 +28,9 @@ static bool needs_old_value(const struct route_env *env,
 	if (!row_is_ours(&it->row) || !replaced_is_on(env->disk.replaced)) {
 		return false;
 	}
+	if (!it->is_delete && delete_came_with_loss(env, it->source_index)) {
+		return true;
+	}
 	return it->may_be_lost || snapshot_day_saves_all(env) ||
 	       !superseded_by_row(env_superseded(env), &it->row, it->is_delete);
 }

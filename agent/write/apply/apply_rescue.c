@@ -48,7 +48,7 @@ static enum replaced_occasion occasion_of(const struct route_env *env,
 	if (it->rescue == SAVE_ROUTINE) {
 		return REPLACED_ROUTINE;
 	}
-	if (returns_during_hold(env, it)) {
+	if (it->rescue == SAVE_LOST || returns_during_hold(env, it)) {
 		return REPLACED_RETURNED;
 	}
 	if (!env->follows || env->pos.cp.hold.reconciling) {

@@ -161,6 +161,22 @@ void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
 	it->conflict_target = in->target;
 }
 
+/* Was the key among those that the source has lost? Otherwise its new value may
+ * be an ordinary change, which the ways out of the hold must not undo. */
+static bool is_recreated(const struct route_env *env,
+			 const struct reconcile_in *in, bool may_be_lost)
+{
+	uint64_t czxid = in->source.version.b;
+
+	if (in->row == NULL || !row_is_ours(in->row) || in->row->leased) {
+		return false;
+	}
+	if (czxid != 0) {
+		return czxid > in->row->source_index;
+	}
+	return may_be_lost || env->fuse.is_total_loss;
+}
+
 enum save_need decide_save_need(const struct route_env *env,
 				const struct reconcile_in *in,
 				const struct reconcile_out *out,
@@ -168,13 +184,20 @@ enum save_need decide_save_need(const struct route_env *env,
 {
 	bool writes =
 	    out->verdict == RECONCILE_PUT || out->verdict == RECONCILE_DELETE;
+	enum save_need need;
 
 	if (!writes || !in->target.present ||
 	    !replaced_is_on(env->disk.replaced)) {
 		return SAVE_NOT;
 	}
-	return superseded_save_need(env_superseded(env), in, out,
+	need = superseded_save_need(env_superseded(env), in, out,
 				    may_be_lost || snapshot_day_saves_all(env));
+	if (need != SAVE_REQUIRED && out->verdict == RECONCILE_PUT &&
+	    delete_came_with_loss(env, in->source.index)) {
+		return is_recreated(env, in, may_be_lost) ? SAVE_LOST
+							  : SAVE_ROUTINE;
+	}
+	return need;
 }
 
 /* A put may change only the attributes or the lease, and a directory has no
