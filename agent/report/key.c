@@ -16,6 +16,7 @@ struct known {
 	struct state_deleted last;
 	bool differs; /* when verify last read it, as `difference` says */
 	struct state_difference difference;
+	struct state_checkpoint checkpoint;
 };
 
 static int read_known(struct state *st, struct known *k, struct kv_err *err)
@@ -41,6 +42,9 @@ static int read_known(struct state *st, struct known *k, struct kv_err *err)
 	if (status == KV_OK) {
 		status = state_difference_get(st, route, key, &k->difference,
 					      &k->differs, err);
+	}
+	if (status == KV_OK) {
+		status = state_checkpoint_load(st, route, &k->checkpoint, err);
 	}
 	return status;
 }
@@ -113,6 +117,18 @@ static const char *explain_mirrored(const struct known *k)
 	}
 }
 
+/* A copy that is out of date, although it is neither quarantined nor held. */
+static const char *explain_stale(const struct known *k)
+{
+	/* A reconcile empties both lists, and fills them again. */
+	if (!k->checkpoint.complete || state_row_is_claim(&k->row)) {
+		return "copied earlier, and has yet to be compared with the "
+		       "source";
+	}
+	return "deleted at the source, but kept at the target because of "
+	       "delete: never";
+}
+
 /* The first reason that applies. A key can be in a list and have a row in the
  * ledger: the list then says more. */
 static const char *explain(const struct known *k)
@@ -142,8 +158,7 @@ static const char *explain(const struct known *k)
 	case STATE_ROW_GONE:
 		return "deleted at the source, and at the target";
 	case STATE_ROW_STALE:
-		return "mirrored, but the source's newer value cannot be "
-		       "copied";
+		return explain_stale(k);
 	case STATE_ROW_LEFT:
 		return "source and target differed when the route took over at "
 		       "a cutover; left alone until it changes at the source";

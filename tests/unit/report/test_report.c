@@ -169,6 +169,7 @@ static void test_key(void **state)
 	struct state_difference differs = {.key = slice_str("/differs"),
 					   .kind = STATE_CHANGED};
 	struct state_verified part = {.found = &differs, .n = 1};
+	struct state_checkpoint compared = {.complete = true};
 	struct state_verify v = {0};
 	struct world w;
 
@@ -185,11 +186,14 @@ static void test_key(void **state)
 	explains(&w, "/left", REPORT_NO_FILTER, "another route writes it");
 	explains(&w, "/ours", REPORT_INCLUDED, "mirrored");
 	explains(&w, "/ours", REPORT_EXCLUDED, "include or exclude");
-	explains(&w, "/stale", REPORT_NO_FILTER, "newer value cannot be");
+	explains(&w, "/stale", REPORT_NO_FILTER, "has yet to be compared");
 	explains(&w, "/theirs", REPORT_NO_FILTER, "only the target has it");
 	explains(&w, "/waits", REPORT_NO_FILTER, "held until you release it");
 	explains(&w, "/yields", REPORT_NO_FILTER, "the target differs");
 	explains(&w, "/none", REPORT_NO_FILTER, "not known");
+	c = (struct state_commit){.route = w.route, .checkpoint = &compared};
+	OK(&w, state_commit(w.st, &c, &w.err));
+	explains(&w, "/stale", REPORT_NO_FILTER, "because of delete: never");
 	world_tear_down(&w);
 }
 
