@@ -15,6 +15,7 @@
 #include "agent/rules/advice/ways_out.h"
 #include "agent/write/new_mark.h"
 #include "agent/write/reverse.h"
+#include "agent/write/snapshot_day.h"
 #include "conf/suggest.h"
 #include "state/commit.h"
 #include "store/base/log.h"
@@ -90,17 +91,21 @@ static void explain_counts(const struct route *r, char *text, size_t cap)
 	}
 }
 
-/* An agent's `status` lists the ways out. */
-static const char *advice_after_rollback(const struct route *r)
+static const char *rollback_hint(const struct route *r)
 {
-	if (r->p.follow) {
-		return "";
-	}
-	if (conf_is_from_file(r->p.conf)) {
+	if (!r->p.follow && conf_is_from_file(r->p.conf)) {
 		return "; check the source, or copy it by setting `rollback: "
 		       "follow` for one pass";
 	}
-	return "; check the source, or copy it with --rollback follow";
+	if (!r->p.follow) {
+		return "; check the source, or copy it with --rollback follow";
+	}
+	if (snapshot_day_has_finding(&r->env)) {
+		return "; a deployment that rewrites every key looks the same "
+		       "on the day after a loss, so release the route if "
+		       "nobody has restored a snapshot";
+	}
+	return "";
 }
 
 static void explain(const struct route *r, char *text, size_t cap)
@@ -115,7 +120,7 @@ static void explain(const struct route *r, char *text, size_t cap)
 	(void)snprintf(
 	    text, cap,
 	    "the source went back or was replaced (rollback: hold); %s%s",
-	    counts, advice_after_rollback(r));
+	    counts, rollback_hint(r));
 }
 
 void route_recall_doubt(struct route *r)

@@ -39,15 +39,28 @@ void snapshot_day_reconciled(struct route_env *env)
 	day->has_new_finding = false;
 }
 
+/* May be NULL. */
+static const struct snapshot_day *find_day(const struct route_env *env)
+{
+	if (env->history.snapshot_days == NULL) {
+		return &env->history.own_day;
+	}
+	return key_table_find(env->history.snapshot_days,
+			      slice_str(env->conf->name));
+}
+
+bool snapshot_day_has_finding(const struct route_env *env)
+{
+	const struct snapshot_day *day = find_day(env);
+
+	return day != NULL && day->has_new_finding;
+}
+
 /* 0: the day is not on. */
 static uint64_t time_left_ms(const struct route_env *env)
 {
-	const struct key_table *days = env->history.snapshot_days;
-	const struct snapshot_day *day = &env->history.own_day;
+	const struct snapshot_day *day = find_day(env);
 
-	if (days != NULL) {
-		day = key_table_find(days, slice_str(env->conf->name));
-	}
 	if (day == NULL || day->until_ms == 0 ||
 	    day->findings >= FINDINGS_MAX ||
 	    !snapshot_can_arrive_unseen(env->source)) {

@@ -24,5 +24,7 @@ bool snapshot_day_saves_all(const struct route_env *env);
  * went back, *err becomes KV_HISTORY_LOST with KV_TAG_WENT_BACK. */
 void snapshot_day_judge(struct route_env *env, const struct store_batch *batch,
 			struct kv_err *err);
+/* Is that verdict the reason why the source counts as gone back? */
+bool snapshot_day_has_finding(const struct route_env *env);
 
 #endif /* KV_SNAPSHOT_DAY_H */

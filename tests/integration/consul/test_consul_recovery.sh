@@ -91,6 +91,7 @@ consul_restart c
 for name in app "${OTHERS[@]}"; do
 	await 60 release_phase_is "$name" HELD
 done
+equal "a proven loss is no deployment" 0 "$(kv_here status app | grep -c deployment)"
 for name in app "${OTHERS[@]}"; do
 	check "refill" kv_here refill "$name"
 done
@@ -131,6 +132,8 @@ await_caught_up revived grown
 cd "$T" || exit 1
 check "restore" curl -fsS -T snapshot "http://$(consul_host c)/v1/snapshot"
 await 30 release_phase_is app HELD
+check "status" kv_here status app
+said "a deployment that rewrites every key"
 check "the standby" all_values_are app.db noon
 await 60 pair_has_in_consul noon
 check "the pair" all_values_are pair.db noon
