@@ -100,6 +100,13 @@ static void warn_of_values(json_t *list, const struct refill_status *st)
 		     "Another route has refilled these keys already. This "
 		     "refill undoes what applications have changed since.");
 	}
+	if (st->cause == WAIT_DELETES_HELD &&
+	    st->left_out.n + st->foreign.n > 0) {
+		warn(list, "still_held",
+		     "The route keeps waiting for held keys that are left out, "
+		     "and the refill then exits with 1. Copy them to the "
+		     "source, or release their deletes afterwards.");
+	}
 	if (st->unknown > 0) {
 		warn_of_unknown_values(list, st);
 	}

@@ -85,8 +85,11 @@ static enum refill_verdict decide_unowned(const struct refill_policy *p,
 	if (k->source != NULL || k->row.kind == STATE_ROW_YIELDED) {
 		return REFILL_LEFT_UNOWNED;
 	}
-	return has_live_row(k) || p->shares_target ? REFILL_IGNORE
-						   : REFILL_LEFT_FOREIGN;
+	if (!has_live_row(k) && !p->shares_target) {
+		return REFILL_LEFT_FOREIGN;
+	}
+	/* A held key keeps the route waiting, so the result must name it. */
+	return k->is_held ? REFILL_LEFT_UNOWNED : REFILL_IGNORE;
 }
 
 /* The target has the key, and the source lacks it or differs. */

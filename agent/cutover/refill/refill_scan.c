@@ -27,6 +27,17 @@ static bool is_for_this_step(const struct refill *f,
 	       (item->source != NULL && item->target == NULL);
 }
 
+/* `delete: all` also holds foreign keys whose names the source cannot have. */
+static bool is_held_without_name(const struct refill *f,
+				 const struct merge_item *item)
+{
+	if (!f->policy.only_held || f->conf.delete_policy != CONF_DELETE_ALL) {
+		return false;
+	}
+	return item->target != NULL && !item->outside &&
+	       item->source_key.n == 0;
+}
+
 static void seal(struct refill_scan *scan)
 {
 	if (scan->filling != NULL) {
@@ -43,6 +54,9 @@ static bool item_cb(void *ctx, const struct merge_item *item)
 	bool sure;
 
 	f->st.compared++;
+	if (is_held_without_name(f, item)) {
+		cutover_add_key(&f->st.foreign, item->key, NULL);
+	}
 	if (!is_for_this_step(f, item)) {
 		return true;
 	}

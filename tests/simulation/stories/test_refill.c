@@ -397,6 +397,19 @@ static void a_key_that_is_left_out_stays_held(void **state KV_UNUSED)
 	assert_true(has(west, "/app/c", "edited"));
 }
 
+static void a_held_foreign_key_is_named(void **state KV_UNUSED)
+{
+	begin_mirror(APP_WITH(
+	    "delete: all") "- {name: other, source: 'fake://east:1/other', "
+			   "target: 'fake://west:1/app'}\n");
+	put(west, "/app/foreign", "theirs");
+	go_back(east, 0);
+	run(host_a, "refill app --dry-run", 0, "/foreign: not copied");
+	run(host_a, "refill app --dry-run", 0, "The route keeps waiting");
+	run(host_a, "refill app", 1, "still lacks keys");
+	expect_both("/app/a", "1");
+}
+
 /* ---- other kinds of routes ---- */
 
 static void a_reverse_route_refills_the_primary(void **state KV_UNUSED)
@@ -580,6 +593,7 @@ int main(int argc, char **argv)
 	    STORY(its_release_covers_no_second_restore),
 	    STORY(only_held_keys_are_created),
 	    STORY(a_key_that_is_left_out_stays_held),
+	    STORY(a_held_foreign_key_is_named),
 	    STORY(a_reverse_route_refills_the_primary),
 	    STORY(a_new_leader_knows_the_deletes),
 	    STORY(a_new_leader_waits_for_the_counters),
