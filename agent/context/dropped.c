@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "agent/context/command_text.h"
 #include "agent/context/env.h"
 #include "agent/context/topic.h"
 #include "agent/rules/filter.h"
@@ -114,9 +115,12 @@ bool dropped_lacks_flags(const struct store *source)
 
 void dropped_log(const struct dropped *d)
 {
+	const struct conf_route *conf = d->env->conf;
+	struct dropped_warning warning = dropped_warning_of(
+	    &d->env->pos.cp.dropped, conf->source, conf->target);
 	char text[KV_ERR_TEXT_MAX];
 
-	if (dropped_text(&d->env->pos.cp.dropped, text, sizeof text) != NULL) {
+	if (dropped_text(&warning, text, sizeof text) != NULL) {
 		LOG_OUTCOME("attributes are dropped",
 			    LOG_S("route", d->env->conf->name),
 			    LOG_U("keys", d->env->pos.cp.dropped.n),
@@ -124,23 +128,69 @@ void dropped_log(const struct dropped *d)
 	}
 }
 
-const char *dropped_text(const struct state_dropped *d, char *text, size_t cap)
+static bool asks_for_open_acls(const char *uri)
 {
+	struct uri *u = NULL;
+	bool asks = uri != NULL && uri_parse(uri, &u, NULL) == KV_OK &&
+		    command_option_is(u, "acls", "open");
+
+	uri_free(u);
+	return asks;
+}
+
+static bool has_scheme(const char *uri, const char *scheme)
+{
+	return uri != NULL && slice_starts(slice_str(uri), slice_str(scheme));
+}
+
+static const char *remedy_for(uint64_t attr, const char *target)
+{
+	if (attr != STORE_ATTR_ACL) {
+		return "only another Consul, or an SQLite file with "
+		       "attributes=keep, keeps Flags, and the locks of Vault "
+		       "and "
+		       "`consul lock` fail without them";
+	}
+	if (has_scheme(target, "zk:") || has_scheme(target, "zks:")) {
+		return "protect the copies at the target, or set acls=copy in "
+		       "both URIs";
+	}
+	if (has_scheme(target, "sqlite:")) {
+		return "protect the file; a backup needs acls=copy at the "
+		       "source, and an older file attributes=keep";
+	}
+	return "protect the copies at the target; acls=open at the source "
+	       "accepts this, but also leaves znodes open that kvmirror writes "
+	       "there";
+}
+
+struct dropped_warning dropped_warning_of(const struct state_dropped *keys,
+					  const char *source,
+					  const char *target)
+{
+	struct dropped_warning w = {.keys = *keys,
+				    .remedy = remedy_for(keys->attr, target)};
+
+	if (keys->attr == STORE_ATTR_ACL) {
+		w.is_accepted =
+		    asks_for_open_acls(source) || asks_for_open_acls(target);
+	}
+	return w;
+}
+
+const char *dropped_text(const struct dropped_warning *w, char *text,
+			 size_t cap)
+{
+	const struct state_dropped *d = &w->keys;
 	bool acl = d->attr == STORE_ATTR_ACL;
 
-	if (d->n == 0) {
+	if (d->n == 0 || w->is_accepted) {
 		return NULL;
 	}
-	(void)snprintf(
-	    text, cap,
-	    "the target drops the %s of %s%" PRIu64 " %s, for example %s: %s",
-	    acl ? "ACL" : "Flags", d->at_least ? "at least " : "", d->n,
-	    d->n == 1 ? "key" : "keys", d->key,
-	    acl ? "protect the copies at the target, or, between two "
-		  "ZooKeepers, set acls=copy in both URIs; a backup needs "
-		  "acls=copy at the source, and an older file attributes=keep"
-		: "only another Consul, or an SQLite file with "
-		  "attributes=keep, keeps Flags, and the locks of Vault and "
-		  "`consul lock` fail without them");
+	(void)snprintf(text, cap,
+		       "the target drops the %s of %s%" PRIu64
+		       " %s, for example %s: %s",
+		       acl ? "ACL" : "Flags", d->at_least ? "at least " : "",
+		       d->n, d->n == 1 ? "key" : "keys", d->key, w->remedy);
 	return text;
 }

@@ -37,9 +37,22 @@ void dropped_note_batch(struct dropped *d, const struct store_batch *b);
 /* Logs the warning, unless the count is 0. */
 void dropped_log(const struct dropped *d);
 
+/* The count, with what the route's URIs say about it. */
+struct dropped_warning {
+	struct state_dropped keys;
+	const char *remedy; /* static */
+	bool is_accepted;   /* the user has asked for it with acls=open */
+};
+
+/* A URI is NULL if it is unknown. */
+struct dropped_warning dropped_warning_of(const struct state_dropped *keys,
+					  const char *source,
+					  const char *target);
+
 /* Writes the warning: how many keys, what they lose, and an example. Returns
- * `text`, or NULL if the count is 0. */
-const char *dropped_text(const struct state_dropped *d, char *text, size_t cap);
+ * `text`, or NULL if the count is 0 or the loss is accepted. */
+const char *dropped_text(const struct dropped_warning *w, char *text,
+			 size_t cap);
 
 /* Would a key that is copied back to this source lack its Flags? The count does
  * not tell, because it starts again when the source is wiped. */

@@ -326,9 +326,11 @@ static void describe_changed(struct forecast *f)
 {
 	const struct state_dropped *dropped = &f->saved.dropped;
 	struct finding *revision = &f->seen[FINDING_REVISION];
+	struct dropped_warning warning =
+	    dropped_warning_of(dropped, f->conf->source, f->conf->target);
 	char text[KV_ERR_TEXT_MAX];
 
-	if (dropped_text(dropped, text, sizeof text) != NULL) {
+	if (dropped_text(&warning, text, sizeof text) != NULL) {
 		(void)snprintf(f->seen[FINDING_DROPPED].example,
 			       SLICE_PRINT_MAX, "%s", dropped->key);
 		add(f, FINDING_DROPPED, dropped->n, "%s", text);

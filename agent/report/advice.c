@@ -313,7 +313,7 @@ static void note_flaws_of_copy(struct situation *s, const struct agent_route *r,
 {
 	bool drops_acls = store_has_counters(r->source, r->source) &&
 			  !store_carries_attrs(r->source);
-	bool drops_attrs = drops_acls || st->dropped.n > 0;
+	bool drops_attrs = drops_acls || st->dropped.keys.n > 0;
 
 	note(s, FACT_HAS_UNOWNED_KEYS,
 	     st->unowned != NULL || r->conf.delete_policy == CONF_DELETE_NEVER);

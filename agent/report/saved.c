@@ -138,7 +138,6 @@ static void fill(const struct report_file *f, const struct state_summary *r,
 	st->intents = r->intents;
 	st->written = st->written_bytes = REPORT_UNKNOWN;
 	st->counters = r->checkpoint.counters;
-	st->dropped = r->checkpoint.dropped;
 	st->replaced = r->checkpoint.replaced;
 	st->doubt = r->checkpoint.doubt;
 	out->done = !f->in_use && !removed && has_finished(r);
@@ -345,6 +344,8 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	s.source = source;
 	s.target = target;
 	s.stores = stores_of(f, &s, stores);
+	st->dropped = dropped_warning_of(&r->checkpoint.dropped,
+					 s.stores.source, s.stores.target);
 	if (removed) { /* it is not expected to work */
 		st->health.since_ms = s.updated_ms;
 	} else if (standby && cut->cut_ms == 0) {

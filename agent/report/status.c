@@ -30,14 +30,15 @@ static void add_positions(json_t *object, const struct route_status *s)
 	add_number(object, "lag_ms", s->lag_ms);
 }
 
-void report_dropped(json_t *object, const struct state_dropped *d)
+void report_dropped(json_t *object, const struct dropped_warning *w)
 {
+	const struct state_dropped *d = &w->keys;
 	char text[KV_ERR_TEXT_MAX];
 
 	add_number(object, "attrs_dropped",
 		   d->counted || d->n > 0 ? d->n : REPORT_UNKNOWN);
 	json_add_text(object, "attrs_dropped_reason",
-		      dropped_text(d, text, sizeof text));
+		      dropped_text(w, text, sizeof text));
 }
 
 static void add_counts(json_t *object, const struct route_status *s)

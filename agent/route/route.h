@@ -32,6 +32,7 @@
 #define KV_ROUTE_H
 
 #include "agent/context/counts.h"
+#include "agent/context/dropped.h"
 #include "agent/journal/journal.h"
 #include "agent/read/follow/permits.h"
 #include "agent/rules/advice/wait_reason.h"
@@ -127,9 +128,9 @@ struct route_status {
 	uint64_t made_persistent;
 	char made_persistent_text[KV_ERR_TEXT_MAX];
 	uint64_t skipped; /* by the last scan, because of `leases: skip` */
-	struct state_dropped dropped; /* attributes that are not copied */
-	bool is_session_overfull;     /* see context/session.h */
-	const char *lease_warning;    /* or NULL */
+	struct dropped_warning dropped; /* attributes that are not copied */
+	bool is_session_overfull;	/* see context/session.h */
+	const char *lease_warning;	/* or NULL */
 	struct state_replaced replaced;
 	uint64_t saved_values; /* of those, since the start */
 	uint64_t would_save;   /* the same of a dry run */

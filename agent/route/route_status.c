@@ -223,7 +223,8 @@ void route_status(const struct route *r, struct route_status *out)
 	out->owes_audit = auditor_need(&r->auditor) == AUDIT_OWED;
 	out->past = store_past(r->env.source);
 	out->restored = restore_result(&r->files.restore);
-	out->dropped = r->env.pos.cp.dropped;
+	out->dropped = dropped_warning_of(&r->env.pos.cp.dropped,
+					  r->p.conf->source, r->p.conf->target);
 	out->is_session_overfull = session_is_overfull(&r->env.session);
 	out->lease_warning = lease_warning_text(&r->env.lease_warning);
 	out->replaced = r->env.pos.cp.replaced;
