@@ -21,6 +21,14 @@ static void warn_of_side(const struct conf_route *r, const char *side,
 	kv_free(text);
 }
 
+static bool has_doubled_slash(const struct uri *u, const char *uri)
+{
+	const char *servers = strstr(uri, "://");
+	const char *rest = servers == NULL ? uri : servers + strlen("://");
+
+	return strstr(u->prefix, "//") != NULL && strstr(rest, "//") != NULL;
+}
+
 /* A byte that the URI has only as %XX is meant. */
 static void check_prefix(const struct conf_route *r, const char *side,
 			 const char *uri, json_t *warnings)
@@ -36,6 +44,12 @@ static void check_prefix(const struct conf_route *r, const char *side,
 		warn_of_side(r, side,
 			     "a * in a prefix is not a wildcard; select keys "
 			     "with include, or write %2A for a literal *",
+			     warnings);
+	}
+	if (has_doubled_slash(u, uri)) {
+		warn_of_side(r, side,
+			     "a // in a prefix is a folder without a name; "
+			     "remove one slash, or write /%2F if you mean it",
 			     warnings);
 	}
 	prefix = pattern_base(u);
