@@ -190,7 +190,11 @@ static int show_folder(struct status *s)
 	}
 	s->file = NULL;
 	if (status == KV_OK && files.n == 0 && !s->args->json) {
-		out_text(&s->out, "no state files in %s\n", files.folder);
+		out_text(&s->out,
+			 "no state files in %s\n"
+			 "If the state file is elsewhere, add -c FILE or "
+			 "--state FILE.\n",
+			 files.folder);
 	}
 	state_files_free(&files);
 	return status;

@@ -3,6 +3,15 @@
 #include "agent/cli/store/store_call.h"
 #include "agent/cli/store/store_print.h"
 
+/* A pipe gets the exact bytes. At a terminal, the prompt needs its own line. */
+static void print_value(struct out *o, struct slice value)
+{
+	out_value(o, value);
+	if (o->terminal && value.n > 0 && value.p[value.n - 1] != '\n') {
+		out_text(o, "\n");
+	}
+}
+
 static void print_single(struct call *c)
 {
 	const struct store_single *s = &c->single;
@@ -12,7 +21,7 @@ static void print_single(struct call *c)
 		if (c->args->json) {
 			out_json(&c->out, json_of_pair(&s->pair, true));
 		} else {
-			out_value(&c->out, s->pair.value);
+			print_value(&c->out, s->pair.value);
 		}
 		return;
 	}

@@ -43,6 +43,13 @@ for i in 1 2 3; do
 done
 A=$(store_uri a /app)
 
+type_at_terminal 0 store get "$A" /1
+equal "lines of a value" 1 "$(wc -l <"$T/raw")"
+equal "its bytes in a pipe" 1 "$("$KVMIRROR" store get "$A" /1 | wc -c)"
+
+type_at_terminal 0 status
+grep -q "add -c FILE" "$T/screen" || fail "no state files: $(cat "$T/screen")"
+
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db"
 screen_is "first copy" "Copied 3 keys (3 B) in TIME."
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db"
