@@ -233,15 +233,17 @@ const char *pattern_warning(const struct pattern *p, char text[KV_ERR_TEXT_MAX])
 		explain_prefix(p, setting, text);
 	} else if (names_directory) {
 		(void)snprintf(text, KV_ERR_TEXT_MAX,
-			       "%s '%.180s' matches no key; '%.190s' matches "
+			       "%s '%.180s' matches no key of the source; "
+			       "'%.190s' matches "
 			       "the keys below it, and patterns are relative "
 			       "to the source's prefix",
 			       setting, p->glob, p->below);
 	} else {
-		(void)snprintf(text, KV_ERR_TEXT_MAX,
-			       "%s '%.300s' matches no key; patterns are "
-			       "relative to the source's prefix",
-			       setting, p->glob);
+		(void)snprintf(
+		    text, KV_ERR_TEXT_MAX,
+		    "%s '%.300s' matches no key of the source; patterns are "
+		    "relative to the source's prefix",
+		    setting, p->glob);
 	}
 	return text;
 }

@@ -45,8 +45,8 @@ copy_afresh --exclude /secrets --exclude '/secrets/**'
 equal "warnings about a whole tree" "" "$(grep 'this pattern' check.out)"
 
 note "each pattern that matches nothing is named, at first and after a change"
-warns "'/one/**' matches no key" --exclude '/one/**' --exclude /two
-said_once "'/two' matches no key"
+warns "'/one/**' matches no key of the source" --exclude '/one/**' --exclude /two
+said_once "'/two' matches no key of the source"
 check "again" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude '/one/**' --exclude /two
 equal "warnings" 0 "$(grep -c 'matches no key' check.out)"
 check "other filters" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude '/three/**'
