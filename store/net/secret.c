@@ -32,13 +32,27 @@ static bool is_untouched(const struct stat *a, const struct stat *b)
 	       a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
 }
 
+/* The end of a file's last line has already been removed. */
+static const char *hint_about_lines(const char *text)
+{
+	const char *last_break = strrchr(text, '\n');
+
+	if (last_break == NULL) {
+		return "";
+	}
+	if (last_break[strspn(last_break, " \t\r\n")] == '\0') {
+		return ", but ends with a blank line";
+	}
+	return ", but has more than one line";
+}
+
 static int check(const struct secret *s, const char *text, struct kv_err *err)
 {
 	if (text == NULL || s->fits == NULL || s->fits(text)) {
 		return KV_OK;
 	}
-	return kv_fail(err, KV_BAD_ARGUMENT, "%s: option %s must contain %s",
-		       s->who, s->name, s->expected);
+	return kv_fail(err, KV_BAD_ARGUMENT, "%s: option %s must contain %s%s",
+		       s->who, s->name, s->expected, hint_about_lines(text));
 }
 
 static void wipe(char *text)

@@ -138,6 +138,27 @@ static void a_credential_is_read_again(void **state)
 	(void)unsetenv("CREDENTIALS_DIRECTORY");
 }
 
+static bool is_one_line(const char *text)
+{
+	return strchr(text, '\n') == NULL;
+}
+
+static void a_further_line_is_named(void **state)
+{
+	struct world *w = *state;
+
+	put(w, "one\n", 0600);
+	assert_int_equal(take(w, NULL), KV_OK);
+	w->secret.fits = is_one_line;
+	w->secret.expected = "a token";
+	put(w, "two\n\n", 0600);
+	assert_false(secret_renew(&w->secret));
+	assert_non_null(strstr(w->said, "ends with a blank line"));
+	put(w, "\nthree\n", 0600);
+	assert_false(secret_renew(&w->secret));
+	assert_non_null(strstr(w->said, "has more than one line"));
+}
+
 static void who_may_read_it(void **state)
 {
 	struct world *w = *state;
@@ -213,6 +234,8 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(a_credential_is_read_again, set_up,
 					    tear_down),
 	    cmocka_unit_test_setup_teardown(another_one_is_taken, set_up,
+					    tear_down),
+	    cmocka_unit_test_setup_teardown(a_further_line_is_named, set_up,
 					    tear_down),
 	    cmocka_unit_test_setup_teardown(who_may_read_it, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(who_stands_between, set_up,
