@@ -137,8 +137,15 @@ class Routes(Played):
         self.click(f"{ROWS} a")
         self.see("#lag-top", "0.9 s now, at most 42 s in 10 minutes")
         self.see("#rate-top", "25 now, at most 500 in 10 minutes")
+        self.see("#lag-scale", "42 s")
+        self.see("#rate-scale", "500")
         self.script("location.hash = 'route=new'")
         self.see("#lag-top", "in the 30 s since the route started")
+        # At some of these widths, only one heading wraps.
+        for width in range(800, 1300, 100):
+            self.look(width)
+            lag, rate = self.all("#lag-plot, #rate-plot")
+            self.assertEqual(lag.rect["y"], rate.rect["y"], width)
 
 
 class OneRoute(Played):
