@@ -497,6 +497,20 @@ static void keep_place_at_target(struct agent_route *r)
 	}
 }
 
+/* Commands also use the filters of a route that is cut, or never opens. */
+static void hide_own_keys(struct agent_route *r)
+{
+	const struct store_registry *registry = r->agent->p.registry;
+	struct store *source = NULL, *target = NULL;
+
+	if (store_name(registry, r->conf.source, &source, NULL) == KV_OK &&
+	    store_name(registry, r->conf.target, &target, NULL) == KV_OK) {
+		marks_hide(&r->conf, source, target);
+	}
+	store_forget(source);
+	store_forget(target);
+}
+
 int agent_add(struct agent *a, struct conf_route *conf,
 	      struct agent_route **out, struct kv_err *err)
 {
@@ -507,6 +521,7 @@ int agent_add(struct agent *a, struct conf_route *conf,
 		    &(struct survey_home){a->p.registry, a->p.sched, &a->state,
 					  a->worker},
 		    &r->conf);
+	hide_own_keys(r);
 	r->cut = agent_find_cut(a, r->conf.name) != NULL;
 	if (a->p.idle) {
 		status = KV_OK;

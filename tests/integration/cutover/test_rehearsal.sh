@@ -58,3 +58,19 @@ on_route cutover --forget
 agent_start agent run -c app.yaml
 await 30 target_has /own default
 proc_stop agent
+
+note "kvmirror's own keys are not the data of a whole store"
+check "wipe" ectl east del --prefix /
+check "wipe" ectl west del --prefix /
+begin_with_setting '' 'drift: repair' 'ha: {ttl: 5s}'
+proc_stop agent
+store_put west /revived 1
+on_route failover --force
+said "it has 11 keys"
+said "1 key that only"
+agent_start agent run -c app.yaml
+await 30 "$KVMIRROR" health --ready -c app.yaml
+check "delete the data" ectl west del /a /z
+refuse "an empty primary" 1 "$KVMIRROR" cutover app --finish -c app.yaml
+said "the primary has 0 keys"
+proc_stop agent
