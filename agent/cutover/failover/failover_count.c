@@ -25,8 +25,8 @@ struct comparison {
 	struct arena arena;
 	/* By outcome_of(): the newest source index of such a write. */
 	struct key_table intended;
-	/* Copies whose deletes were not applied count as extra keys. */
-	bool lists_stale;
+	struct state *state;
+	int64_t ledger;
 	size_t at; /* the next pair of the page */
 };
 
@@ -92,10 +92,18 @@ static bool is_expected(const struct state_row *row)
 	       (row->kind == STATE_ROW_OWNED || row->kind == STATE_ROW_STALE);
 }
 
-/* Had the route's source the key, when the route last heard of it? */
-static bool is_at_source(const struct state_row *row)
+/* Had the route's source the key, when the route last heard of it? A row is
+ * stale because of a delete that was not applied, or a value in quarantine. */
+static bool is_at_source(struct comparison *x, const struct state_row *row)
 {
-	return row->kind != STATE_ROW_STALE;
+	struct state_quarantined *entry = NULL;
+
+	if (row->kind != STATE_ROW_STALE) {
+		return true;
+	}
+	return state_quarantine_get(x->state, x->ledger, row->key, &x->arena,
+				    &entry, NULL) == KV_OK &&
+	       entry != NULL;
 }
 
 /* May a write of a later change than the row's have left this content? */
@@ -114,7 +122,7 @@ static void compare_row(struct comparison *x, const struct state_row *row)
 	const struct store_pair *pair = find_pair(x, row->key);
 	struct kv_hash hash = {{0}};
 
-	if (pair != NULL && (is_at_source(row) || !x->lists_stale)) {
+	if (pair != NULL && is_at_source(x, row)) {
 		x->count->is_extra[x->at] = false;
 	}
 	if (is_left_alone(row)) {
@@ -169,7 +177,8 @@ static void compare_work(void *ctx)
 {
 	struct cutover *c = ctx;
 	struct comparison x = {.count = &c->count,
-			       .lists_stale = c->st.order.back};
+			       .state = c->agent->state,
+			       .ledger = c->failover.ledger};
 	struct slice after = c->count.scan.after;
 	struct arena pages[2] = {0};
 	int status = load_intents(c, &x);

@@ -548,13 +548,16 @@ static void a_failover_names_the_keys_that_came_back(void **state KV_UNUSED)
 	run(host_a, "failover app", 0, revives);
 }
 
-static void a_copy_that_was_kept_has_not_come_back(void **state KV_UNUSED)
+static void a_failover_names_the_copies_that_were_kept(void **state KV_UNUSED)
 {
+	west->kind.caps.max_value = 1000;
 	begin_mirror(APP_WITH("delete: never"));
 	erase(east, "/app/b");
-	run(host_a, "wait app", 0, "");
+	put(east, "/app/c", too_large()); /* outdated, but not deleted */
+	pass_time(10 * SECONDS);
 	take_down(east);
-	run(host_a, "failover app --json", 0, "\"old_only\":{\"count\":0");
+	run(host_a, "failover app", 0,
+	    "becomes live, even if it was deleted at east:1: /b\n");
 }
 
 /* ---- wait ---- */
@@ -629,7 +632,7 @@ int main(int argc, char **argv)
 	    STORY(a_failover_back_names_the_keys_that_it_revives),
 	    STORY(a_switch_back_of_equal_stores_revives_nothing),
 	    STORY(a_failover_names_the_keys_that_came_back),
-	    STORY(a_copy_that_was_kept_has_not_come_back),
+	    STORY(a_failover_names_the_copies_that_were_kept),
 	    STORY(the_dead_target_of_a_quiet_source_lags),
 	    STORY(wait_notices_a_target_that_was_wiped),
 	    STORY(a_failover_back_names_the_keys_that_were_never_copied),
