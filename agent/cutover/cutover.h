@@ -192,6 +192,7 @@ struct cutover_status {
 	/* Which servers are not one store with the others, or "". */
 	char stray_servers[KV_ERR_TEXT_MAX];
 	bool was_primary; /* before the failover */
+	bool was_mirror;  /* likewise: a route led to that store */
 	struct failover_facts facts;
 	struct failover_count count;
 	char *saved_file; /* of a rejoin, or NULL */

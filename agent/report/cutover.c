@@ -259,6 +259,7 @@ static void add_failover(json_t *object, const struct cutover_status *st)
 		report_keys(object, "quarantined", &st->facts.quarantined);
 		report_keys(object, "expiring", &st->facts.expiring);
 		json_add_bool(object, "was_primary", st->was_primary);
+		json_add_bool(object, "was_mirror", st->was_mirror);
 		add_count(object, &st->count);
 	} else if (st->order.kind == CUTOVER_REJOIN) {
 		json_add_text(object, "saved_file",

@@ -66,6 +66,13 @@ const char *failover_why_unknown(const json_t *c)
 	if (json_text_of(c, "read_error")[0] != '\0') {
 		return "it cannot be read";
 	}
+	if (result_is(c, "was_primary")) {
+		return "it seems to have been primary already";
+	}
+	/* An older agent does not report this. */
+	if (json_is_false(json_object_get(c, "was_mirror"))) {
+		return "nothing was being mirrored to it";
+	}
 	if (!json_is_true(json_object_get(c, "state_known"))) {
 		return "no state file knows the route";
 	}

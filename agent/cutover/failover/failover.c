@@ -94,6 +94,8 @@ static enum cutover_result check_direction(struct cutover *c)
 		    c->options);
 	}
 	c->st.was_primary = is_primary;
+	c->st.was_mirror = back ? state_cut_runs_back(cut_row_of(c))
+				: cut_row_of(c)->cut_ms == 0;
 	return CUTOVER_PROCEED;
 }
 

@@ -50,7 +50,8 @@ static void a_store_that_has_not_rejoined_needs_force(void **state KV_UNUSED)
 	take_down(west);
 	run(host_a, "failover app --back", 1, "has not rejoined");
 	assert_int_equal(count_marks(east, ""), 0);
-	run(host_a, "failover app --back --force", 0, "");
+	run(host_a, "failover app --back --force", 0,
+	    "nothing was being mirrored to it");
 	assert_ptr_equal(primary_of(host_a, "app"), east);
 }
 
@@ -62,6 +63,8 @@ the_old_store_of_a_finished_cutover_needs_force(void **state KV_UNUSED)
 	run(host_a, "cutover app --finish", 0, "");
 	take_down(west);
 	run(host_a, "failover app --back", 1, "is finished");
+	run(host_a, "failover app --back --force --dry-run", 0,
+	    "nothing was being mirrored to it");
 	assert_int_equal(count_marks(east, ""), 0);
 	run(host_a, "failover app --back --force", 0, "failed over");
 	put(east, "/app/b", "2");
@@ -591,6 +594,13 @@ a_failover_back_names_the_keys_that_were_never_copied(void **state KV_UNUSED)
 	    "so missing or out of date: 1 key, such as /foreign");
 }
 
+static void a_failover_to_the_primary_says_so(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	take_down(west);
+	run(host_a, "failover app --back", 0, "to have been primary already");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -636,6 +646,7 @@ int main(int argc, char **argv)
 	    STORY(the_dead_target_of_a_quiet_source_lags),
 	    STORY(wait_notices_a_target_that_was_wiped),
 	    STORY(a_failover_back_names_the_keys_that_were_never_copied),
+	    STORY(a_failover_to_the_primary_says_so),
 	};
 
 	story_take_arguments(argc, argv);
