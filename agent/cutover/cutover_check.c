@@ -204,6 +204,15 @@ int cutover_check_rejoin(const struct agent_route *r, struct kv_err *err)
 	return status;
 }
 
+static int refuse_rejoin_of_shared(const struct cutover *c, struct kv_err *err)
+{
+	return kv_fail(err, KV_BAD_ARGUMENT,
+		       "route %s shares its target with other routes, and a "
+		       "rejoin would delete their keys; to copy the source to "
+		       "the target again, run kvmirror cutover %s --forget%s",
+		       c->name, ROUTE_WORD(c->name), c->options);
+}
+
 /* Do the settings allow the order? `r` need not be open. */
 static int check_settings(const struct cutover *c, const struct agent_route *r,
 			  struct kv_err *err)
@@ -239,6 +248,10 @@ static int check_settings(const struct cutover *c, const struct agent_route *r,
 		    "route %s is part of a pair, which already mirrors both "
 		    "ways: applications can move without a %s",
 		    r->conf.name, cutover_kind_name(kind));
+	}
+	if (status == KV_OK && kind == CUTOVER_REJOIN && c->st.order.back &&
+	    cutover_target_is_shared(r)) {
+		status = refuse_rejoin_of_shared(c, err);
 	}
 	if (status == KV_OK &&
 	    (kind == CUTOVER_PLANNED ||

@@ -246,6 +246,10 @@ static char *find_obstacle(const struct agent_route *r, enum wait_reason reason)
 {
 	struct kv_err err = {0};
 
+	if (reason == WAIT_FAILED_BACK && cutover_target_is_shared(r)) {
+		return kv_strdup("because it would delete the keys of other "
+				 "routes. Use `cutover --forget` instead");
+	}
 	if (reason != WAIT_FAILED_OVER && reason != WAIT_FORCED_FAILOVER) {
 		return NULL;
 	}

@@ -100,6 +100,10 @@ enum cutover_result rejoin_check_cut_row(struct cutover *c)
 	}
 	if (now.side != cutover_side(c)) {
 		cutover_set_direction(c, now.side == MARK_SOURCE);
+		/* The settings were checked for the other direction. */
+		if (cutover_check(c, &err) != KV_OK) {
+			return cutover_fail(c, &err);
+		}
 		return CUTOVER_REPEAT;
 	}
 	if (now.way == MARK_RUNNING) {

@@ -258,7 +258,15 @@ static const struct way rejoin_target = {
 	.name = "rejoin",
 	.when = "If the applications use {source}, and {target} is back",
 	.effect = WAY_OVERWRITES_TARGET,
+	.unless = FACT_CANNOT_REJOIN,
 	.steps = {REJOIN_STEPS}};
+
+static const struct way resume_shared_target = {
+	.name = "forget",
+	.when = "If the applications use {source}, and {target} is back",
+	.effect = WAY_OVERWRITES_TARGET,
+	.needs = FACT_CANNOT_REJOIN,
+	.steps = {{"kvmirror cutover {route} --forget{switch}", 0}}};
 
 static const struct way undo_failover_back = {
 	.name = "failover",
@@ -327,7 +335,7 @@ static const struct row forced_failover = {
 	{&end_rehearsal, &rejoin_source}};
 static const struct row failed_back = {
 	"{source} is primary after a failover, and nothing is mirrored",
-	{&rejoin_target, &undo_failover_back}};
+	{&rejoin_target, &resume_shared_target, &undo_failover_back}};
 static const struct row reverse_stopped = {
 	"a change of source, target or escape has stopped the reverse route",
 	{&restart_reverse, &return_to_old_store}};

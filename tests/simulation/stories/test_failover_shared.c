@@ -245,6 +245,29 @@ static void routes_of_one_source_get_a_rejoin_each(void **state KV_UNUSED)
 	run(host_a, "failover other --rejoin", 2, "writes to the source");
 }
 
+static void a_shared_target_does_not_rejoin(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	run(host_a, "failover app --force", 0, "");
+	run(host_a, "failover app --back --force", 0, "");
+	run(host_a, "failover app --rejoin", 2, "would delete their keys");
+	run(host_a, "cutover app --forget", 0, "");
+	mirrors_from(host_a, "app", east);
+	assert_true(has(west, "/app/own", "1"));
+}
+
+/* The state file says that the target rejoins, and the marks that the source
+ * does. */
+static void a_rejoin_that_turns_is_checked_again(void **state KV_UNUSED)
+{
+	begin_mirror(APP OTHER("west:1/x", "east:1/app/x"));
+	run(host_a, "failover app --force", 0, "");
+	run(host_a, "failover app --back --force", 0, "");
+	kill_agent(host_a);
+	run(host_b, "failover app --force", 0, "");
+	run(host_a, "failover app --rejoin", 3, "writes to the source");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -266,6 +289,8 @@ int main(int argc, char **argv)
 	    STORY(all_suggests_only_rejoins_that_work),
 	    STORY(a_route_into_the_old_store_forbids_a_rejoin),
 	    STORY(routes_of_one_source_get_a_rejoin_each),
+	    STORY(a_shared_target_does_not_rejoin),
+	    STORY(a_rejoin_that_turns_is_checked_again),
 	};
 
 	story_take_arguments(argc, argv);

@@ -248,6 +248,15 @@ static void fail_back(void)
 	write_both();
 }
 
+static void fail_back_from_shared_target(void)
+{
+	begin_mirror(APP "- {name: inner, source: 'fake://east:1/cfg', "
+			 "target: 'fake://west:1/app/in'}\n");
+	run(host_a, "failover app --force", 0, "");
+	run(host_a, "failover app --back --force", 0, "");
+	write_both();
+}
+
 static void move_primary_to_old_backup(void)
 {
 	uint64_t backup;
@@ -401,6 +410,7 @@ static struct trial {
 	{WAIT_FORCED_FAILOVER, WAIT_NONE, "forget", 0, rehearse_and_restore_target, "east", "east", NULL},
 	{WAIT_FORCED_FAILOVER, WAIT_NONE, "rejoin", 1, rehearse, "west", "west", NULL},
 	{WAIT_FAILED_BACK, WAIT_NONE, "rejoin", 0, fail_back, "east", "east", NULL},
+	{WAIT_FAILED_BACK, WAIT_NONE, "forget", 0, fail_back_from_shared_target, "east", "east", NULL},
 	{WAIT_FAILED_BACK, WAIT_FAILED_OVER, "failover", 1, fail_back, "east", "west", NULL},
 	{WAIT_REVERSE_STOPPED, WAIT_NONE, "rejoin", 0, change_escape, "west", "west", NULL},
 	{WAIT_REVERSE_STOPPED, WAIT_FAILED_BACK, "failover", 1, change_escape, "east", "west", NULL},
