@@ -287,6 +287,8 @@ static json_t *advice_of_route(struct situation s, const json_t *route,
 	note(&s, FACT_IS_REFILLED, refill_is_redundant(r));
 	note(&s, FACT_HAS_DELETED,
 	     s.reason == WAIT_DELETES_HELD && has_deleted_lately(r));
+	note(&s, FACT_HAS_NEW_TARGET,
+	     r->route != NULL && route_has_former_target(r->route));
 	s.base = agent_base_name(r->agent, r->conf.name);
 	note(&s, FACT_CAN_FAIL_OVER, can_fail_over(r));
 	note_obstacle(&s, obstacle);

@@ -332,6 +332,8 @@ void route_doubt_target(struct route *r);
 void route_keep_doubt(struct route *r, bool keeps);
 /* If the route is in doubt, it compares both stores again now. */
 void route_recount_doubt(struct route *r);
+/* Did it switch to a target that has since been replaced? See marks.former. */
+bool route_has_former_target(const struct route *r);
 
 /* ---- what a person asks for, see route_steer.c ---- */
 

@@ -24,8 +24,7 @@
 
 /* ---- what the status says ---- */
 
-/* See marks.former. */
-static bool is_about_former_target(const struct route *r)
+bool route_has_former_target(const struct route *r)
 {
 	const struct mark *mark = env_stranger(&r->env);
 
@@ -42,7 +41,7 @@ static void explain_mark(const struct route *r, const char *counts, char *text,
 	bool needs_leader = mark_is_cut_row(mark) && r->p.conf->ha_ttl_ms != 0;
 	const char *where = needs_leader ? " (at the leader)" : "";
 
-	if (is_about_former_target(r)) {
+	if (route_has_former_target(r)) {
 		(void)snprintf(text, cap,
 			       "the source has handed over to the route's "
 			       "previous target, and this target may be that "
@@ -281,7 +280,7 @@ static bool has_nothing_to_lose(const struct route *r,
 	/* An empty target is taken for a new one. But it may be the primary,
 	 * rebuilt after a loss, and `rollback: hold` leaves that to a person.
 	 */
-	return is_about_former_target(r) && r->seed.at_target == 0 &&
+	return route_has_former_target(r) && r->seed.at_target == 0 &&
 	       r->p.conf->rollback != CONF_ROLLBACK_HOLD;
 }
 

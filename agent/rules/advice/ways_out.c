@@ -247,6 +247,13 @@ static const struct way end_rehearsal = {
 	.effect = WAY_OVERWRITES_TARGET,
 	.steps = {{"kvmirror cutover {route} --forget{switch}", 0}}};
 
+static const struct way end_rehearsal_elsewhere = {
+	.name = "forget",
+	.when = "If the switch to the previous target was a rehearsal, and {source} is still in use",
+	.effect = WAY_OVERWRITES_TARGET,
+	.needs = FACT_HAS_NEW_TARGET,
+	.steps = {{"kvmirror cutover {route} --forget{switch}", 0}}};
+
 static const struct way rejoin_source = {
 	.name = "rejoin",
 	.when = "If the applications use {target}, and {source} is back",
@@ -317,7 +324,8 @@ static const struct row source_rejoined = {
 	{&accept_rejoined}};
 static const struct row maybe_old_store = {
 	"the target may be primary, and the source may be the old store",
-	{&rejoin_renamed, &accept_new_source, &return_to_old_store}};
+	{&rejoin_renamed, &accept_new_source, &return_to_old_store,
+	 &end_rehearsal_elsewhere}};
 static const struct row conflict = {
 	"a conflict has stopped the route",
 	{&let_target_win, &take_targets_values, &take_sources_values}};

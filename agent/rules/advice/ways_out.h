@@ -34,7 +34,8 @@ enum advice_fact {
 	FACT_CANNOT_REJOIN = 1 << 17,
 	FACT_IS_REFILLED = 1 << 18,	  /* for certain, by another route */
 	FACT_REJOINS_ZOOKEEPER = 1 << 19, /* the old store is one */
-	ALL_FACTS = (1 << 20) - 1
+	FACT_HAS_NEW_TARGET = 1 << 20,	  /* since its switch */
+	ALL_FACTS = (1 << 21) - 1
 };
 
 struct situation {

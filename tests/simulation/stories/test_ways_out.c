@@ -274,6 +274,17 @@ static void move_primary_to_old_backup(void)
 	start_agent(host_a);
 }
 
+static void replace_scratch_target(void)
+{
+	cut_over(HOLDS);
+	kill_agent(host_a);
+	fake_restore(west, 0, true);
+	machine_write_conf(
+	    host_a, "routes:\n- {name: app, source: 'fake://east:1/app', "
+		    "target: 'fake://west:2/app', rollback: hold}\n");
+	start_agent(host_a);
+}
+
 static void change_escape(void)
 {
 	cut_over(APP);
@@ -393,6 +404,7 @@ static struct trial {
 	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "rejoin", 0, rename_old_store, "west", "west", NULL},
 	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "release", 1, rename_old_store, "east", "east", NULL},
 	{WAIT_MAYBE_OLD_STORE, WAIT_FAILED_BACK, "failover", 2, move_primary_to_old_backup, "newer", "1", NULL},
+	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "forget", 3, replace_scratch_target, "1", "1", NULL},
 
 	{WAIT_CONFLICT, WAIT_NONE, "target_wins", 0, stop_at_conflict, "east", "west", set_target_wins},
 	{WAIT_CONFLICT, WAIT_NONE, "take_target", 1, stop_at_conflict, "west", "west", copy_to_east},
@@ -644,13 +656,17 @@ static bool has_trial(enum wait_reason reason, const char *way)
 static void expect_trials_of(enum wait_reason reason)
 {
 	struct situation s = {.reason = reason};
-	const struct way *ways[WAYS_MAX];
+	const struct way *ways[WAYS_MAX], *checked[WAYS_MAX] = {0};
 	size_t total = 0;
 
 	for (s.facts = 0; s.facts <= ALL_FACTS; s.facts++) {
 		size_t n = ways_out(&s, ways);
 
 		for (size_t i = 0; i < n; i++) {
+			if (ways[i] == checked[i]) {
+				continue;
+			}
+			checked[i] = ways[i];
 			if (!has_trial(reason, ways[i]->name)) {
 				fail_msg("no story takes the way %s out of %s",
 					 ways[i]->name,
