@@ -346,12 +346,20 @@ static void begin_round(struct old_store *w)
 
 /* ---- what comes next ---- */
 
-/* False: ROUTE-back has not loaded its state yet. */
+/* ROUTE-back drops its ledger if a store at a new address is another one. */
+static bool may_drop_ledger(const struct old_store *w)
+{
+	const struct marks *marks = w->env->marks;
+
+	return marks->cut_row_needs_proof && marks->proof != SAMENESS_SAME;
+}
+
+/* False: ROUTE-back has not loaded its state yet, or may still drop it. */
 static bool knows_ledger(struct old_store *w)
 {
 	struct route_status st;
 
-	if (w->route == 0) {
+	if (w->route == 0 && !may_drop_ledger(w)) {
 		agent_status(w->back, &st);
 		if (st.phase != ROUTE_INIT && st.phase != ROUTE_LOADING) {
 			w->route = w->env->route;

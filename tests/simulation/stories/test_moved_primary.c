@@ -1,5 +1,6 @@
 /* test_moved_primary.c: after a switch, the primary is restored from a snapshot
  * at a new address. The way back treats it as it would at the old address. */
+#include "store/base/log.h"
 #include "story_team.h"
 
 #define BETWEEN(east, west, rollback)                            \
@@ -367,6 +368,47 @@ static void a_later_cutover_is_followed(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", west);
 }
 
+static unsigned damage_reports, new_ledgers;
+
+static void count_reports(void *ctx, const char *line, size_t n)
+{
+	damage_reports += memmem(line, n, "damaged", strlen("damaged")) != NULL;
+	new_ledgers +=
+	    memmem(line, n, "new ledger", strlen("new ledger")) != NULL;
+	trace_log(ctx, line, n);
+}
+
+/* The check of the old store is repeated until the ledger is dropped. The
+ * reverse route stays open while the marks are being read. */
+static int prolong_check(struct fake_world *w KV_UNUSED,
+			 enum fake_access access KV_UNUSED, struct slice key)
+{
+	if (slice_starts(key, slice_str(MARKS))) {
+		return FAKE_STALLS;
+	}
+	return new_ledgers == 0 && slice_starts(key, slice_str("/app"))
+		   ? KV_NOT_REACHABLE
+		   : KV_OK;
+}
+
+static void a_dropped_ledger_is_no_damage(void **state KV_UNUSED)
+{
+	cut_over(OLD);
+	restore_elsewhere(0);
+	take_down(west);
+	east->screen = prolong_check;
+	reload(host_a, NEW);
+	log_set_level(LOG_LEVEL_INFO);
+	log_set_sink(count_reports, NULL);
+	pass_time(1 * SECONDS);
+	repair(west);
+	AWAIT(new_ledgers > 0);
+	pass_time(10 * SECONDS);
+	repair(east);
+	await_text(host_a, "HELD", PATIENCE_MS);
+	assert_int_equal(damage_reports, 0);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -394,6 +436,7 @@ int main(int argc, char **argv)
 	    STORY(it_stops_if_escape_changes_too),
 	    STORY(an_empty_primary_does_not_undo_the_switch),
 	    STORY(a_later_cutover_is_followed),
+	    STORY(a_dropped_ledger_is_no_damage),
 	};
 
 	story_take_arguments(argc, argv);
