@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "agent/admin/api.h"
+#include "agent/cutover/cutover_advice.h"
 #include "store/base/log.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shown.h"
@@ -154,6 +155,19 @@ static int take_limit(json_t *body, const char *name, struct conf_route *to,
 	return conf_route_set(to, name, text == NULL ? "" : text, err);
 }
 
+/* After a failover, the route's limits still apply to its rejoin. */
+static int check_limit_applies(struct agent *a, const struct agent_route *r,
+			       struct kv_err *err)
+{
+	struct route_status st;
+
+	agent_status(r, &st);
+	if (st.phase == ROUTE_CUT && !agent_awaits_rejoin(r)) {
+		return cutover_refuse_cut(a, agent_conf(r)->name, err);
+	}
+	return KV_OK;
+}
+
 /* {"max_writes":500,"max_bytes":"1M"} */
 void api_limit(struct api_call *c)
 {
@@ -176,6 +190,7 @@ void api_limit(struct api_call *c)
 		       KV_OK ||
 		   take_limit(body, "max_bytes", &to, &to.max_bytes, &err) !=
 		       KV_OK ||
+		   check_limit_applies(c->api->agent, r, &err) != KV_OK ||
 		   agent_ask_for_lead(r, false, &err) != KV_OK) {
 		api_fail_command(c, &err);
 	} else {

@@ -80,6 +80,24 @@ int cutover_refuse_before_rejoin(struct agent *a, const char *name,
 	return cutover_refuse(a, name, problem, err);
 }
 
+int cutover_refuse_cut(struct agent *a, const char *name, struct kv_err *err)
+{
+	const struct agent_cut *cut = agent_find_cut_row(a, name);
+
+	if (cut->row.finished_ms != 0) {
+		return cutover_refuse(a, name, CUTOVER_FINISHED, err);
+	}
+	if (cut->row.waiting) {
+		return cutover_refuse_before_rejoin(a, name, err);
+	}
+	return kv_fail(err, KV_REFUSED,
+		       "route %s was cut over and will not write again; name "
+		       "the reverse route %s instead, or, to switch back, run "
+		       "kvmirror cutover %s --back%s",
+		       name, cut->back, ROUTE_WORD(name),
+		       suggest_switch_options());
+}
+
 int cutover_refuse_way_back(struct agent *a, const char *back,
 			    const char *command, const char *option,
 			    struct kv_err *err)

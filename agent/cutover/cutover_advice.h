@@ -19,6 +19,9 @@ int cutover_refuse(struct agent *a, const char *name, const char *problem,
 int cutover_refuse_before_rejoin(struct agent *a, const char *name,
 				 struct kv_err *err);
 
+/* The same for any route that is cut. It names ROUTE-back if that runs. */
+int cutover_refuse_cut(struct agent *a, const char *name, struct kv_err *err);
+
 /* Refuses a command that names ROUTE-back, and names `command` with ROUTE and
  * `option` instead. Returns KV_BAD_ARGUMENT. */
 int cutover_refuse_way_back(struct agent *a, const char *back,

@@ -29,7 +29,6 @@ static void starting(struct agent_route *r)
 static int refuse_command(const struct agent_route *r, struct kv_err *err)
 {
 	const char *name = r->conf.name;
-	const struct agent_cut *cut = agent_find_cut_row(r->agent, name);
 	const struct cutover_status *now = cutover_in_progress(r->agent, name);
 
 	if (now != NULL) {
@@ -39,18 +38,7 @@ static int refuse_command(const struct agent_route *r, struct kv_err *err)
 			       name, cutover_kind_name(now->order.kind),
 			       ROUTE_WORD(name), suggest_options());
 	}
-	if (cut->row.finished_ms != 0) {
-		return cutover_refuse(r->agent, name, CUTOVER_FINISHED, err);
-	}
-	if (cut->row.waiting) {
-		return cutover_refuse_before_rejoin(r->agent, name, err);
-	}
-	return kv_fail(err, KV_REFUSED,
-		       "route %s was cut over and will not write again; name "
-		       "the reverse route %s instead, or, to switch back, run "
-		       "kvmirror cutover %s --back%s",
-		       name, cut->back, ROUTE_WORD(name),
-		       suggest_switch_options());
+	return cutover_refuse_cut(r->agent, name, err);
 }
 
 static bool command(struct agent_route *r, struct agent_command *c,

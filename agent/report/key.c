@@ -17,7 +17,23 @@ struct known {
 	bool differs; /* when verify last read it, as `difference` says */
 	struct state_difference difference;
 	struct state_checkpoint checkpoint;
+	const struct state_cut *cut; /* NULL: the route is not cut */
 };
+
+static int read_cut(struct state *st, struct known *k, struct kv_err *err)
+{
+	struct state_cut *cuts;
+	size_t n;
+	int status = state_cuts_load(st, &k->arena, &cuts, &n, err);
+
+	for (size_t i = 0; status == KV_OK && i < n; i++) {
+		if (cuts[i].cut_ms != 0 &&
+		    strcmp(cuts[i].name, k->asked->name) == 0) {
+			k->cut = &cuts[i];
+		}
+	}
+	return status;
+}
 
 static int read_known(struct state *st, struct known *k, struct kv_err *err)
 {
@@ -45,6 +61,9 @@ static int read_known(struct state *st, struct known *k, struct kv_err *err)
 	}
 	if (status == KV_OK) {
 		status = state_checkpoint_load(st, route, &k->checkpoint, err);
+	}
+	if (status == KV_OK) {
+		status = read_cut(st, k, err);
 	}
 	return status;
 }
@@ -170,6 +189,27 @@ static const char *explain(const struct known *k)
 			  : "not known: neither mirrored nor listed";
 }
 
+/* The ledger of a cut route says nothing about the present. */
+static void add_explanation(json_t *object, const struct known *k)
+{
+	char *text;
+
+	if (k->cut == NULL) {
+		text = kv_strdup(explain(k));
+	} else if (state_cut_runs_back(k->cut)) {
+		text =
+		    kv_asprintf("the route was cut over; name the reverse "
+				"route %s-back instead. Before the switch: %s",
+				k->asked->name, explain(k));
+	} else {
+		text = kv_asprintf(
+		    "the route copies nothing. Before the switch: %s",
+		    explain(k));
+	}
+	json_add_text(object, "explanation", text);
+	kv_free(text);
+}
+
 static void add_row(json_t *object, const struct state_row *row)
 {
 	json_t *part = json_add_object(object, "row");
@@ -199,7 +239,7 @@ static json_t *known_json(const struct known *k)
 
 	json_add_text(object, "route", k->asked->name);
 	json_add_key(object, "key", k->asked->key);
-	json_add_text(object, "explanation", explain(k));
+	add_explanation(object, k);
 	json_add_text(object, "ledger", row_text(k->row.kind));
 	if (k->row.kind != STATE_ROW_NONE) {
 		add_row(object, &k->row);

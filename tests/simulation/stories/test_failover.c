@@ -601,6 +601,18 @@ static void a_failover_to_the_primary_says_so(void **state KV_UNUSED)
 	run(host_a, "failover app --back", 0, "to have been primary already");
 }
 
+static void a_limit_slows_the_rejoin(void **state KV_UNUSED)
+{
+	uint64_t began_ms;
+
+	fail_over(APP);
+	put_many(west, "/app/new", 100);
+	run(host_a, "ctl limit app --max-writes 5", 0, "");
+	began_ms = story_now();
+	run(host_a, "failover app --rejoin", 0, "");
+	assert_true(story_now() - began_ms > 15 * SECONDS);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -647,6 +659,7 @@ int main(int argc, char **argv)
 	    STORY(wait_notices_a_target_that_was_wiped),
 	    STORY(a_failover_back_names_the_keys_that_were_never_copied),
 	    STORY(a_failover_to_the_primary_says_so),
+	    STORY(a_limit_slows_the_rejoin),
 	};
 
 	story_take_arguments(argc, argv);

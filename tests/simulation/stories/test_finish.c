@@ -324,6 +324,26 @@ static void a_way_back_without_a_ledger_needs_a_key(void **state KV_UNUSED)
 	ends(p, 1, "seems to have been wiped");
 }
 
+static void a_cut_route_takes_no_limit(void **state KV_UNUSED)
+{
+	cut_over();
+	run(host_a, "ctl limit app --max-writes 5", 3,
+	    "route app-back instead");
+	run(host_a, "ctl limit app-back --max-writes 5", 0, "");
+	run(host_a, FINISH, 0, "");
+	run(host_a, "ctl limit app --max-writes 5", 3, "is finished");
+}
+
+static void a_cut_route_explains_only_the_past(void **state KV_UNUSED)
+{
+	cut_over();
+	run(host_a, "status app --key /b", 0, "route app-back instead");
+	run(host_a, "status app-back --key /b", 0, "/b: mirrored");
+	run(host_a, FINISH, 0, "");
+	kill_agent(host_a);
+	run(host_a, "status app --key /b -c", 0, "copies nothing");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -351,6 +371,8 @@ int main(int argc, char **argv)
 	    STORY(a_switch_back_that_cannot_be_read_still_wins),
 	    STORY(a_dry_run_finishes_nothing),
 	    STORY(no_route_is_finished_unless_all_can_be),
+	    STORY(a_cut_route_takes_no_limit),
+	    STORY(a_cut_route_explains_only_the_past),
 	};
 
 	story_take_arguments(argc, argv);
