@@ -97,6 +97,9 @@ struct keeper {
 	struct roll_call *roll_call; /* while LOOK reads the old store */
 	const char *sign_of_life;    /* its result */
 	unsigned old_retries;	     /* that this read has left */
+	uint64_t patience_ms;	     /* that the reads have left */
+	uint64_t tick_ms;	     /* when that was last counted */
+	uint64_t stalled_ms; /* our own delays, in the old store's read */
 	struct direction_out decision;
 	struct ends_look ends;
 	struct mark_write write;

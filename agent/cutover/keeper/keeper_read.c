@@ -14,6 +14,9 @@
 #define READ_MS 20000
 /* Before a failover. A balancer may choose another member each time. */
 #define OLD_RETRIES 3
+#define TICK_MS 50
+/* If we were held up for this long, a failed read may be our own fault. */
+#define STALL_MS 1000
 
 /* ---- the stores ---- */
 
@@ -136,9 +139,42 @@ static void cancel_reads(void *ctx)
 {
 	struct keeper *k = ctx;
 
-	k->old_retries = 0;
+	scope_timer_stop(&k->timer);
+	k->patience_ms = 0;
 	mark_read_cancel(&k->side[MARK_SOURCE].read);
 	mark_read_cancel(&k->side[MARK_TARGET].read);
+}
+
+static void tick(void *ctx);
+
+/* Cancels the reads after that time. A failover takes a silent store for dead,
+ * so LOOK counts in ticks, which leaves out the time in which this process
+ * could not have heard an answer. */
+static void set_patience(struct keeper *k, uint64_t ms)
+{
+	k->patience_ms = ms;
+	k->tick_ms = keeper_now(k);
+	if (k->roll_call != NULL && ms > TICK_MS) {
+		scope_timer_start(&k->scope, &k->timer, TICK_MS, tick, k);
+	} else {
+		scope_timer_start(&k->scope, &k->timer, ms, cancel_reads, k);
+	}
+}
+
+static void note_stall(struct keeper *k)
+{
+	uint64_t now = keeper_now(k);
+
+	k->stalled_ms += now - KV_MIN(now, k->tick_ms + TICK_MS);
+	k->tick_ms = now;
+}
+
+static void tick(void *ctx)
+{
+	struct keeper *k = ctx;
+
+	note_stall(k);
+	set_patience(k, k->patience_ms - TICK_MS);
 }
 
 static void read_side(struct keeper *k, enum mark_side side);
@@ -146,12 +182,21 @@ static void read_side(struct keeper *k, enum mark_side side);
 /* True: the old store is read again. */
 static bool retry_old_store(struct keeper *k, const struct mark_read *r)
 {
-	if (r->err.status != KV_NOT_REACHABLE ||
-	    kv_err_has(&r->err, KV_TAG_CLIENT_REFUSED) || k->old_retries == 0 ||
-	    k->scope.canceled) {
+	bool is_unreachable = r->err.status == KV_NOT_REACHABLE;
+	bool is_silent = is_unreachable || r->err.status == KV_TIMED_OUT;
+
+	if (!is_silent || kv_err_has(&r->err, KV_TAG_CLIENT_REFUSED) ||
+	    k->patience_ms == 0 || k->scope.canceled) {
 		return false;
 	}
-	k->old_retries--;
+	note_stall(k);
+	if (k->stalled_ms >= STALL_MS) {
+		k->stalled_ms = 0;
+	} else if (is_unreachable && k->old_retries > 0) {
+		k->old_retries--;
+	} else {
+		return false;
+	}
 	(void)scope_end(&k->side[r->side].reading);
 	read_side(k, r->side);
 	return true;
@@ -171,9 +216,10 @@ static void read_cb(struct mark_read *r)
 		k->sign_of_life = roll_call_end(k->roll_call);
 		k->roll_call = NULL;
 	}
-	if (scope_end(&k->side[r->side].reading) && r->side == k->needed) {
-		scope_timer_start(&k->scope, &k->timer, KEEPER_SILENT_MS,
-				  cancel_reads, k);
+	if (scope_end(&k->side[r->side].reading) && r->side == k->needed &&
+	    k->patience_ms > 0) {
+		note_stall(k);
+		set_patience(k, KEEPER_SILENT_MS);
 	}
 }
 
@@ -211,10 +257,11 @@ void keeper_begin_read(struct keeper *k)
 	} else {
 		k->needed = k->cut->row.back ? MARK_SOURCE : MARK_TARGET;
 	}
-	scope_timer_start(&k->scope, &k->timer, READ_MS, cancel_reads, k);
 	if (keeper_request(k) == PRIMARY_LOOK) {
 		start_roll_call(k);
 	}
+	k->stalled_ms = 0;
+	set_patience(k, READ_MS);
 	read_side(k, MARK_SOURCE);
 	read_side(k, MARK_TARGET);
 }

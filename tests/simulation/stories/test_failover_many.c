@@ -355,6 +355,23 @@ static void all_leaves_a_cutover_alone(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", west);
 }
 
+/* The source can answer only once the agent runs again. */
+static void a_stalled_agent_takes_no_source_for_dead(void **state KV_UNUSED)
+{
+	struct process *p;
+
+	begin_mirror(APP_AND_CFG);
+	for (uint64_t ms = 6 * SECONDS; ms <= 24 * SECONDS; ms *= 2) {
+		stall(east, FAKE_READS, "");
+		p = start(host_a, "failover --all");
+		pass_time(1 * SECONDS);
+		agent_on(host_a)->frozen_until_ms = story_now() + ms;
+		pass_time(ms + 1 * SECONDS);
+		repair(east);
+		ends(p, 1, "0 of 2 routes failed over");
+	}
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -377,6 +394,7 @@ int main(int argc, char **argv)
 	    STORY(routes_of_two_leaders_share_the_waits),
 	    STORY(routes_of_a_dead_leader_share_the_waits),
 	    STORY(routes_without_an_agent_share_the_waits),
+	    STORY(a_stalled_agent_takes_no_source_for_dead),
 	};
 
 	story_take_arguments(argc, argv);
