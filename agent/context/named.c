@@ -151,6 +151,15 @@ bool named_is_released(const struct named *n, struct slice key)
 	return node_of(n, key).is_released;
 }
 
+bool named_is_created_after(const struct named *n, struct slice key,
+			    uint64_t index)
+{
+	const struct store_pair *pair = named_find(n, key);
+	uint64_t czxid = pair != NULL ? pair->version.b : 0;
+
+	return czxid > index || node_of(n, key).created > index;
+}
+
 bool named_stands_in(const struct named *n, struct slice key,
 		     const struct kv_hash *written)
 {

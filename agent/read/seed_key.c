@@ -453,6 +453,16 @@ static bool lacks_value(const struct seed *s, const struct merge_item *mi,
 	       decide_save_need(s->env, in, out, false) != SAVE_NOT;
 }
 
+/* Would a put replace a value that the source may have lost? Only a read by
+ * name shows whether the key was created anew. */
+static bool may_be_recreated(const struct route_env *env,
+			     const struct reconcile_in *in,
+			     const struct reconcile_out *out)
+{
+	return out->verdict == RECONCILE_PUT && in->target.present &&
+	       delete_came_with_loss(env, in->source.index);
+}
+
 /* Does the verdict rest on a listing that lacks a key of the ledger, perhaps
  * only because it may not be read? A delete is confirmed later in any case. */
 static bool may_be_hidden(const struct route_env *env,
@@ -589,7 +599,8 @@ bool seed_item(void *ctx, const struct merge_item *item)
 			apply_verdict(s, item, &in, &out);
 		} else if (lacks_value(s, item, &in, &out)) {
 			add_read_for_value(s, item, &in);
-		} else if (may_be_hidden(s->env, item, &out)) {
+		} else if (may_be_hidden(s->env, item, &out) ||
+			   may_be_recreated(s->env, &in, &out)) {
 			add_read(s, item);
 		} else {
 			apply_verdict(s, item, &in, &out);

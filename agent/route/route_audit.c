@@ -55,14 +55,19 @@ static bool suspects_wipe(const struct route *r)
 	       !has_its_prefix && store_why_hiding(r->env.source) == NULL;
 }
 
-/* May the whole prefix have been deleted, with enough keys for a hold? */
-static bool may_be_emptied(const struct route *r)
+/* May the source have lost enough keys for a hold? A single pass never sees its
+ * deletes, so any change since the last one may have been such a loss. */
+static bool may_have_lost_keys(const struct route *r)
 {
 	uint64_t keys = r->env.lists.keys;
+	bool has_unseen_changes =
+	    !r->p.follow && r->check.source.index > r->env.pos.cp.index;
 
 	/* Unless at least one key is back, no value is replaced. */
-	return r->check.all_newest_differ && keys > 0 &&
-	       delete_would_wait(&r->env, keys - 1);
+	if (keys == 0 || !delete_would_wait(&r->env, keys - 1)) {
+		return false;
+	}
+	return r->check.all_newest_differ || has_unseen_changes;
 }
 
 bool route_needs_audit(const struct route *r, bool reconciles)
@@ -78,7 +83,7 @@ bool route_needs_audit(const struct route *r, bool reconciles)
 		return true;
 	}
 	if (reconciles) {
-		return r->check.is_unproven || may_be_emptied(r);
+		return r->check.is_unproven || may_have_lost_keys(r);
 	}
 	return r->check.is_unproven && (!watch_audits(r) || suspects_wipe(r));
 }

@@ -2,8 +2,8 @@
  * STORE_ACLS_ALL lists it in store_page.nodes, in the order of the keys. So
  * does a read by name. With STORE_ATTRS, a scan with STORE_ACLS_NONE lists the
  * parents with empty data, which may stand in for null (zk_plan.h). A folder's
- * pages list only `is_closed`, and Consul's reads by name only `is_released`.
- * This header is not installed. */
+ * pages list only `is_closed`, and the reads by name of etcd and Consul only
+ * `created` and `is_released`. This header is not installed. */
 #ifndef KV_PAGE_NODES_H
 #define KV_PAGE_NODES_H
 
@@ -18,6 +18,7 @@ struct store_node {
 	/* Its pzxid, if that is its index with another ACL or another `data`;
 	 * otherwise 0. */
 	uint64_t other_index;
+	uint64_t created; /* the index at which the key was created, or 0 */
 	/* It cannot be read, and may have children. Every scan lists these. */
 	bool is_closed;
 	bool

@@ -156,8 +156,8 @@ equal "the source" "$NEWEST" "$(tree_of job)"
 check "the next run" sync_tree job
 
 note "after a partial loss, it undoes no ordinary change"
-write_source numbered part/other 2 first
 write_source numbered part/k 60 real
+write_source numbered part/other 2 first # the newest key survives
 check "first copy" sync_tree part
 write_source numbered part/other 1 second
 lose_keys part 60
@@ -165,7 +165,7 @@ refuse "after the loss" 1 sync_tree part
 said "3 values of the target were saved"
 take_refill_way
 check "the change" key_is "$SOURCE" /part/other1 second
-[ "$KIND" != zk ] || check "a recreated znode" key_is "$SOURCE" /part/k1 real
+check "a recreated key" key_is "$SOURCE" /part/k1 real
 
 note "the way out of a route that was paused"
 cat >run.yaml <<-END

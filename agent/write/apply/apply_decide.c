@@ -79,6 +79,17 @@ static void keep_for_now(const struct apply *a, struct batch_item *it,
 	done_or_wait(a, it, target);
 }
 
+/* Has the source lost the key along with many others, and got it anew? */
+static void note_recreation(const struct apply *a, struct batch_item *it,
+			    const struct store_pair *source)
+{
+	if (source != NULL && delete_came_with_loss(a->env, source->index) &&
+	    named_is_created_after(&a->read[APPLY_SOURCE], it->source_key,
+				   it->row.source_index)) {
+		it->may_be_lost = true;
+	}
+}
+
 static enum save_need save_need_of(const struct route_env *env,
 				   const struct batch_item *it,
 				   const struct reconcile_out *out,
@@ -513,6 +524,7 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	decide_input(env, &read, &in);
 	in.target.released = named_is_released(&a->read[APPLY_TARGET], it->key);
 	in.is_read_by_name = true;
+	note_recreation(a, it, source);
 	in.intents = it->tries.intents;
 	in.n_intents = it->tries.n_intents;
 	in.maybe_done = it->tries.earlier != WRITES_ANSWERED;

@@ -166,13 +166,8 @@ void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
 static bool is_recreated(const struct route_env *env,
 			 const struct reconcile_in *in, bool may_be_lost)
 {
-	uint64_t czxid = in->source.version.b;
-
 	if (in->row == NULL || !row_is_ours(in->row) || in->row->leased) {
 		return false;
-	}
-	if (czxid != 0) {
-		return czxid > in->row->source_index;
 	}
 	return may_be_lost || env->fuse.is_total_loss;
 }

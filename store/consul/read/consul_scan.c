@@ -122,6 +122,14 @@ static void end_page(struct scan *s, bool more)
 
 /* ---- pairs --------------------------------------------------------------- */
 
+static struct store_node node_of(struct slice key, const struct consul_item *it)
+{
+	return (struct store_node){.key = key,
+				   .created = it->created,
+				   .is_released =
+				       it->was_locked && it->session.n == 0};
+}
+
 /* Adds a key that exists, or may exist, to the page; others are left out.
  * False: no memory. */
 static bool add_pair(struct scan *s, const struct consul_item *it)
@@ -154,9 +162,8 @@ static bool add_pair(struct scan *s, const struct consul_item *it)
 	p->own_lease = it->own;
 	p->other_lease =
 	    it->session.n > 0 && !consul_is_own_session(s->c, it->session);
-	if (s->req->n_keys > 0 && it->was_locked && it->session.n == 0 &&
-	    !store_page_add_node(
-		page, (struct store_node){.key = key, .is_released = true})) {
+	if (s->req->n_keys > 0 &&
+	    !store_page_add_node(page, node_of(key, it))) {
 		return false;
 	}
 	s->bytes += key.n + p->value.n;

@@ -25,6 +25,7 @@
 
 #include "store/base/log.h"
 #include "store/etcd/read/etcd_span.h"
+#include "store/internal/page_nodes.h"
 
 #define FIRST_LIMIT 256
 #define DEFAULT_BYTES ((size_t)4 * 1024 * 1024)
@@ -151,6 +152,16 @@ static void flag_too_large(struct store_pair *pair)
 		      LOG_B("key", pair->key), LOG_U("most", ETCD_MAX_VALUE));
 }
 
+/* False: memory is out. */
+static bool add_node(struct store_page *page, struct slice key,
+		     const Etcdserverpb__KeyValue *kv)
+{
+	struct store_node node = {.key = key,
+				  .created = (uint64_t)kv->create_revision};
+
+	return store_page_add_node(page, node);
+}
+
 /* Adds the pairs of an answer to the page. Their bytes are in its arena
  * already. */
 static bool take_kvs(struct scan *s, const Etcdserverpb__RangeResponse *m)
@@ -188,6 +199,9 @@ static bool take_kvs(struct scan *s, const Etcdserverpb__RangeResponse *m)
 		if (store_tells_leases(s->e->st)) {
 			pair->leased = kv->lease != 0;
 			pair->own_lease = pair->leased && !pair->other_lease;
+		}
+		if (s->req->n_keys > 0 && !add_node(page, pair->key, kv)) {
+			return false;
 		}
 		page->n++;
 		bytes += kv->key.len + kv->value.len;
