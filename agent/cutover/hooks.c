@@ -13,7 +13,9 @@ static void ordered(struct route_command *c)
 
 static void starting(struct agent_route *r)
 {
-	if (r->agent->p.follow && r->old_store == NULL &&
+	bool checks_old_store = r->agent->p.follow || r->conf.is_file_pass;
+
+	if (checks_old_store && r->old_store == NULL &&
 	    agent_is_way_back(r->agent, r->conf.name)) {
 		old_store_open(r);
 	}

@@ -222,6 +222,32 @@ static int refuse_other_stores(struct route_load *l,
 	return KV_BAD_ARGUMENT;
 }
 
+/* A relative path changes with a CI job's workspace, without any edit. With a
+ * new ledger, the job would miss deletes, and `max_delete` would not know the
+ * keys. */
+static int check_workspace(const struct route *r, struct route_load *l,
+			   const struct state_summary *saved)
+{
+	bool is_source = l->sameness[MARK_SOURCE] == SAMENESS_NEW;
+	const struct store *store = is_source ? r->env.source : r->env.target;
+	char *path;
+
+	if (saved->keys == 0 ||
+	    !fingerprint_is_known_by_path(store_uri(store)) ||
+	    !fingerprint_same_trees(slice_str(saved->stores),
+				    slice_str(l->stores))) {
+		return KV_OK;
+	}
+	path = fingerprint_saved_path(saved->stores, other_side(l));
+	(void)kv_fail(
+	    &l->err, KV_BAD_ARGUMENT,
+	    "the state file belongs to a different %s, %s; use that path, "
+	    "or rename the route to begin without its records",
+	    other_side(l), path);
+	kv_free(path);
+	return KV_BAD_ARGUMENT;
+}
+
 /* Finds the row of the route in the state, or makes it. */
 static int load_route_row(struct route *r, struct route_load *l)
 {
@@ -254,6 +280,10 @@ static int load_route_row(struct route *r, struct route_load *l)
 	is_other = has_ledger && !is_of_these_stores(l, saved);
 	if (is_other && r->p.keep_others) {
 		return refuse_other_stores(l, saved);
+	}
+	if (is_other && r->p.conf->is_file_pass &&
+	    check_workspace(r, l, saved) != KV_OK) {
+		return l->err.status;
 	}
 	if (is_other) {
 		note_other_source(l);

@@ -185,16 +185,22 @@ static bool versions_are_enough(const struct route *r)
 }
 
 /* Is a changed setting the only cause of the reconcile? Then nobody has asked
- * to overwrite what applications wrote at the target. */
+ * to overwrite what applications wrote at the target. Nor has a scheduled job
+ * that runs a reverse route: an overlooked client may still use the old store.
+ */
 static bool is_settings_pass(const struct route *r)
 {
 	const struct route_env *env = &r->env;
-	bool changed = !env->pos.cp.complete && env->pos.cp.is_settings_pass;
+	bool stands_in_for_watch =
+	    r->p.conf->is_file_pass && r->p.conf->way_back;
+	bool may_spare = env->pos.cp.complete ? stands_in_for_watch
+					      : env->pos.cp.is_settings_pass;
 	bool has_no_reason = r->restart.reconciles && r->restart.why == NULL;
-	bool asked = !r->p.follow || r->p.repair ||
-		     r->u.orders.reconcile_ms != 0 || has_no_reason;
+	bool is_sync = !r->p.follow && !stands_in_for_watch;
+	bool asked = is_sync || r->p.repair || r->u.orders.reconcile_ms != 0 ||
+		     has_no_reason;
 
-	return changed && !asked && !env_doubts_source(env) &&
+	return may_spare && !asked && !env_doubts_source(env) &&
 	       !env_has_new_target(env) &&
 	       !(r->check.target_history == HISTORY_DOUBTED &&
 		 r->check.target_lacks);

@@ -194,7 +194,10 @@ static void explain(const struct fuse_in *in, enum state_hold_cause cause,
 		    "the source is empty, and %" PRIu64
 		    " %s mirrored from it%s",
 		    in->ledger, plural(in->ledger, "key was", "keys were"),
-		    foreign_text(in, ", and --delete all would remove ",
+		    foreign_text(in,
+				 in->is_from_file
+				     ? ", and `delete: all` would remove "
+				     : ", and --delete all would remove ",
 				 foreign));
 	} else if (cause == STATE_HOLD_REVIVED) {
 		(void)snprintf(what, sizeof what,

@@ -10,7 +10,7 @@ set(BASIC_TESTS
   "pairs/(zk-to-etcd|etcd-to-consul|consul-to-sqlite|sqlite-to-zk)/mirror"
   "pairs/(dir-to-etcd|etcd-to-dir)/mirror"
   "pairs/etcd-to-etcd/crash"
-  "integration/test_(migration|readme)")
+  "integration/test_(migration|readme|cli_sync_file)")
 set(BASIC_EXCEPT
   "gates/(tidy|scripts)"
   "unit/test_(state_crash|state_damage|sqlite_history)"

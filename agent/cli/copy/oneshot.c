@@ -38,6 +38,9 @@ static void keep_status(struct oneshot *o, const struct route_status *st)
 	o->last = *st;
 	o->last.held = NULL;
 	o->last.forecast = NULL;
+	o->has_doubtful_store = st->source_primary != NULL ||
+				st->stray_servers[AGENT_SOURCE] != NULL ||
+				st->stray_servers[AGENT_TARGET] != NULL;
 	if (st->held != NULL) {
 		(void)snprintf(o->held, sizeof(o->held), "%s", st->held);
 		o->last.held = o->held;

@@ -19,6 +19,8 @@ struct oneshot {
 	bool stuck;	     /* it ended after timeout_ms without progress */
 	struct route_status last;   /* the newest status of the route */
 	char held[KV_ERR_TEXT_MAX]; /* the text of last.held */
+	/* Its source has handed over, or a store has stray servers. */
+	bool has_doubtful_store;
 	bool worked; /* it has written a key or reached FOLLOWING */
 	/* Since when the route is in BACKOFF without progress, and how many
 	 * keys it had handled by then. */

@@ -6,6 +6,7 @@
 #include "agent/cli/copy/restore_report.h"
 #include "agent/cli/status/status_int.h"
 #include "agent/cli/summary.h"
+#include "agent/cutover/cutover_keys.h"
 #include "agent/report/report.h"
 #include "agent/route/health.h"
 #include "conf/suggest.h"
@@ -315,15 +316,34 @@ static int report_held(const struct sync_pass *s)
 	return code;
 }
 
-/* Has the route of a file copied from a store that may have outdated data?
- * `run` shows that in its status, but nobody watches that of a job. */
-static bool has_doubtful_store(const struct sync_pass *s)
+/* Fails if a store needs a person although the pass has succeeded. `run` shows
+ * that in its status, but nobody watches that of a job. */
+static int check_stores(const struct sync_pass *s, struct kv_err *err)
 {
-	const struct route_status *st = &s->shot.last;
-	bool has_strays = st->stray_servers[AGENT_SOURCE] != NULL ||
-			  st->stray_servers[AGENT_TARGET] != NULL;
+	const struct cutover_keys *changed = &s->old_store.changed;
+	char keys[64], key[SLICE_PRINT_MAX];
 
-	return s->file != NULL && (st->source_primary != NULL || has_strays);
+	if (changed->listed > 0) {
+		return kv_fail(
+		    err, KV_REFUSED,
+		    "other clients have changed %s at the old store, such as "
+		    "%s; "
+		    "move those clients to the primary, and make both stores "
+		    "agree on these keys",
+		    summary_count(keys, sizeof keys, changed->n, "key", "keys"),
+		    slice_print(changed->key[0], key, sizeof key));
+	}
+	if (s->old_store.unchecked[0] != '\0') {
+		return kv_fail(err, KV_REFUSED,
+			       "the old store was not checked for other "
+			       "clients' changes: %s",
+			       s->old_store.unchecked);
+	}
+	if (s->shot.has_doubtful_store) {
+		return kv_fail(err, KV_REFUSED, "%s",
+			       s->shot.last.health.reason);
+	}
+	return KV_OK;
 }
 
 /* The route has ended without an error. Were all keys copied? */
@@ -381,9 +401,9 @@ static int report_outcome(struct sync_pass *s)
 	if (s->shot.done) {
 		int code = report_done(s);
 
-		if (code == CLI_OK && has_doubtful_store(s)) {
-			(void)kv_fail(&s->err, KV_REFUSED, "%s: %s", s->label,
-				      s->shot.last.health.reason);
+		if (s->file != NULL && s->shot.last.held == NULL &&
+		    check_stores(s, &s->err) != KV_OK) {
+			(void)kv_wrap(&s->err, "%s", s->label);
 			return cli_complain(CLI_DIFFERENT, "%s", s->err.text);
 		}
 		return code;
@@ -438,6 +458,7 @@ void sync_pass_free(struct sync_pass *s)
 {
 	oneshot_free(&s->shot);
 	plan_out_free(&s->plan);
+	cutover_clear_keys(&s->old_store.changed);
 	kv_free(s->label);
 	*s = (struct sync_pass){0};
 }

@@ -8,6 +8,7 @@
 #include "agent/cli/announce.h"
 #include "agent/cli/copy/oneshot.h"
 #include "agent/cli/copy/plan_out.h"
+#include "agent/cutover/cutover.h"
 
 /* Zero it and set the members marked [in], which are borrowed. */
 struct sync_pass {
@@ -21,6 +22,7 @@ struct sync_pass {
 	 * start. */
 	struct kv_err err;
 	bool is_left_out; /* that is no failure: the route must not write */
+	struct old_store_status old_store; /* of a reverse route */
 	struct announce announce;
 	struct oneshot shot;
 

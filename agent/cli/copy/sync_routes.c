@@ -5,6 +5,7 @@
  * file.
  *
  *   step --> start_route --> changed_cb --> gone_cb --> step --> end_pass
+ *                                `--> looked_cb --^  (a reverse route)
  */
 #include "agent/cli/copy/sync_routes.h"
 
@@ -16,6 +17,7 @@
 #include "agent/cutover/cutover.h"
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/keeper/keeper.h"
+#include "agent/cutover/old_store.h"
 #include "agent/process/check.h"
 #include "agent/process/host.h"
 #include "agent/report/no_route.h"
@@ -34,6 +36,7 @@ struct job {
 	struct sched_timer step;
 	size_t at;	       /* the route whose turn it is */
 	struct sync_pass pass; /* of that route; all zero before it begins */
+	struct old_store_look look;
 	bool is_stopping;
 	int worst;
 };
@@ -129,6 +132,41 @@ static void gone_cb(void *ctx)
 	}
 }
 
+static void close_route(struct job *j)
+{
+	if (!j->is_stopping) {
+		agent_remove(agent_find(j->host.agent, j->pass.route), gone_cb,
+			     j);
+	}
+}
+
+static void looked_cb(struct old_store_look *look)
+{
+	close_route(kv_container_of(look, struct job, look));
+}
+
+/* After the pass of a reverse route, looks for other clients' changes at the
+ * old store, as `run` does all the time. True: looked_cb follows. */
+static bool look_at_old_store(struct job *j)
+{
+	const struct conf_route *route = &j->conf->routes[j->at];
+	const struct conf_route *forward;
+	struct kv_err err;
+
+	if (!route->way_back || j->pass.is_left_out ||
+	    oneshot_failed(&j->pass.shot, &err)) {
+		return false;
+	}
+	if (agent_state_number(agent_find(j->host.agent, route->name)) == 0) {
+		return false; /* a dry run without a ledger */
+	}
+	forward = conf_find_reversed(j->conf, route->name);
+	j->look = (struct old_store_look){.result = &j->pass.old_store,
+					  .done = looked_cb};
+	return old_store_look(agent_find(j->host.agent, forward->name),
+			      &j->look);
+}
+
 static void changed_cb(struct agent_route *r, void *ctx)
 {
 	struct job *j = ctx;
@@ -146,7 +184,9 @@ static void changed_cb(struct agent_route *r, void *ctx)
 	if (pass->is_left_out) { /* a paused route has not read the marks */
 		note_switch(j, pass->route);
 	}
-	agent_remove(r, gone_cb, j);
+	if (!look_at_old_store(j)) {
+		close_route(j);
+	}
 }
 
 static void plan_cb(struct agent_route *r, const struct route_plan *p,

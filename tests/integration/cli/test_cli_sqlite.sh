@@ -348,7 +348,7 @@ run_expecting "status --key, unknown" 0 status $A $B --key /none
 out_has "status --key, unknown" "not known"
 
 # --repair without a state deletes nothing, and leaves no state
-run_expecting "repair without a state" 0 diff $A $B --repair --delete all --state none.db
+run_expecting "repair without a state" 1 diff $A $B --repair --delete all --state none.db
 run_expecting "extra is still there" 0 store exists $B /extra
 [ ! -e none.db ] || fail "repair made a state"
 

@@ -142,6 +142,9 @@ said "route 'west': it is a pair with route 'east'"
 for argument in there east unknown --follow --stateless --delete=all; do
 	job_ends 2 "$argument"
 done
+job_ends 2 sqlite:a.db sqlite:b.db
+expect_error "no arguments" 2 "arguments are missing" sync
+expect_error "no target" 2 "arguments are missing" sync sqlite:a.db
 equal "files" "a.db" "$(echo *.db)"
 job_ends 0 app
 job_ends 2 app-back
@@ -193,3 +196,31 @@ echo value | tee one/key >two/key
 check "sync" "$KVMIRROR" sync dir:one sqlite:b.db --state job.db
 expect_error "another folder" 2 "source, dir:$PWD/one;" sync dir:two sqlite:b.db --state job.db
 expect_error "another target" 2 "target, sqlite:$PWD/b.db;" sync dir:one sqlite:c.db --state job.db
+write_job 'name: app, source: "dir:one", target: "sqlite:c.db", delete: all'
+job_ends 0
+mkdir empty
+write_job 'name: app, source: "dir:empty", target: "sqlite:c.db", delete: all'
+for option in --dry-run --quiet; do
+	job_ends 2 "$option"
+	said "source, $PWD/one;"
+done
+copy_has_keys c.db /key
+
+begin_job "a reverse route that shares its target" "$APP"
+start_here
+check "wait" kv_here wait app
+check "cutover" kv_here cutover app --quiet 200ms
+stop_agent
+write_job "$APP" 'name: feed, source: "sqlite:../three.db", target: "sqlite:a.db"'
+job_ends 1 feed
+said "feed: left out: since a cutover, it shares its target"
+
+note "a finished cutover"
+write_job "$APP"
+start_here
+check "wait" kv_here wait app-back
+check "finish" kv_here cutover app --finish
+stop_agent
+job_ends 1
+said "the cutover is finished"
+not_said app-back

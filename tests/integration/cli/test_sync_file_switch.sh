@@ -56,6 +56,7 @@ note "a failover elsewhere"
 switch_elsewhere failover app --force
 put_key "$OLD" /key 3
 pass_ends 1 app --dry-run
+check "a dry run records nothing" is_phase app STOPPED
 pass_ends 1 app
 said "app: left out: "
 check "the state file has the switch" is_phase app CUT
@@ -63,6 +64,15 @@ pass_ends 1
 said "has failed over"
 said "copy: the source has handed over"
 both_stores_have 3 2
+
+note "the old store may return under another name"
+etcd_start rebuilt
+put_key "$(etcd_uri rebuilt /app)" /key outdated
+OLD=$(etcd_uri rebuilt /app) write_job_routes
+pass_ends 1 app --state renamed.db
+said "the source may be that old store under another name"
+both_stores_have 3 2
+write_job_routes
 
 note "it is forgotten elsewhere"
 switch_elsewhere cutover app --forget
@@ -87,6 +97,20 @@ put_key "$NEW" /key 5
 pass_ends 0 app-back
 both_stores_have 5 5
 
+note "it reports a client's change at the old store, and does not undo it"
+put_key "$OLD" /key overlooked
+put_key "$NEW" /other 1
+for option in --dry-run --quiet --quiet; do
+	pass_ends 1 app-back "$option"
+	said "other clients have changed 1 key at the old store, such as /key"
+done
+both_stores_have overlooked 5
+check "other keys are copied" etcd_has /app/other 1
+put_key "$OLD" /key 5
+check "delete" consul_call c DELETE /v1/kv/app/other
+pass_ends 0 app-back
+check "deletes are copied" etcd_has /app/other ""
+
 note "after a failover back, neither direction runs before the rejoin"
 switch_elsewhere failover app --back --force
 put_key "$NEW" /key 6
@@ -99,7 +123,7 @@ pass_ends 0
 both_stores_have 7 7
 
 note "a source that was rebuilt on another server"
-etcd_start rebuilt
+check "empty it" ectl rebuilt del /app/key
 OLD=$(etcd_uri rebuilt /app)
 write_job_routes
 pass_ends 1 app
