@@ -19,6 +19,29 @@ static int check_globs(char *const *globs, size_t n, const char *which,
 	return KV_OK;
 }
 
+/* Up to 0.7, a file's top-level name /a gave the key //a. An exclude that was
+ * written for such a key would let it through, and it may be a secret. */
+static int check_excludes_of_file(const struct conf_route *conf,
+				  const struct uri *source, struct kv_err *err)
+{
+	if (!fingerprint_is_known_by_path(source) ||
+	    fingerprint_is_folder(source)) {
+		return KV_OK;
+	}
+	for (size_t i = 0; i < conf->n_exclude; i++) {
+		const char *glob = conf->exclude[i];
+
+		if (strncmp(glob, "//", 2) == 0) {
+			return kv_fail(err, KV_BAD_ARGUMENT,
+				       "exclude '%.120s': a file's name /a "
+				       "gives the key /a; write '%.120s', or "
+				       "'/\\%.120s' if the key has two slashes",
+				       glob, glob + 1, glob + 1);
+		}
+	}
+	return KV_OK;
+}
+
 /* Writes the pattern that matches exactly these bytes. */
 static const char *print_literal(struct slice bytes, char *buf, size_t cap)
 {
@@ -130,6 +153,9 @@ int route_check(const struct conf_route *conf, const struct store *source,
 	if (rv == KV_OK) {
 		rv = check_globs(conf->exclude, conf->n_exclude, "exclude",
 				 glob_check_exclude, err);
+	}
+	if (rv == KV_OK) {
+		rv = check_excludes_of_file(conf, store_uri(source), err);
 	}
 	if (rv != KV_OK) {
 		return rv;

@@ -116,6 +116,9 @@ done
 equal "a prefix" /db/host "$(keys_of_document 'file:full.json?prefix=/shop')"
 equal "a folder" "/a///b /a//e /a//shop/db/host /a/c//d" "$(keys_of_document 'dir:full?expand=yaml')"
 check "an export keeps its names" kvmirror diff file:full.json file:<(kvmirror store tree file:full.json --json)
+refuse "an exclude for two slashes" 2 kvmirror sync file:full.json sqlite:full.db --exclude '//shop/**'
+check "both corrections" kvmirror sync file:full.json sqlite:full.db --exclude '/shop/**' --exclude '/\/b'
+equal "the remaining keys" "//e /c//d" "$(keys_of_document sqlite:full.db)"
 for twin in 'a/b: 2' 'a: {b: 2}'; do
 	printf '/a/b: 1\n%s\n' "$twin" >twins.yml
 	refuse "$twin" 1 kvmirror sync file:twins.yml "$E/twins"
