@@ -76,7 +76,7 @@ static uint64_t applied_of(const struct state_summary *r)
 }
 
 /* A running agent saves the lag again before it has grown much. Without one it
- * grows with the time. A single pass saves 0. */
+ * grows with the time. A finished single pass saves 0. */
 static uint64_t lag_of(const struct report_file *f,
 		       const struct state_summary *r)
 {

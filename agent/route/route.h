@@ -148,9 +148,8 @@ struct route_status {
 	uint64_t scanned; /* keys that the reconcile has compared */
 	uint64_t written; /* keys written since start */
 	uint64_t written_bytes;
-	/* The target equals the source of so long ago, or of later. Without
-	 * `follow`: the age of the oldest change that is not applied, 0: there
-	 * is none. See upkeep/lag.h. */
+	/* The target equals the source of so long ago, or of later. After a
+	 * single pass, it is 0. See upkeep/lag.h. */
 	uint64_t lag_ms;
 	enum wait_reason held_for;
 	const char *held; /* that reason in words, or NULL */

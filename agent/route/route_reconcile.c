@@ -388,6 +388,7 @@ static void finish_done(void *ctx)
 		position_saved(&r->env, r->scan.cp.index);
 		env_take_counts(&r->env, &r->load.counts);
 		r->u.orders = r->load.orders;
+		lag_reconciled(&r->lag);
 		verifier_forget(&r->verify);
 		copy_end(&r->copy);
 		route_settle_lost_ledger(r);

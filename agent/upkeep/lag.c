@@ -143,6 +143,12 @@ void lag_loaded(struct lag *l, const struct state_live *before)
 	l->loaded = true;
 }
 
+void lag_reconciled(struct lag *l)
+{
+	l->has_ended =
+	    !l->u->env->follows && incidents_refused(l->incidents) == 0;
+}
+
 uint64_t lag_ms(const struct lag *l)
 {
 	uint64_t oldest = follow_oldest_ms(l->u->stream);
@@ -150,7 +156,7 @@ uint64_t lag_ms(const struct lag *l)
 	uint64_t fresh = l->fresh_ms;
 	size_t n;
 
-	if (!l->u->env->follows || !l->started) {
+	if (l->has_ended || !l->started) {
 		return oldest == 0 ? 0 : now - oldest;
 	}
 	n = count_reached(l);

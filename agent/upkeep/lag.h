@@ -36,6 +36,7 @@ struct lag {
 	uint64_t proven_ms;    /* the same, by an answer in this run; or 0 */
 	bool started;	       /* fresh_ms is set */
 	bool loaded;	       /* the state was asked when that was */
+	bool has_ended; /* a single pass has made the target up to date */
 	struct lag_moment moments[LAG_MOMENTS]; /* later ones, oldest first */
 	size_t n;
 	/* See lag_has_as_of. */
@@ -53,6 +54,9 @@ void lag_asked(struct lag *l, uint64_t index, uint64_t asked_ms);
 void lag_update(struct lag *l);
 /* Call this before the watch is closed and its batches are given up. */
 void lag_stop(struct lag *l);
+/* A reconcile is saved. Until then, the lag of a single pass goes on from the
+ * last one, so that a failed pass does not make the target look fresh. */
+void lag_reconciled(struct lag *l);
 uint64_t lag_ms(const struct lag *l);
 /* See route_has_as_of. */
 bool lag_has_as_of(struct lag *l, uint64_t when_ms);
