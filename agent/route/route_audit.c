@@ -9,6 +9,7 @@
  *   a change that the watch missed     the source is doubted
  *   an old key that the ledger lacks   likewise: a restore may have revived it
  *   no copied key is left as it was    see looks_wiped()
+ *   all keys have changed at once      see may_be_snapshot()
  *   none of these                      the route continues
  *
  * Before a reconcile, it also shows whether too many keys are missing. The scan
@@ -20,6 +21,7 @@
 #include "agent/context/topic.h"
 #include "agent/route/route_int.h"
 #include "agent/write/history.h"
+#include "agent/write/snapshot_day.h"
 #include "store/base/log.h"
 #include "store/internal/unreadable.h"
 
@@ -131,6 +133,21 @@ static bool looks_wiped(const struct route *r)
 	       !has_turned_over;
 }
 
+/* A single pass does not know whether Consul was refilled lately
+ * (snapshot_day.h), so it saves the values of a tree that was rewritten as a
+ * whole. */
+static bool may_be_snapshot(const struct route *r)
+{
+	const struct route_audit *a = &r->scan.audit;
+
+	if (r->p.follow || env_doubts_source(&r->env) ||
+	    !snapshot_can_arrive_unseen(r->env.source)) {
+		return false;
+	}
+	return a->others == 0 && a->rewritten > a->missing &&
+	       a->rewritten + a->missing >= WIPED_KEYS_MIN;
+}
+
 static bool note_key(void *ctx, const struct merge_item *item)
 {
 	struct route *r = ctx;
@@ -201,6 +218,10 @@ static void merge_closed(void *ctx)
 		   !r->restart.reconciles) {
 		history_note(&r->env, HISTORY_DOUBTED, HISTORY_SAME);
 		route_restart(r, "the source has keys that it never reported");
+	} else if (may_be_snapshot(r) &&
+		   !delete_would_wait(&r->env, a->missing)) {
+		history_note(&r->env, HISTORY_DOUBTED, HISTORY_SAME);
+		route_restart(r, "all keys have changed at once");
 	} else {
 		note_loss(r);
 		route_work_done(r, STAGE_AUDIT);

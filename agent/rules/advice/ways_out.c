@@ -104,6 +104,7 @@ static const struct way copy_back = {
 	.needs = FACT_CAN_REFILL,
 	.unless = FACT_FOLLOWS,
 	.steps = {STOP_APPLICATIONS,
+		  {"If you will restore a snapshot, do that first.", 0},
 		  {"New znodes get the ACL of their parent. Create protected parents first, "
 		   "or everybody can read them.", FACT_INHERITS_ACLS},
 		  {"kvmirror sync {copy_back} --dry-run", 0},

@@ -8,7 +8,7 @@
 #include "state/state.h"
 
 #define WAYS_MAX 7
-#define WAY_STEPS_MAX 13
+#define WAY_STEPS_MAX 14
 
 /* What a way or one of its steps can depend on. */
 enum advice_fact {
