@@ -115,6 +115,7 @@ static enum state_hold_cause ask_fuse(const struct route_env *env,
 				      const struct state_hold *hold,
 				      char *reason, size_t cap)
 {
+	struct state_checkpoint cp = env->pos.cp;
 	struct fuse_in in = {.rule = env->conf->max_delete,
 			     .deletes = load->ours,
 			     .foreign = load->foreign,
@@ -124,6 +125,8 @@ static enum state_hold_cause ask_fuse(const struct route_env *env,
 			     .follows = env->follows,
 			     .is_from_file = conf_is_from_file(env->conf),
 			     .recent = recent + env->fuse.pending,
+			     .recent_all =
+				 fuse_recent(&cp, sched_wall(env->sched)),
 			     .hold = *hold};
 
 	return fuse_judge(&in, reason, cap);
@@ -208,6 +211,15 @@ enum delete_why delete_judge_audit(struct route_env *env, uint64_t missing)
 	return may_delete_list(env, missing) ? DELETE_ABSENT : DELETE_DOUBTED;
 }
 
+/* A scheduled job is released by raising `max_delete` for one pass. As after
+ * `ctl release`, those deletes must not hold the next ones. */
+static bool is_release_of_job(const struct route_env *env,
+			      const struct delete_load *load)
+{
+	return env->conf->is_file_pass && load->ours + load->foreign > 0 &&
+	       env->pos.cp.hold.cause != STATE_HOLD_NONE;
+}
+
 bool delete_judge_scan(struct route_env *env, const struct delete_load *load,
 		       char *reason, size_t cap)
 {
@@ -216,6 +228,8 @@ bool delete_judge_scan(struct route_env *env, const struct delete_load *load,
 	if (!env->fuse.tripped && !env->fuse.is_released) {
 		env->fuse.tripped =
 		    delete_must_wait(env, load, reason, cap) != STATE_HOLD_NONE;
+		env->fuse.is_released =
+		    !env->fuse.tripped && is_release_of_job(env, load);
 	}
 	return env->fuse.tripped;
 }

@@ -200,7 +200,7 @@ struct env_fuse {
 	/* The list of the source that is being worked on lacks too many keys:
 	 * their deletes wait for a person. */
 	bool tripped;
-	/* The release of a doubt has allowed the deletes of this reconcile. */
+	/* A person has allowed the deletes of this reconcile. */
 	bool is_released;
 	/* A list of the source lacked too many keys, and had changes up to this
 	 * index. 0: there was none. See delete_came_with_loss(). */

@@ -189,8 +189,13 @@ struct agent_route *agent_way_back(const struct agent_route *r);
 /* Is it the way back of a route that was cut over? */
 bool agent_is_way_back(struct agent *a, const char *name);
 
-/* Does a primary mark, a notice or `cut: yes` keep the route from writing? */
+/* Does a switch, or `cut: yes`, keep the route from writing? */
 bool agent_is_barred_by_switch(const struct agent_route *r);
+/* Has a ROUTE-back recognized its stores at their new addresses? Its keeper
+ * needs to know (marks.proof), also in an idle agent, where the route cannot
+ * find out. */
+enum sameness agent_proof(const struct agent_route *back);
+void agent_set_proof(struct agent_route *back, enum sameness proof);
 
 /* How long ago the route was added. */
 uint64_t agent_age_ms(const struct agent_route *r);

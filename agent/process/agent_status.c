@@ -32,7 +32,18 @@ struct agent_route *agent_find(struct agent *a, const char *name)
 
 bool agent_is_barred_by_switch(const struct agent_route *r)
 {
-	return r->refused || r->at.marks.cut;
+	return r->refused || r->at.marks.cut ||
+	       r->at.marks.proof == SAMENESS_NEW;
+}
+
+enum sameness agent_proof(const struct agent_route *back)
+{
+	return back->at.marks.proof;
+}
+
+void agent_set_proof(struct agent_route *back, enum sameness proof)
+{
+	back->at.marks.proof = proof;
 }
 
 uint64_t agent_age_ms(const struct agent_route *r)

@@ -339,7 +339,7 @@ json_t *advice_for_pass(const struct agent_route *r, enum wait_reason reason)
 	struct route_status st;
 	json_t *route, *advice;
 
-	if (!wait_is_loss(reason)) {
+	if (!wait_is_loss(reason) && reason != WAIT_MAYBE_OLD_STORE) {
 		return NULL; /* the other ways need an agent */
 	}
 	agent_status(r, &st);

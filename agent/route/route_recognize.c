@@ -306,8 +306,9 @@ void route_prove_cut_row(struct route *r, struct kv_err *err)
 	    route_has_run(&r->env.pos.cp) ? SAMENESS_SAME : SAMENESS_NEW;
 	marks->found_news(marks);
 	if (marks->proof == SAMENESS_NEW) {
+		/* Its keeper is about to remove a route that follows. */
 		(void)kv_fail(
-		    err, KV_NOT_REACHABLE,
+		    err, r->p.follow ? KV_NOT_REACHABLE : KV_BAD_ARGUMENT,
 		    "one of the stores was replaced after the cutover");
 	}
 }

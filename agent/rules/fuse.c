@@ -150,10 +150,15 @@ static bool outlasts_fuse(const struct fuse_in *in)
 /* A value of `max_delete` that lets these deletes pass. */
 static const char *enough_text(const struct fuse_in *in, char text[24])
 {
-	uint64_t all = in->deletes + in->foreign + in->recent;
+	uint64_t all =
+	    in->deletes + in->foreign + KV_MAX(in->recent, in->recent_all);
 
 	if (in->source_empty) {
 		return "100%";
+	}
+	/* A busy source deletes more keys until the next scheduled pass. */
+	if (in->is_from_file) {
+		all *= 2;
 	}
 	(void)snprintf(text, 24, "%" PRIu64, KV_MAX(all, in->hold.needs_count));
 	return text;

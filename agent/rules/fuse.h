@@ -28,11 +28,12 @@
 
 struct fuse_in {
 	struct conf_max_delete rule;
-	uint64_t deletes; /* mirrored keys that are missing now */
-	uint64_t foreign; /* foreign keys that `delete: all` would delete */
-	uint64_t recent;  /* deletes of this kind in the last hour */
-	uint64_t ledger;  /* mirrored keys before these deletes */
-	uint64_t yielded; /* of them, those that the target has won */
+	uint64_t deletes;    /* mirrored keys that are missing now */
+	uint64_t foreign;    /* foreign keys that `delete: all` would delete */
+	uint64_t recent;     /* deletes of this kind in the last hour */
+	uint64_t recent_all; /* also those that new keys offset; or 0 */
+	uint64_t ledger;     /* mirrored keys before these deletes */
+	uint64_t yielded;    /* of them, those that the target has won */
 	bool source_empty;
 	bool follows;	   /* kvmirror ctl reaches the route while it runs */
 	bool is_from_file; /* `run` could start it, and it takes no options */

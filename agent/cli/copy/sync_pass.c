@@ -10,6 +10,7 @@
 #include "agent/report/report.h"
 #include "agent/route/health.h"
 #include "conf/suggest.h"
+#include "state/saved_files.h"
 #include "store/base/text/shell_word.h"
 #include "store/base/text/time_text.h"
 
@@ -435,6 +436,25 @@ static void add_route_json(struct sync_pass *s, int code)
 		      s->err.status != KV_OK ? s->err.text : NULL);
 }
 
+/* Cron mails any output, and every ordinary delete gets a routine save. */
+static bool is_routine_of_quiet_job(const struct sync_pass *s, int code)
+{
+	bool is_routine = true;
+	json_t *replaced, *files;
+
+	if (s->file == NULL || !s->args->quiet || code != CLI_OK) {
+		return false;
+	}
+	replaced = oneshot_replaced(&s->shot);
+	files = json_object_get(replaced, "bring_back");
+	for (size_t i = 0; i < json_array_size(files); i++) {
+		is_routine &= saved_file_is_routine(
+		    json_number_of(json_array_get(files, i), "file_ms"));
+	}
+	json_decref(replaced);
+	return is_routine;
+}
+
 int sync_pass_report(struct sync_pass *s)
 {
 	int code = report_outcome(s);
@@ -448,7 +468,7 @@ int sync_pass_report(struct sync_pass *s)
 		s->result = NULL;
 	}
 	out_flush(s->out);
-	if (has_run) {
+	if (has_run && !is_routine_of_quiet_job(s, code)) {
 		oneshot_report_replaced(&s->shot, s->label);
 	}
 	return code;

@@ -20,7 +20,6 @@
 #include "agent/cutover/old_store.h"
 #include "agent/process/check.h"
 #include "agent/process/host.h"
-#include "agent/report/no_route.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
 
@@ -51,10 +50,13 @@ static void note_code(struct job *j, int code)
 	j->worst = KV_MAX(j->worst, code);
 }
 
-static void note_switch(struct job *j, const char *route)
+static void note_switch(struct job *j, const char *route, enum sameness proof)
 {
 	if (!j->args->dry_run) {
-		(void)key_table_add(&j->switches.routes, slice_str(route));
+		enum sameness *noted =
+		    key_table_add(&j->switches.routes, slice_str(route));
+
+		*noted = proof;
 	}
 }
 
@@ -181,8 +183,9 @@ static void changed_cb(struct agent_route *r, void *ctx)
 	} else {
 		pass->is_left_out = agent_is_barred_by_switch(r);
 	}
-	if (pass->is_left_out) { /* a paused route has not read the marks */
-		note_switch(j, pass->route);
+	/* A paused route has not read the marks. */
+	if (pass->is_left_out || agent_proof(r) != SAMENESS_UNCHANGED) {
+		note_switch(j, pass->route, agent_proof(r));
 	}
 	if (!look_at_old_store(j)) {
 		close_route(j);
@@ -282,9 +285,12 @@ static int open_agent(struct job *j, struct kv_err *err)
 	if (agent_add_ways_back(j->host.agent, j->conf, err) != KV_OK) {
 		return kv_wrap(err, "%s", j->args->conf);
 	}
-	/* ROUTE-back exists only after a switch. */
 	if (j->only != NULL && conf_find_route(j->conf, j->only) == NULL) {
-		return no_route_in_conf(j->conf, j->only, err);
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "sync: the state file knows of no switch that starts route "
+		    "%s; run the command once without a route",
+		    j->only);
 	}
 	for (size_t i = 0; i < j->conf->n_routes; i++) {
 		add_route(j, i);
@@ -332,7 +338,7 @@ static void find_switches(struct job *j, const struct ledgers *ledgers)
 
 		if ((is_chosen(j, r) || r == reversed) &&
 		    ledgers_have_switch(ledgers, r->name)) {
-			note_switch(j, r->name);
+			note_switch(j, r->name, SAMENESS_UNCHANGED);
 		}
 	}
 }

@@ -55,7 +55,11 @@ static int run_keepers(struct update *u, const struct sync_switches *s,
 	struct agent *a = u->host.agent;
 
 	for (struct agent_route *r = NULL; (r = agent_next(a, r)) != NULL;) {
-		if (key_table_has(&s->routes, slice_str(agent_conf(r)->name))) {
+		const enum sameness *proof =
+		    key_table_find(&s->routes, slice_str(agent_conf(r)->name));
+
+		if (proof != NULL) {
+			agent_set_proof(r, *proof);
 			keeper_read_marks(r);
 		}
 	}

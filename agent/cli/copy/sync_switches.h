@@ -16,8 +16,8 @@ struct sync_switches {
 	const struct conf *conf;
 	const char *state_path;
 	uint64_t timeout_ms;
-	/* The names of the routes whose marks are read. ROUTE-back stands for
-	 * ROUTE. */
+	/* The routes whose marks are read, each with its agent_proof().
+	 * ROUTE-back stands for ROUTE. */
 	struct key_table routes;
 };
 

@@ -18,7 +18,7 @@ write_job() {
 }
 # job_ends CODE [ARGUMENT...]
 job_ends() { refuse "sync -c" "$1" kv_here sync "${@:2}"; }
-copy_has_keys() { equal "the keys of $1" "$2" "$(sqlite3 "$1" 'SELECT key FROM kv ORDER BY 1' | xargs)"; }
+copy_has_keys() { equal "the keys of $1" "$2" "$(sqlite3 "$1" "SELECT key FROM kv WHERE key NOT LIKE '/.kvmirror/%' ORDER BY 1" | xargs)"; }
 saved_field() { kv_here status "$1" --json | jq -r ".routes[0].$2"; }
 
 for key in /1 /2 /3; do
@@ -38,10 +38,13 @@ said $'app\tindex '
 job_ends 0 --dry-run
 said $'other\tplan: 2 keys to copy'
 equal "only the named route runs" "a.db b.db state.db" "$(echo *.db)"
+job_ends 0
+file_sql a.db "DELETE FROM kv WHERE key = '/1'"
 job_ends 0 --quiet
 equal "--quiet" "" "$(cat "$T/check.out")"
-file_sql a.db "DELETE FROM kv WHERE key = '/1'"
-job_ends 0
+put_key sqlite:b.db /2 edited
+job_ends 0 --quiet
+said "1 value of the target was saved"
 copy_has_keys b.db "/2 /3"
 copy_has_keys c.db "/2"
 job_ends 0 other
@@ -100,6 +103,19 @@ write_job "$APP, max_delete: 100%"
 job_ends 0
 copy_has_keys b.db "/1"
 
+begin_job "the advised limit releases a busy source" "$APP"
+file_sql a.db "INSERT INTO kv(key, value) SELECT '/k' || value, 'v' FROM generate_series(1, 70)"
+job_ends 0
+file_sql a.db "DELETE FROM kv WHERE key LIKE '/k%'"
+job_ends 1
+write_job "$APP, $(grep -o 'max_delete: [0-9]*' "$T/check.out")"
+file_sql a.db "DELETE FROM kv WHERE key = '/1'"
+job_ends 0
+write_job "$APP"
+file_sql a.db "DELETE FROM kv WHERE key = '/2'"
+job_ends 0
+copy_has_keys b.db /3
+
 begin_job "keys that a restore of the target brings back wait, as for run" "$APP, max_delete: 100%"
 job_ends 0
 file_sql b.db ".backup backup.db"
@@ -107,9 +123,9 @@ file_sql a.db "DELETE FROM kv WHERE key = '/1'; UPDATE kv SET value = 'new'"
 job_ends 0
 cp backup.db b.db
 job_ends 1
-said "max_delete: 2\`"
+said "max_delete: 4\`"
 copy_has_keys b.db "/1 /2 /3"
-write_job "$APP, max_delete: 2"
+write_job "$APP, max_delete: 4"
 job_ends 0
 copy_has_keys b.db "/2 /3"
 
@@ -206,11 +222,34 @@ for option in --dry-run --quiet; do
 done
 copy_has_keys c.db /key
 
-begin_job "a reverse route that shares its target" "$APP"
-start_here
-check "wait" kv_here wait app
-check "cutover" kv_here cutover app --quiet 200ms
-stop_agent
+# begin_switched_job WHAT
+begin_switched_job() {
+	begin_job "$1" "$APP, rollback: hold"
+	start_here
+	check "wait" kv_here wait app
+	check "cutover" kv_here cutover app --quiet 200ms
+	stop_agent
+}
+
+begin_switched_job "source and target are swapped after a cutover"
+put_key sqlite:b.db /1 new
+write_job 'name: app, source: "sqlite:b.db", target: "sqlite:a.db"'
+job_ends 0
+check "the primary's value" key_is sqlite:a.db /1 new
+
+begin_switched_job "the target of a rehearsal is replaced"
+put_key sqlite:c.db /own value
+write_job "${APP/b.db/c.db}, rollback: hold"
+job_ends 1
+said "app-back: left out: one of the stores was replaced"
+job_ends 1
+said "kvmirror cutover app --forget"
+check "forget" kv_here cutover app --forget
+job_ends 0
+copy_has_keys a.db "/1 /2 /3"
+check "the new target" key_is sqlite:c.db /1 old
+
+begin_switched_job "a reverse route that shares its target"
 write_job "$APP" 'name: feed, source: "sqlite:../three.db", target: "sqlite:a.db"'
 job_ends 1 feed
 said "feed: left out: since a cutover, it shares its target"

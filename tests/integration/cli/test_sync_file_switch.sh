@@ -45,11 +45,15 @@ both_stores_have 1 ""
 
 note "a silent server fails only its route"
 write_job_routes
+pass_ends 0
+CHANGED_MS=$(date +%s%3N)
 put_key "$OLD" /key 2
 proc_freeze c
 pass_ends 3 --timeout 5
 proc_thaw c
 equal "the next route" 2 "$(cat copy/key)"
+AS_OF_MS=$(kv_here failover app --force --dry-run --json | jq .complete_ms)
+check "a failed pass does not make the target look fresh" test "$AS_OF_MS" -lt $((CHANGED_MS + 2000))
 pass_ends 0
 
 note "a failover elsewhere"
@@ -129,3 +133,11 @@ write_job_routes
 pass_ends 1 app
 said "the source went back or was replaced"
 both_stores_have 7 7
+
+note "a Consul tree that changes as a whole may have been restored, so its values are saved"
+echo "routes: [{name: all, source: '$(consul_uri c /all)', target: 'sqlite:all.db'}]" >run.yaml
+for value in newer older; do
+	check "put" consul_call c PUT '/v1/kv/all/[1-10]' "$value"
+	pass_ends 0
+done
+said "10 values of the target were saved"
