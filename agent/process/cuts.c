@@ -209,11 +209,10 @@ void agent_marks_close(struct agent_marks *at)
 	*at = (struct agent_marks){0};
 }
 
-/* A later value is a better fit. */
 enum cut_row_fit {
 	FIT_NONE,
-	FIT_IF_MOVED, /* a store has a new address; see marks.proof */
-	FIT_SURE
+	FIT_SURE,
+	FIT_IF_MOVED /* a store has a new address; see marks.proof */
 };
 
 /* `turned`: the route runs in the direction of the cut row's way back. */
@@ -248,22 +247,21 @@ static enum cut_row_fit fit_of(const struct agent_cut *cut,
 			       const struct conf_route *conf,
 			       const struct marks *m, enum mark_side *side)
 {
-	enum cut_row_fit forward, turned;
-	bool is_turned;
-
-	if (!agent_cut_mark(cut).there) {
-		return FIT_NONE;
-	}
 	if (cut->row.stores != NULL &&
 	    fingerprint_is_apart(cut->row.stores, m->tree[MARK_SOURCE])) {
 		return FIT_NONE;
 	}
-	forward = fit_one_way(cut, conf, m, false);
-	turned = fit_one_way(cut, conf, m, true);
-	/* If source and target were swapped, neither store has moved. */
-	is_turned = turned > forward;
-	*side = cut->row.back != is_turned ? MARK_SOURCE : MARK_TARGET;
-	return is_turned ? turned : forward;
+	for (int turned = 0; agent_cut_mark(cut).there && turned <= 1;
+	     turned++) {
+		enum cut_row_fit fit = fit_one_way(cut, conf, m, turned == 1);
+
+		if (fit != FIT_NONE) {
+			*side = cut->row.back == (turned == 0) ? MARK_SOURCE
+							       : MARK_TARGET;
+			return fit;
+		}
+	}
+	return FIT_NONE;
 }
 
 bool agent_cut_matches(const struct agent_cut *cut,

@@ -234,7 +234,11 @@ begin_switched_job() {
 begin_switched_job "source and target are swapped after a cutover"
 put_key sqlite:b.db /1 new
 write_job 'name: app, source: "sqlite:b.db", target: "sqlite:a.db"'
-job_ends 0
+job_ends 2
+said "swap them back"
+refuse "run" 2 timeout 60 "$KVMIRROR" run -c run.yaml
+write_job "$APP"
+job_ends 0 app-back
 check "the primary's value" key_is sqlite:a.db /1 new
 
 begin_switched_job "the target of a rehearsal is replaced"
