@@ -35,6 +35,19 @@ static void count(struct old_store *w, struct slice key, enum counted_as how,
 	}
 }
 
+/* A scheduled job reports such a key once, or it would fail for good. */
+static bool counts_as_overwritten(const struct old_store *w,
+				  const struct state_conflict *c)
+{
+	uint64_t age_ms = agent_age_ms(w->back);
+	bool is_earlier = c->wall_ms + age_ms < sched_wall(w->env->sched);
+
+	if (w->back->conf.is_file_pass && is_earlier) {
+		return false;
+	}
+	return strcmp(c->decision, STATE_SOURCE_WINS) == 0;
+}
+
 void old_store_enqueue(struct old_store *w, struct slice key)
 {
 	struct queue *q = &w->queue;
@@ -167,7 +180,7 @@ void old_store_judge_chunk(struct old_store *w)
 	}
 	for (size_t i = 0; i < c->n_conflicts; i++) {
 		w->seq = c->seqs[i];
-		if (strcmp(c->conflicts[i].decision, STATE_SOURCE_WINS) == 0) {
+		if (counts_as_overwritten(w, &c->conflicts[i])) {
 			count(w, c->conflicts[i].key, OVERWRITTEN,
 			      "overwritten");
 		}

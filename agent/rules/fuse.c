@@ -165,7 +165,8 @@ static const char *enough_text(const struct fuse_in *in, char text[24])
 }
 
 /* What a person can do. */
-static const char *advice(const struct fuse_in *in, char text[KV_ERR_TEXT_MAX])
+static const char *advice(const struct fuse_in *in, enum state_hold_cause cause,
+			  char text[KV_ERR_TEXT_MAX])
 {
 	char enough[24];
 
@@ -176,8 +177,10 @@ static const char *advice(const struct fuse_in *in, char text[KV_ERR_TEXT_MAX])
 	} else if (in->is_from_file) {
 		(void)snprintf(text, KV_ERR_TEXT_MAX,
 			       "check the source, or allow them by setting "
-			       "`max_delete: %s` for one pass",
-			       enough_text(in, enough));
+			       "`max_delete: %s` for %s",
+			       enough_text(in, enough),
+			       cause == STATE_HOLD_HOUR ? "an hour"
+							: "one pass");
 	} else {
 		(void)snprintf(
 		    text, KV_ERR_TEXT_MAX,
@@ -225,7 +228,7 @@ static void explain(const struct fuse_in *in, enum state_hold_cause cause,
 		    recent_text(in, recent));
 	}
 	(void)snprintf(reason, cap, "%s; the deletes are held: %s", what,
-		       advice(in, how));
+		       advice(in, cause, how));
 }
 
 enum state_hold_cause fuse_judge(const struct fuse_in *in, char *reason,

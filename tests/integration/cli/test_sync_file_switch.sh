@@ -110,7 +110,9 @@ for option in --dry-run --quiet --quiet; do
 done
 both_stores_have overlooked 5
 check "other keys are copied" etcd_has /app/other 1
-put_key "$OLD" /key 5
+put_key "$NEW" /key 5.1
+pass_ends 1 app-back # it has overwritten the client's value
+put_key "$NEW" /key 5
 check "delete" consul_call c DELETE /v1/kv/app/other
 pass_ends 0 app-back
 check "deletes are copied" etcd_has /app/other ""
