@@ -322,17 +322,16 @@ static int report_held(const struct sync_pass *s)
 static int check_stores(const struct sync_pass *s, struct kv_err *err)
 {
 	const struct cutover_keys *changed = &s->old_store.changed;
-	char keys[64], key[SLICE_PRINT_MAX];
+	char keys[64], names[200];
 
-	if (changed->listed > 0) {
+	if (changed->n > 0) {
 		return kv_fail(
 		    err, KV_REFUSED,
 		    "other clients have changed %s at the old store, such as "
-		    "%s; "
-		    "move those clients to the primary, and make both stores "
-		    "agree on these keys",
+		    "%s; move those clients to the primary, and make both "
+		    "stores agree on these keys",
 		    summary_count(keys, sizeof keys, changed->n, "key", "keys"),
-		    slice_print(changed->key[0], key, sizeof key));
+		    cutover_name_keys(changed, names, sizeof names));
 	}
 	if (s->old_store.unchecked[0] != '\0') {
 		return kv_fail(err, KV_REFUSED,
