@@ -349,7 +349,7 @@ static void begin_round(struct old_store *w)
 /* ROUTE-back drops its ledger if a store at a new address is another one. */
 static bool may_drop_ledger(const struct old_store *w)
 {
-	const struct marks *marks = w->env->marks;
+	const struct marks *marks = &w->back->at.marks;
 
 	return marks->cut_row_needs_proof && marks->proof != SAMENESS_SAME;
 }
