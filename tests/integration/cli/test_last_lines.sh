@@ -70,8 +70,7 @@ await 5 copy_has_aged
 piped 1 sync "$E/app" "$E/copy" --conflict stop
 one_line_with held
 state_is "STOPPED false needs_person" "$E/app" "$E/copy"
-piped 0 status "$E/app" "$E/copy"
-one_line_with "lag unknown"
+check "an unfinished sync does not make the copy fresh" copy_has_aged
 piped 0 sync "$E/app" sqlite:spoiled.db
 seq 2000 >spoiled.db
 piped 3 sync "$E/app" sqlite:spoiled.db

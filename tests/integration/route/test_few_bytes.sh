@@ -23,7 +23,7 @@ crossed() {
 }
 
 # small, large: BYTES against the values of all keys together.
-small() { [ "$BYTES" -lt $((KEYS * SIZE / 10)) ] || fail "$1: $BYTES bytes"; }
+small() { [ "$BYTES" -lt $((KEYS * (SIZE / 10 + ${LISTING:-0}))) ] || fail "$1: $BYTES bytes"; }
 large() { [ "$BYTES" -gt $((KEYS * SIZE * 9 / 10)) ] || fail "$1: only $BYTES bytes"; }
 
 # end_of FILE KEY: the end of a value in the file.
@@ -114,7 +114,9 @@ change_zk_source() {
 }
 far=zk://127.0.0.1:${LINE_PORT[zk-line]}
 measure_passes zk_target "sqlite:$FILE" "$far/app"
-measure_passes zk_source "$far/app" "sqlite:$T/zk.db"
+# Every session raises ZooKeeper's index, so each pass first lists the source to
+# look for lost keys. That may cost so many more bytes for each key.
+LISTING=150 measure_passes zk_source "$far/app" "sqlite:$T/zk.db"
 
 # Consul is asked for versions where its values are large.
 need_consul
