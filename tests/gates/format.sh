@@ -1,11 +1,12 @@
 # shellcheck shell=bash
-# Every C file is as clang-format makes it.
+# Every C file is as clang-format makes it. The cache lists the checksums of the files
+# that were found so, for each version of clang-format and of .clang-format.
 
 # Debian 12's. Other versions format some lines differently.
 FORMAT_VERSION=14
 
-check() {
-	local root=$1 bad=0 files version
+check() (
+	local version clean
 
 	command -v clang-format >/dev/null || {
 		echo "SKIP: gate format: no clang-format"
@@ -16,15 +17,17 @@ check() {
 		echo "SKIP: gate format: it needs clang-format $FORMAT_VERSION, not $version"
 		return 77
 	}
-	mapfile -t files < <(sources "$root")
-	[ "${#files[@]}" -gt 0 ] || { echo "no file was looked at"; return 1; }
-	(cd "$root" && printf '%s\0' "${files[@]}" |
-		xargs -0 -n 40 -P 2 clang-format --dry-run -Werror \
-			--style=file) 2>&1 | grep -E 'error|warning' |
-		sed 's/:[0-9]*:[0-9]*:.*//' | sort -u | sed 's/$/: run clang-format/'
-	[ "${PIPESTATUS[0]}" = 0 ] || bad=1
-	return "$bad"
-}
+	has_product "$1" && cd "$1" || return 1
+	clean=$CACHE/$({ clang-format --version && cat .clang-format; } | sha256sum | cut -d ' ' -f 1)
+	mkdir -p "$CACHE" && touch "$clean" || return 1
+	sources . | xargs -d '\n' sha256sum >"$tmp/sums" || return 1
+	grep -vxFf "$clean" "$tmp/sums" >"$tmp/unknown"
+	cut -d ' ' -f 3- "$tmp/unknown" |
+		xargs -r -d '\n' -n 40 -P 2 clang-format --dry-run -Werror --style=file:.clang-format 2>&1 |
+		sed -nE '/error|warning/ { s/:[0-9]+:[0-9]+:.*/: run clang-format/; p }' |
+		sort -u || return 1
+	cat "$tmp/unknown" >>"$clean"
+)
 
 good() {
 	cp "$ROOT/.clang-format" "$tmp/"
@@ -34,3 +37,5 @@ good() {
 }
 bad_spaces() { printf 'int g(int a)\n{\n    return a;\n}\n' >>"$1/agent/a.c"; }
 bad_header() { printf 'int  h ( void );\n' | put "$1/tests/unit/x.h"; }
+bad_other_style() { echo 'UseTab: Never' >"$1/.clang-format"; }
+bad_second_run() { bad_spaces "$1" && ! check "$1" >/dev/null; }

@@ -18,6 +18,8 @@ BUILD=${3:-}
 
 tmp=$(mktemp -d "${TMPDIR:-/tmp}/kvtest-gate-XXXXXX") || exit 1
 trap 'rm -rf "$tmp"' EXIT
+# Where a slow gate records what it has found clean, by content.
+CACHE=${GATE_CACHE:-$tmp/cache}/$gate
 
 # put FILE < text: in the planted tree.
 put() {
@@ -31,6 +33,18 @@ sources() {
 		find agent store state conf deploy tests -name '*.[ch]' 2>/dev/null
 		: # a planted tree has not all of them
 	} | sort)
+}
+
+product_sources() { sources "$1" | grep -v '^tests/'; }
+
+# grep_product ROOT ARGUMENT...: one grep over the C files outside tests/.
+grep_product() {
+	product_sources "$1" | (cd "$1" && LC_ALL=C xargs -r -d '\n' grep "${@:2}")
+}
+
+# A gate must not pass because it has found no file.
+has_product() {
+	[ -n "$(product_sources "$1")" ] || { echo "no file was looked at"; return 1; }
 }
 
 # A list, because a source tarball has no history that says which files are old.

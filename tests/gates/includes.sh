@@ -83,32 +83,23 @@ allowed() {
 }
 
 check() {
-	local root=$1 file inc bad=0 n=0 backend
+	local root=$1 file inc table backend bad=0
 
-	while read -r file; do
-		case $file in tests/*) continue ;; esac
-		n=$((n + 1))
-		while read -r inc; do
-			allowed "$file" "$inc" && continue
-			printf '%s must not include "%s"\n' "$file" "$inc"
-			bad=1
-		done < <(sed -n 's/^[ \t]*#[ \t]*include[ \t]*"\(.*\)".*/\1/p' \
-			"$root/$file")
-	done < <(sources "$root")
-	for backend in "$root"/store/*/; do
-		backend=$(basename "$backend")
+	has_product "$root" || return 1
+	while IFS=':"' read -r file _ inc _; do
+		allowed "$file" "$inc" && continue
+		printf '%s must not include "%s"\n' "$file" "$inc"
+		bad=1
+	done < <(grep_product "$root" -HE '^\s*#\s*include\s*"')
+	while IFS=: read -r file table; do
+		backend=${table#store_}
+		backend=${backend%_ops}
 		case $backend in base | net | document) continue ;; esac
-		while read -r file; do
-			file=${file#"$root"/}
-			case $file in
-			store/"$backend"/* | store/backends.c) continue ;;
-			esac
-			printf '%s names store_%s_ops\n' "$file" "$backend"
-			bad=1
-		done < <(grep -rlw --include='*.[ch]' "store_${backend}_ops" \
-			"$root"/{agent,store,state,conf})
-	done
-	[ "$n" -gt 0 ] || { echo "no file was looked at"; bad=1; }
+		case $file in store/"$backend"/* | store/backends.c) continue ;; esac
+		[ -d "$root/store/$backend" ] || continue
+		printf '%s names %s\n' "$file" "$table"
+		bad=1
+	done < <(grep_product "$root" -HowE 'store_\w+_ops' | sort -u)
 	return "$bad"
 }
 

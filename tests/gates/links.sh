@@ -20,6 +20,7 @@ anchors() {
 
 check() {
 	local root=$1 page link file anchor bad=0 reached=README.md
+	local -A anchors_of=()
 
 	while read -r page; do
 		while read -r link; do
@@ -32,8 +33,10 @@ check() {
 			if [ -z "$file" ]; then
 				file=$page
 			else
-				file=$(realpath -m --relative-to="$root" \
-					"$root/$(dirname "$page")/$file")
+				file=$(realpath -m --relative-to="$root" "$root/$page/../$file")
+			fi
+			if [[ -n $anchor && -f $root/$file && -z ${anchors_of[$file]:-} ]]; then
+				anchors_of[$file]=" $(anchors "$root/$file" | tr '\n' ' ')"
 			fi
 			if [ ! -e "$root/$file" ]; then
 				echo "$page: $link: no such file"
@@ -41,7 +44,7 @@ check() {
 			elif [[ $page = deploy/* && $file != deploy/* ]]; then
 				echo "$page: $link: the manual must not link into the source"
 				bad=1
-			elif [ -n "$anchor" ] && ! anchors "$root/$file" | grep -qxF -- "$anchor"; then
+			elif [[ -n $anchor && ${anchors_of[$file]:-} != *" $anchor "* ]]; then
 				echo "$page: $link: no such heading"
 				bad=1
 			fi

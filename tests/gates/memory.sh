@@ -7,21 +7,19 @@
 MEMORY='(^|[^A-Za-z0-9_>.])(malloc|calloc|realloc|strdup|strndup|asprintf|vasprintf|getline|getdelim|posix_memalign|aligned_alloc|reallocarray) *\('
 
 check() {
-	local root=$1 file bad=0 n=0 hits
+	local root=$1 file bad=0 hits
 
+	has_product "$root" || return 1
 	while read -r file; do
 		case $file in
-		tests/* | store/base/mem.c | store/net/names.c | deploy/archive/launcher.c) continue ;;
+		store/base/mem.c | store/net/names.c | deploy/archive/launcher.c) continue ;;
 		esac
-		n=$((n + 1))
-		grep -qE "${MEMORY% \**}" "$root/$file" || continue # saves time
 		hits=$(without_comments "$root/$file" |
 			sed 's/"[^"]*"//g' |
 			grep -noE "$MEMORY") || continue
 		printf '%s: %s\n' "$file" "$hits"
 		bad=1
-	done < <(sources "$root")
-	[ "$n" -gt 0 ] || { echo "no file was looked at"; bad=1; }
+	done < <(grep_product "$root" -lE "${MEMORY% \**}")
 	return "$bad"
 }
 

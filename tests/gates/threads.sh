@@ -5,17 +5,16 @@
 THREADS='\b(pthread_[a-z_]+|(uv_)(mutex|rwlock|sem|cond|barrier|thread|once|key)(_[a-z_]+)|uv_queue_work|mtx_[a-z]+|cnd_[a-z]+|thrd_[a-z]+|sem_(init|wait|post)|clone|fork)\b *\(?|<(pthread|threads|semaphore)\.h>'
 
 check() {
-	local root=$1 file bad=0 n=0 hits pattern
+	local root=$1 file bad=0 hits pattern
 
+	has_product "$root" || return 1
 	while read -r file; do
 		pattern=$THREADS
 		case $file in
-		tests/* | store/base/mailbox.c | store/base/worker.c | \
+		store/base/mailbox.c | store/base/worker.c | \
 			store/base/loop_thread.c | store/net/names.c) continue ;;
 		agent/cli/store/supervisor*.c) pattern=${THREADS/|fork/} ;;
 		esac
-		n=$((n + 1))
-		grep -qE "$pattern" "$root/$file" || continue # saves time
 		hits=$({
 			without_comments "$root/$file"
 			grep -E '#.*include' "$root/$file"
@@ -24,8 +23,7 @@ check() {
 			grep -noE "$pattern") || continue
 		printf '%s: %s\n' "$file" "$hits"
 		bad=1
-	done < <(sources "$root")
-	[ "$n" -gt 0 ] || { echo "no file was looked at"; bad=1; }
+	done < <(grep_product "$root" -lE "$THREADS")
 	return "$bad"
 }
 

@@ -44,10 +44,9 @@ check() {
 		echo "SKIP: gate tidy: no clang-tidy"
 		return 77
 	}
-	CACHE=${TIDY_CACHE:-$tmp/cache}
 	mkdir -p "$CACHE"
 	export -f tidy_one
-	TIDY_VERSION=$(clang-tidy --version)
+	TIDY_VERSION=$(clang-tidy --version | grep -v 'Host CPU')
 	export ROOT CACHE BUILD TIDY_VERSION
 	n=$(tidy_files "$root" | wc -l)
 	[ "$n" -gt 0 ] || { echo "no file was looked at"; return 1; }
