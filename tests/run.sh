@@ -29,8 +29,6 @@ usage() {
 	END
 }
 
-say() { printf '=== %s\n' "$*"; }
-
 refuse_usage() {
 	echo "tests/run.sh: $*; see tests/run.sh --help" >&2
 	exit 2
@@ -197,10 +195,7 @@ run_tests() {
 
 trap 'exit 130' INT
 read_options "$@"
-mkdir -p "$BUILD_ROOT"
-# shellcheck disable=SC2086
-install_packages required $BUILD_PACKAGES
-install_packages optional ccache
+install_build_packages
 check_options
 configure_asan
 TESTS=$(list_tests "${OPTIONS[@]}")

@@ -13,6 +13,11 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
+    inputs:
+      long:
+        description: Run with KVTEST_LONG=1
+        type: boolean
 
 permissions:
   contents: read
@@ -24,12 +29,19 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: ${{ inputs.long && 300 || 90 }}
     container:
       image: debian:12
       # Some tests create network namespaces or run podman. --init reaps the
       # processes that tests kill.
       options: --privileged --init
+    env:
+      KVTEST_LONG: ${{ inputs.long && '1' || '' }}
+      CCACHE_MAXSIZE: 500M
+      CACHES: |
+        ~/.cache/ccache
+        ~/.cache/kvmirror-tests/format
+        ~/.cache/kvmirror-tests/tidy
     steps:
       # Without git, the checkout is not a repository, and some tests need one.
       - name: Install git
@@ -41,5 +53,17 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      # All three caches are keyed by content, so those of any commit are safe to use.
+      - uses: actions/cache/restore@v4
+        id: caches
+        with:
+          path: ${{ env.CACHES }}
+          key: caches-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: caches-
       - name: Build and test
         run: .ci/run
+      - uses: actions/cache/save@v4
+        if: ${{ !cancelled() }}
+        with:
+          path: ${{ env.CACHES }}
+          key: ${{ steps.caches.outputs.cache-primary-key }}

@@ -13,6 +13,15 @@ export CCACHE_DEPEND=1
 # Line numbers are enough for the sanitizers' reports, and quicker to compile and link.
 DEBUG_FLAGS=${DEBUG_FLAGS:--g1}
 
+say() { printf '=== %s\n' "$*"; }
+
+install_build_packages() {
+	mkdir -p "$BUILD_ROOT"
+	# shellcheck disable=SC2086
+	install_packages required $BUILD_PACKAGES
+	install_packages optional ccache
+}
+
 # configure DIR OPTION...
 configure() {
 	local dir=$1 launcher=
