@@ -19,7 +19,7 @@ struct state_backlog {
 	bool is_delete;
 	bool inferred;
 	bool unreadable; /* the source does not tell the value */
-	/* The source's key is leased (store.h): put it with a lease; for a
+	/* The source's key is leased (lease.h): put it with a lease; for a
 	 * delete, the lease's end is its reason. */
 	bool leased;
 };

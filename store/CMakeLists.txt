@@ -76,6 +76,9 @@ target_include_directories(kvstore INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_
 set(KVSTORE_HEADERS store/store.h store/uri.h store/client.h store/backends.h store/history.h
   store/base/base.h store/base/mem.h store/base/option_value.h store/base/sched.h store/base/slice.h
   store/base/status.h
+  # included by store.h
+  store/caps.h store/counters.h store/lease.h store/mirror.h store/pair.h store/place.h
+  store/request.h store/resume.h store/scan.h store/write.h
   # for backends
   store/store_ops.h store/relist.h store/base/options.h store/base/share.h store/base/worker.h)
 foreach(header ${KVSTORE_HEADERS})

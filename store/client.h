@@ -1,7 +1,7 @@
 /* client.h: a store for programs without an event loop. Each call blocks until
  * it has a result. Calls may be made from any thread, and from several at once:
  * the loop runs on an internal thread. store.h has the asynchronous versions,
- * and explains keys, versions and errors.
+ * and explains keys and errors. pair.h explains versions.
  *
  *   struct kv_client *c;
  *   struct kv_err err;

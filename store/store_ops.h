@@ -137,7 +137,7 @@ struct store_watch {
 	struct slice dir; /* "" or "/a", without a slash at the end */
 	struct slice key; /* if not empty: watch only this key */
 	uint64_t after;	  /* return the changes after this index; 0: from now */
-	struct store_known *known; /* or NULL; see store.h */
+	struct store_known *known; /* or NULL; see resume.h */
 	/* 0, or an index for ops->confirm. */
 	uint64_t confirm;
 	void *impl; /* the backend's: watch_size bytes, zeroed */
@@ -161,7 +161,7 @@ struct store_ops {
 	const char *help; /* one line */
 	size_t store_size;
 	size_t watch_size;
-	/* The backend has attrs (see store.h). If false, store.c clears
+	/* The backend has attrs (see pair.h). If false, store.c clears
 	 * STORE_ATTRS in st->flags. Without that flag no put has attrs, and no
 	 * result may have any. */
 	bool has_attrs;

@@ -1,6 +1,6 @@
 /* unreported_deletes.h: keys whose delete the source's watch may never report.
  *
- * Some watches only compare lists of keys (store.h, told_deletes). They miss a
+ * Some watches only compare lists of keys (caps.h, told_deletes). They miss a
  * key that came and went between two lists. The route may know such a key all
  * the same: it has read it by name, or the reverse route has written it. These
  * keys are kept here until the watch has reported them, or until they are read

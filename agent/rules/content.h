@@ -11,7 +11,7 @@
 
 struct content {
 	struct slice value;
-	struct slice attrs; /* see store.h; empty unless both stores of the
+	struct slice attrs; /* see pair.h; empty unless both stores of the
 			       route understand them */
 	bool unreadable;    /* the store does not let it be read: the content is
 			       unknown and cannot be carried */

@@ -2,7 +2,7 @@
  *
  * Beside keys and values, such a file has:
  *
- *   attrs     of each key (see store.h). They travel with the values, if both
+ *   attrs     of each key (see pair.h). They travel with the values, if both
  *             stores are opened with the flags of store_backup_flags()
  *   parents   what ZooKeeper's keys do not show: counters of sequential names,
  *             and znodes that only have children

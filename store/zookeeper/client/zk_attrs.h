@@ -1,4 +1,4 @@
-/* zk_attrs.h: the attributes of a znode: null data, and its ACL. store.h says
+/* zk_attrs.h: the attributes of a znode: null data, and its ACL. pair.h says
  * what attributes ("attrs") are for.
  *
  *   znode: null, ACL --zk_attrs_encode--> bytes --zk_attrs_decode--> znode

@@ -125,6 +125,12 @@ for uri in "$(etcd_uri e /app)" "$(zk_uri z /app)" "$(consul_uri c /app)" "sqlit
 the watcher saw them' "$("$T/fill" "$uri" 2>&1)"
 done
 
+# Each installed header compiles on its own.
+for header in "$P"/include/kvstore/store/{,base/}*.h; do
+	cc -Werror -fsyntax-only $(pkg-config --cflags kvstore) "$header" ||
+		fail "$header does not compile on its own"
+done
+
 # Every function of the headers is there, and nothing else.
 nm -D --defined-only "$P"/lib*/libkvstore.so "$P"/lib/*/libkvstore.so 2>/dev/null |
 	awk '{ print $3 }' | sort -u >"$T/shown"
