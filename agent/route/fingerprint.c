@@ -392,6 +392,17 @@ bool fingerprint_same_trees(struct slice saved, struct slice now)
 	return changes_at_most(saved, now, FINGERPRINT_SELECTOR);
 }
 
+enum ledger_fit fingerprint_ledger_fit(const char *saved, const char *now)
+{
+	if (fingerprint_same(slice_str(saved), slice_str(now))) {
+		return LEDGER_FITS;
+	}
+	if (fingerprint_same_trees(slice_str(saved), slice_str(now))) {
+		return LEDGER_MAY_FIT;
+	}
+	return LEDGER_DOES_NOT_FIT;
+}
+
 bool fingerprint_one_has_moved(struct slice saved, struct slice now)
 {
 	return fingerprint_same_trees(saved, now) &&

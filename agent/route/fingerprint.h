@@ -79,6 +79,20 @@ bool fingerprint_same_side(struct slice saved, struct slice now,
  * can then show whether they are the same (recognize.h). */
 bool fingerprint_same_trees(struct slice saved, struct slice now);
 
+/* Does a ledger fit the stores that its route has now? */
+enum ledger_fit {
+	LEDGER_FITS,
+	/* Only addresses or selectors differ. The stores must show whether they
+	 * have moved or are other ones (route_recognize.c). */
+	LEDGER_MAY_FIT,
+	/* A tree or `escape` differs, so the route cannot use this ledger. */
+	LEDGER_DOES_NOT_FIT
+};
+
+/* Decides that from two `stores` texts. The stage LOAD acts on the answer, and
+ * the check of an edit (cli/edits/ledgers.h) warns of it beforehand. */
+enum ledger_fit fingerprint_ledger_fit(const char *saved, const char *now);
+
 /* Does a saved `filters` text have the route's `include` and `exclude`? */
 bool fingerprint_has_filters_of(const char *saved,
 				const struct conf_route *conf);

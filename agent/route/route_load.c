@@ -98,7 +98,7 @@ static void note_rebuilt(struct route_load *l,
 			 const struct state_summary *saved)
 {
 	if (!sameness_of_either(l->sameness, SAMENESS_REBUILT) ||
-	    fingerprint_same(slice_str(saved->stores), slice_str(l->stores))) {
+	    fingerprint_ledger_fit(saved->stores, l->stores) == LEDGER_FITS) {
 		return;
 	}
 	l->has_rebuilt_store = true;
@@ -113,14 +113,12 @@ static void note_rebuilt(struct route_load *l,
 static bool is_of_these_stores(const struct route_load *l,
 			       const struct state_summary *saved)
 {
-	struct slice text = slice_str(saved->stores),
-		     ours = slice_str(l->stores);
+	enum ledger_fit fit = fingerprint_ledger_fit(saved->stores, l->stores);
 
-	if (fingerprint_same(text, ours)) {
-		return true;
+	if (fit == LEDGER_MAY_FIT) {
+		return !sameness_of_either(l->sameness, SAMENESS_NEW);
 	}
-	return fingerprint_same_trees(text, ours) &&
-	       !sameness_of_either(l->sameness, SAMENESS_NEW);
+	return fit == LEDGER_FITS;
 }
 
 /* A backup is often restored at a new address. This is the only moment at
@@ -234,8 +232,8 @@ static int check_workspace(const struct route *r, struct route_load *l,
 
 	if (saved->keys == 0 ||
 	    !fingerprint_is_known_by_path(store_uri(store)) ||
-	    !fingerprint_same_trees(slice_str(saved->stores),
-				    slice_str(l->stores))) {
+	    fingerprint_ledger_fit(saved->stores, l->stores) ==
+		LEDGER_DOES_NOT_FIT) {
 		return KV_OK;
 	}
 	path = fingerprint_saved_path(saved->stores, other_side(l));

@@ -35,14 +35,15 @@ bool route_has_same_store(const struct route *a, const struct route *b,
 /* ---- in the job of LOAD ---- */
 
 static enum sameness first_impression(const struct route_load *l,
-				      struct slice saved, enum mark_side side)
+				      struct slice saved, enum ledger_fit fit,
+				      enum mark_side side)
 {
 	struct slice ours = slice_str(l->stores);
 
 	if (fingerprint_same_side(saved, ours, side_names[side])) {
 		return SAMENESS_UNCHANGED;
 	}
-	if (!fingerprint_same_trees(saved, ours)) {
+	if (fit == LEDGER_DOES_NOT_FIT) {
 		return SAMENESS_NEW;
 	}
 	/* The ledger has come from that very store. */
@@ -58,8 +59,9 @@ int route_compare_addresses(struct state *st, struct route_load *l,
 {
 	struct slice text = slice_str(saved->stores);
 	struct slice ours = slice_str(l->stores);
+	enum ledger_fit fit = fingerprint_ledger_fit(saved->stores, l->stores);
 
-	if (fingerprint_same(text, ours)) {
+	if (fit == LEDGER_FITS) {
 		return KV_OK;
 	}
 	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
@@ -67,7 +69,7 @@ int route_compare_addresses(struct state *st, struct route_load *l,
 		    fingerprint_change_of(text, ours, side_names[s]) ==
 		    FINGERPRINT_SELECTOR;
 		if (l->sameness[s] == SAMENESS_UNCHANGED) {
-			l->sameness[s] = first_impression(l, text, s);
+			l->sameness[s] = first_impression(l, text, fit, s);
 		}
 		if (l->sameness[s] == SAMENESS_UNKNOWN) {
 			l->has_left_old_path[s] = recognize_has_left_old_path(

@@ -238,8 +238,8 @@ static void check_route(const struct ledgers *l, const struct conf_route *conf,
 	} else if (old != NULL) {
 		warnings_add_ledger(warnings, conf->name, old->route);
 	} else if (own != NULL && own->has_keys &&
-		   !fingerprint_same_trees(slice_str(own->ends.stores),
-					   slice_str(ends.stores))) {
+		   fingerprint_ledger_fit(own->ends.stores, ends.stores) ==
+		       LEDGER_DOES_NOT_FIT) {
 		warn_of_other_trees(own, &ends, running, warnings);
 	}
 	route_ends_free(&ends);
@@ -275,10 +275,8 @@ static const struct known_ledger *find_parted(const struct ledgers *l,
 					      const struct known_ledger *own,
 					      const struct route_ends *ends)
 {
-	struct slice saved = slice_str(own->ends.stores);
-
-	if (fingerprint_same(saved, slice_str(ends->stores)) ||
-	    !fingerprint_same_trees(saved, slice_str(ends->stores))) {
+	if (fingerprint_ledger_fit(own->ends.stores, ends->stores) !=
+	    LEDGER_MAY_FIT) {
 		return NULL;
 	}
 	for (size_t i = 0; i < l->n; i++) {
@@ -330,19 +328,19 @@ static int check_relatives(const struct ledgers *l, const struct conf *conf,
 
 /* ---- a route that is turned around after its cutover ---- */
 
-static bool fits_ledger(const struct ledgers *l, const struct known_ledger *own,
-			const struct conf_route *route,
-			bool (*fits)(struct slice saved, struct slice now))
+static enum ledger_fit fit_of(const struct ledgers *l,
+			      const struct known_ledger *own,
+			      const struct conf_route *route)
 {
 	struct route_ends ends;
-	bool does;
+	enum ledger_fit fit;
 
 	if (!route_ends_of_conf(&ends, l->registry, route)) {
-		return false;
+		return LEDGER_DOES_NOT_FIT;
 	}
-	does = fits(slice_str(own->ends.stores), slice_str(ends.stores));
+	fit = fingerprint_ledger_fit(own->ends.stores, ends.stores);
 	route_ends_free(&ends);
-	return does;
+	return fit;
 }
 
 /* With one backend and prefix at both ends, the same edit follows two stores
@@ -359,9 +357,8 @@ static int check_swap(const struct ledgers *l, const struct conf_route *route,
 	}
 	swapped.source = route->target;
 	swapped.target = route->source;
-	if (fits_ledger(l, own, route, fingerprint_same) ||
-	    !fits_ledger(l, own, route, fingerprint_same_trees) ||
-	    !fits_ledger(l, own, &swapped, fingerprint_same)) {
+	if (fit_of(l, own, route) != LEDGER_MAY_FIT ||
+	    fit_of(l, own, &swapped) != LEDGER_FITS) {
 		return KV_OK;
 	}
 	return kv_fail(

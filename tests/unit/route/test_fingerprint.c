@@ -292,6 +292,34 @@ static void test_edits(void **state)
 	}
 }
 
+static void test_ledger_fit(void **state)
+{
+	static const struct {
+		const char *source, *target;
+		enum ledger_fit fit;
+	} rows[] = {
+	    {"consul://a:1/x", "consul://b:1/x", LEDGER_FITS},
+	    {"consuls://a:1/x", "consul://c:1,b:1/x", LEDGER_FITS},
+	    {"consul://c:1/x", "consul://b:1/x", LEDGER_MAY_FIT},
+	    {"consul://a:1/x", "consul://b:1/x?dc=d", LEDGER_MAY_FIT},
+	    {"consul://b:1/x", "consul://a:1/x", LEDGER_MAY_FIT},
+	    {"etcd://a:1/x", "consul://b:1/x", LEDGER_DOES_NOT_FIT},
+	    {"consul://a:1/x", "consul://b:1/y", LEDGER_DOES_NOT_FIT},
+	    {"consul://c:1/x", "consul://b:1/y", LEDGER_DOES_NOT_FIT},
+	};
+	char *saved = stores_text(*state, "consul://a:1/x", "consul://b:1/x");
+
+	for (size_t i = 0; i < KV_COUNT(rows); i++) {
+		char *now = stores_text(*state, rows[i].source, rows[i].target);
+
+		if (fingerprint_ledger_fit(saved, now) != rows[i].fit) {
+			fail_msg("%s to %s", rows[i].source, rows[i].target);
+		}
+		kv_free(now);
+	}
+	kv_free(saved);
+}
+
 /* 0.6 compares field by field, so it needs the scheme and the order as typed.
  */
 static void test_stored_text(void **state)
@@ -380,6 +408,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(test_other_addresses, set_up,
 					    tear_down),
 	    cmocka_unit_test_setup_teardown(test_edits, set_up, tear_down),
+	    cmocka_unit_test_setup_teardown(test_ledger_fit, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_stored_text, set_up,
 					    tear_down),
 	    cmocka_unit_test_setup_teardown(test_ledgers_with_selector, set_up,
