@@ -69,7 +69,7 @@ enum conf_repair { CONF_REPAIR_NO, CONF_REPAIR_YES };
 #define CONF_HA_TTL_MAX_MS 600000
 #define CONF_HA_PRIORITY_MAX 1000000
 /* The applications have moved to the target, says the file: see
- * agent/process/cuts.c. */
+ * agent_check_cut(). */
 enum conf_cut { CONF_CUT_NO, CONF_CUT_YES };
 /* For two routes in opposite directions: which side wins when both changed a
  * key. FIRST is the source of the route that is first in the file. */

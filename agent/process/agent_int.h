@@ -1,6 +1,6 @@
 /* agent_int.h: the inside of an agent, shared by agent.c (opens and closes),
  * agent_routes.c (the routes), agent_related.c (pairs, and routes that share a
- * target), agent_command.c (commands), agent_lead.c (`ha`), cuts.c (cut rows of
+ * target), agent_command.c (commands), agent_lead.c (`ha`), cuts/ (cut rows of
  * switches) and agent/cutover. */
 #ifndef KV_AGENT_INT_H
 #define KV_AGENT_INT_H
@@ -109,7 +109,7 @@ struct agent_route {
 	void *gone_ctx;
 };
 
-/* The last switch of a route, see cuts.c. It stays until the agent ends. */
+/* The last switch of a route, see cut_rows.c. It stays until the agent ends. */
 struct agent_cut {
 	struct list link;
 	struct list by_name; /* in agent.cut_names */
@@ -195,6 +195,12 @@ void agent_await_replacement(struct agent_route *gone);
 /* Call this when a route is closed. If the configuration no longer has it, the
  * route in the other direction stops waiting, and reconciles without a pair. */
 void agent_update_pairs(struct agent_route *gone);
+/* Does `other` write to the source of `r`, without being its pair? The stores
+ * of `r` must be open. */
+bool agent_feeds(const struct agent_route *other, const struct agent_route *r);
+/* Is the route half of a pair? `source` and `target` are its stores. */
+bool agent_has_reverse(const struct agent_route *r, const struct store *source,
+		       const struct store *target);
 /* trees_next, but only for routes that agent_next returns. */
 struct agent_route *agent_next_near(struct tree_walk *w);
 
@@ -210,11 +216,8 @@ void agent_find_handover(struct agent_marks *at, const struct conf_route *conf);
 /* Completes the status of an open route. */
 void agent_add_handover(const struct agent_route *r, struct route_status *out);
 
-/* ---- cuts.c: routes that were cut over ---- */
+/* ---- cuts/cut_rows.c: routes that were cut over ---- */
 
-/* Reads them from the state, and drops ledgers that a cutover has left half
- * made. Runs on the worker while the agent opens. */
-int agent_load_cuts(struct agent *a, struct kv_err *err) KV_MUSTCHECK;
 void agent_clear_cuts(struct agent *a);
 /* NULL: there is none. */
 struct agent_cut *agent_find_cut_row(struct agent *a, const char *name);
@@ -237,23 +240,19 @@ struct mark agent_row_mark(const struct state_cut *row);
 struct mark agent_cut_mark(const struct agent_cut *cut);
 /* ROUTE for such a ROUTE-back; otherwise `name`. */
 const char *agent_base_name(struct agent *a, const char *name);
+
+/* ---- cuts/cut_load.c ---- */
+
+/* Reads the cut rows from the state, and drops ledgers that a cutover has left
+ * half made. Runs on the worker while the agent opens. */
+int agent_load_cuts(struct agent *a, struct kv_err *err) KV_MUSTCHECK;
 /* KV_DENIED: the configuration says that the route was cut over, and the state
  * does not. The route must not run. */
 int agent_check_cut(struct agent *a, const struct conf_route *conf,
 		    struct kv_err *err) KV_MUSTCHECK;
-/* Does `other` write to the source of `r`, without being its pair? The stores
- * of `r` must be open. */
-bool agent_feeds(const struct agent_route *other, const struct agent_route *r);
-/* Is the route half of a pair? `source` and `target` are its stores. */
-bool agent_has_reverse(const struct agent_route *r, const struct store *source,
-		       const struct store *target);
 
-/* All arguments are borrowed until agent_marks_close, which is also allowed for
- * a struct that is all zero. The stores of the marks are opened on demand. */
-void agent_marks_init(struct agent_marks *at, struct agent *a,
-		      const struct conf_route *conf, const struct store *source,
-		      const struct store *target);
-void agent_marks_close(struct agent_marks *at);
+/* ---- cuts/cut_match.c ---- */
+
 /* Is the cut row about these two stores? *side: the one it makes primary. */
 bool agent_cut_matches(const struct agent_cut *cut,
 		       const struct conf_route *conf, const struct marks *m,
@@ -264,6 +263,15 @@ void agent_marks_update(struct agent_marks *at, const struct conf_route *conf);
  * of them concerns. */
 void agent_replace_cut_row(struct agent *a, struct agent_cut *cut,
 			   const struct state_cut *row);
+
+/* ---- agent_marks.c ---- */
+
+/* All arguments are borrowed until agent_marks_close, which is also allowed for
+ * a struct that is all zero. The stores of the marks are opened on demand. */
+void agent_marks_init(struct agent_marks *at, struct agent *a,
+		      const struct conf_route *conf, const struct store *source,
+		      const struct store *target);
+void agent_marks_close(struct agent_marks *at);
 
 /* ---- agent_lead.c ---- */
 

@@ -334,6 +334,23 @@ static bool is_pair(const struct agent_route *r,
 	       store_is_named(r->target, other->conf.source);
 }
 
+bool agent_has_reverse(const struct agent_route *r, const struct store *source,
+		       const struct store *target)
+{
+	struct tree_walk w = trees_walk(&r->end, TREE_READERS);
+	struct agent_route *o;
+
+	while ((o = agent_next_near(&w)) != NULL) {
+		if (o != r && !o->cut &&
+		    !agent_is_way_back(r->agent, o->conf.name) &&
+		    store_is_named(source, o->conf.target) &&
+		    store_is_named(target, o->conf.source)) {
+			return true;
+		}
+	}
+	return false;
+}
+
 bool agent_feeds(const struct agent_route *other, const struct agent_route *r)
 {
 	struct store *target = NULL;

@@ -122,7 +122,7 @@ void agent_add_handover(const struct agent_route *r, struct route_status *out)
 	out->source_primary = h->primary;
 	out->source_tree = h->tree;
 	out->source_abandoned_ms = h->time_ms;
-	out->health = route_health(out, sched_wall(agent_sched(r->agent)));
+	out->health = route_health(out, sched_wall(r->agent->p.sched));
 }
 
 /* ---- for the commands ---- */

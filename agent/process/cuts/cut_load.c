@@ -1,0 +1,110 @@
+/* cut_load.c: reads the cut rows from the state file, and applies them to a
+ * configuration that is being loaded. */
+#include "agent/process/agent_int.h"
+#include "state/summary.h"
+#include "store/base/log.h"
+
+/* ---- the state file ---- */
+
+/* A cut row of schema 8 does not name its stores, but the route's ledger does.
+ */
+static const char *stores_of_ledger(struct agent *a, const char *name,
+				    struct arena *arena)
+{
+	struct state_summary *route;
+	int status = state_summary_of(a->state, name, arena, &route, NULL);
+
+	/* Damage stops its own route. The stores were read. */
+	return (status == KV_OK || status == KV_BROKEN) && route != NULL
+		   ? route->stores
+		   : "";
+}
+
+/* Takes over a row of the state. */
+static int load_cut(struct agent *a, const struct state_cut *row,
+		    struct arena *arena, struct kv_err *err)
+{
+	const char *stores = row->stores;
+	struct agent_cut *cut;
+	int status = KV_OK;
+
+	if (row->discard[0] != '\0' && (a->p.state_flags & STATE_READ) == 0) {
+		agent_need_cut(a, row->name)->was_interrupted = true;
+		status = state_cut_discard(a->state, row->name, "",
+					   row->discard, err);
+		status =
+		    status == KV_OK ? state_cut_sweep(a->state, err) : status;
+	}
+	if (status != KV_OK || (row->cut_ms == 0 && row->generation == 0)) {
+		return status;
+	}
+	stores =
+	    stores[0] == '\0' ? stores_of_ledger(a, row->name, arena) : stores;
+	cut = agent_need_cut(a, row->name);
+	cut->row = *row;
+	cut->row.name = cut->name;
+	cut->row.discard = "";
+	cut->row.stores = stores[0] == '\0' ? NULL : kv_strdup(stores);
+	return KV_OK;
+}
+
+int agent_load_cuts(struct agent *a, struct kv_err *err)
+{
+	struct state_cut *rows;
+	struct arena arena;
+	size_t n;
+	int status;
+
+	arena_init(&arena);
+	status = state_cuts_load(a->state, &arena, &rows, &n, err);
+	for (size_t i = 0; status == KV_OK && i < n; i++) {
+		status = load_cut(a, &rows[i], &arena, err);
+	}
+	arena_free(&arena);
+	return status;
+}
+
+/* ---- the configuration ---- */
+
+int agent_check_cut(struct agent *a, const struct conf_route *conf,
+		    struct kv_err *err)
+{
+	if (conf->cut == CONF_CUT_NO || agent_find_cut(a, conf->name) != NULL) {
+		return KV_OK;
+	}
+	return kv_fail(err, KV_DENIED,
+		       "nothing is written: the configuration says 'cut: yes', "
+		       "but the state file has no record of a cutover. If you "
+		       "switched back with --back, remove that line. If the "
+		       "state file was lost, stop kvmirror and restore the "
+		       "file, or remove the line and swap source and target");
+}
+
+static bool is_former(const struct agent_cut *cut)
+{
+	return strstr(cut->name, STATE_CUT_FORMER) != NULL;
+}
+
+int agent_add_ways_back(struct agent *a, struct conf *conf, struct kv_err *err)
+{
+	int status = KV_OK;
+
+	for (struct agent_cut *cut = NULL;
+	     status == KV_OK && (cut = agent_next_cut(a, cut)) != NULL;) {
+		bool configured = conf_find_route(conf, cut->name) != NULL;
+
+		if (state_cut_runs_back(&cut->row) && configured) {
+			status = conf_add_way_back(conf, cut->name, err);
+		} else if (state_cut_runs_back(&cut->row) && !is_former(cut)) {
+			LOG_WARN(
+			    "the reverse route is not running: its original "
+			    "route is no longer in the configuration",
+			    LOG_S("route", cut->name));
+		} else if (cut->row.finished_ms != 0 && configured) {
+			LOG_WARN("the cutover of this route is finished: "
+				 "remove the route from the configuration",
+				 LOG_S("route", cut->name));
+		}
+	}
+	return status;
+}
