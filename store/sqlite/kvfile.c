@@ -3,10 +3,11 @@
  * kvfile_begin():
  *   1. Is the file at the path still the one that is open? If not, close it and
  *     open the other one: create or check its tables, and raise `epoch`.
- *   2. BEGIN
- *   3. If the schema was changed, check it again.
- *   4. Read the latest revision and the identity of the file.
- *   5. For a write to a file with history, record its time.
+ *   2. Give it the URI's options, if it lacks them (kvfile_options.c).
+ *   3. BEGIN
+ *   4. If the schema was changed, check it again.
+ *   5. Read the latest revision and the identity of the file.
+ *   6. For a write to a file with history, record its time.
  */
 #include "store/sqlite/kvfile.h"
 
@@ -85,8 +86,8 @@ static int run_on_time(struct kvfile *f, enum kvfile_stmt row,
 	return rc == SQLITE_OK ? kvfile_run(f, clock, NULL) : rc;
 }
 
-static int begin_transaction(struct kvfile *f, enum kvfile_mode mode,
-			     struct kvfile_head *head, struct kv_err *err)
+int kvfile_begin_bare(struct kvfile *f, enum kvfile_mode mode,
+		      struct kvfile_head *head, struct kv_err *err)
 {
 	bool writes = mode == KVFILE_WRITE || mode == KVFILE_UPKEEP;
 	int rv, rc = SQLITE_OK;
@@ -114,12 +115,12 @@ static int begin_transaction(struct kvfile *f, enum kvfile_mode mode,
 	return rv;
 }
 
-/* Like begin_transaction(), but nobody learns a revision that a later change
+/* Like kvfile_begin_bare(), but nobody learns a revision that a later change
  * could get again. A watch would miss that change. */
 static int begin_reserved(struct kvfile *f, enum kvfile_mode mode,
 			  struct kvfile_head *head, struct kv_err *err)
 {
-	int rv = begin_transaction(f, mode, head, err);
+	int rv = kvfile_begin_bare(f, mode, head, err);
 
 	while (rv == KV_OK && head->may_be_reused && !f->only_peeks) {
 		int rc;
@@ -141,90 +142,7 @@ static int begin_reserved(struct kvfile *f, enum kvfile_mode mode,
 			return kvfile_fail(f, rc, "counting its revisions",
 					   err);
 		}
-		rv = begin_transaction(f, mode, head, err);
-	}
-	return rv;
-}
-
-/* Sets *ms to how long the file keeps its history; 0: it has none. */
-static int read_keep_ms(struct kvfile *f, uint64_t *ms)
-{
-	int64_t n = 0;
-	int rc = f->has[SCHEMA_HISTORY] ? kvfile_run(f, KVFILE_KEEP_MS, &n)
-					: SQLITE_OK;
-
-	*ms = (uint64_t)n;
-	return rc;
-}
-
-static bool lacks_options(const struct kvfile *f, uint64_t keep_ms)
-{
-	if (f->attributes == KVFILE_KEEPS && !f->has[SCHEMA_ATTRS]) {
-		return true;
-	}
-	return f->history_given && f->history_ms != keep_ms;
-}
-
-static int write_options(struct kvfile *f, uint64_t newest)
-{
-	int rc = SQLITE_OK;
-
-	if (f->attributes == KVFILE_KEEPS) {
-		rc = kvfile_add_part(f, SCHEMA_ATTRS);
-	}
-	if (rc == SQLITE_OK && f->history_given) {
-		rc = schema_set_history(f->h, f->has[SCHEMA_HISTORY],
-					f->history_ms, newest);
-	}
-	return rc == SQLITE_OK ? kvfile_run(f, KVFILE_COMMIT, NULL) : rc;
-}
-
-/* Writes the options `history` and `attributes` into the file, if it differs.
- * Without `is_real`, only says what that would remove. */
-static int set_options(struct kvfile *f, bool is_real, struct kv_err *err)
-{
-	struct kvfile_head head = {0};
-	uint64_t keep_ms = 0;
-	int rv = begin_transaction(f, KVFILE_READ, &head, err);
-	int rc;
-
-	if (rv != KV_OK) {
-		return rv;
-	}
-	rc = read_keep_ms(f, &keep_ms);
-	if (rc == SQLITE_OK && f->history_given && f->history_ms < keep_ms) {
-		rc = kvfile_tell_shortening(f, head.index, is_real);
-	}
-	if (rc == SQLITE_OK && is_real && lacks_options(f, keep_ms)) {
-		kvfile_end(f);
-		rv = begin_transaction(f, KVFILE_UPKEEP, &head, err);
-		if (rv != KV_OK) {
-			return rv;
-		}
-		rc = write_options(f, head.index);
-	}
-	if (rc != SQLITE_OK) {
-		rv = kvfile_fail(f, rc, "setting its history or attributes",
-				 err);
-	}
-	kvfile_end(f);
-	return rv;
-}
-
-static int maybe_set_options(struct kvfile *f, struct kv_err *err)
-{
-	int rv = KV_OK;
-
-	if (f->options_set ||
-	    (!f->history_given && f->attributes != KVFILE_KEEPS)) {
-		return KV_OK;
-	}
-	if (f->create || f->writer) {
-		rv = set_options(f, true, err);
-		f->options_set = rv == KV_OK;
-	} else if (f->is_target && !f->told_options) {
-		rv = set_options(f, false, err);
-		f->told_options = rv == KV_OK;
+		rv = kvfile_begin_bare(f, mode, head, err);
 	}
 	return rv;
 }
@@ -244,7 +162,7 @@ int kvfile_begin(struct kvfile *f, enum kvfile_mode mode,
 	}
 	rv = kvfile_be_open(f, create, err);
 	if (rv == KV_OK) {
-		rv = maybe_set_options(f, err);
+		rv = kvfile_apply_options(f, err);
 	}
 	if (rv == KV_OK) {
 		rv = begin_reserved(f, mode, head, err);

@@ -39,6 +39,21 @@ int kvfile_load_schema(struct kvfile *f, struct kv_err *err) KV_MUSTCHECK;
 /* Adds a part of the schema in a write transaction, unless the file has it. */
 int kvfile_add_part(struct kvfile *f, enum schema_part part) KV_MUSTCHECK;
 
+/* ---- kvfile.c ------------------------------------------------------------ */
+
+/* The core of kvfile_begin(), for a file that is open: begins a transaction,
+ * checks the schema, and reads `head`. */
+int kvfile_begin_bare(struct kvfile *f, enum kvfile_mode mode,
+		      struct kvfile_head *head,
+		      struct kv_err *err) KV_MUSTCHECK;
+
+/* ---- kvfile_options.c ---------------------------------------------------- */
+
+/* Writes `history` and `attributes` into the open file, once, if this store may
+ * create it or has written keys. The target of a dry run only logs what they
+ * would remove. Call it outside a transaction. */
+int kvfile_apply_options(struct kvfile *f, struct kv_err *err) KV_MUSTCHECK;
+
 /* ---- kvfile_wal.c -------------------------------------------------------- */
 
 /* Replaces SQLite's automatic checkpoints with kvfile_checkpoint(). */
