@@ -187,9 +187,14 @@ struct conf_mistakes {
 /* Reads and checks a configuration file. The caller frees *out with conf_free.
  * Errors: KV_BAD_ARGUMENT for wrong contents, with the text "FILE:LINE: what
  * was found, what was expected"; KV_KEY_NOT_FOUND, KV_DENIED or KV_BROKEN when
- * the file cannot be read; KV_NO_MEMORY from libyaml. */
-int conf_load(const char *path, struct conf **out,
-	      struct kv_err *err) KV_MUSTCHECK;
+ * the file cannot be read; KV_NO_MEMORY from libyaml.
+ *
+ * Unless `all` is NULL, it goes on after a mistake and adds each one to `all`.
+ * *out then has no value where the mistake is, and the route has `has_mistake`.
+ * An error is returned where nothing behind it can be checked: the file is not
+ * YAML, or exceeds a limit. */
+int conf_check(const char *path, struct conf_mistakes *all, struct conf **out,
+	       struct kv_err *err) KV_MUSTCHECK;
 void conf_free(struct conf *c);
 /* The same for a command that opens no store. A setting other than `state` may
  * use a variable that is not set. It is left out, and a URI becomes "unset:".
@@ -199,12 +204,6 @@ int conf_load_lenient(const char *path, struct conf **out,
 /* Masks the values of the file's variables in an error: one may be a secret. */
 void conf_hide(const struct conf *c, struct kv_err *err);
 
-/* Does the same, but goes on after a mistake and adds each one to `all`. *out
- * then has no value where the mistake is, and the route has `has_mistake`. An
- * error is returned where nothing behind it can be checked: the file is not
- * YAML, or exceeds a limit. */
-int conf_check(const char *path, struct conf_mistakes *all, struct conf **out,
-	       struct kv_err *err) KV_MUSTCHECK;
 /* For checks that go on after a mistake: adds the error, if `status` is one, to
  * `all` and returns KV_OK. Returns `status` if `all` is NULL, and KV_NO_MEMORY.
  */
@@ -280,7 +279,6 @@ const char *conf_conflict_name(enum conf_conflict c);
 const char *conf_delete_name(enum conf_delete d);
 const char *conf_escape_name(enum conf_escape e);
 const char *conf_drift_name(enum conf_drift d);
-const char *conf_leases_name(enum conf_leases l);
 const char *conf_limit_name(enum conf_limit l);
 const char *conf_prefer_name(enum conf_prefer p);
 

@@ -520,11 +520,6 @@ int conf_check(const char *path, struct conf_mistakes *all, struct conf **out,
 	return load(&(struct load){.path = path, .all = all}, false, out, err);
 }
 
-int conf_load(const char *path, struct conf **out, struct kv_err *err)
-{
-	return conf_check(path, NULL, out, err);
-}
-
 int conf_load_lenient(const char *path, struct conf **out, struct kv_err *err)
 {
 	return load(&(struct load){.path = path, .lenient = true}, false, out,

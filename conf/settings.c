@@ -185,11 +185,6 @@ const char *conf_drift_name(enum conf_drift d)
 	return drifts[d];
 }
 
-const char *conf_leases_name(enum conf_leases l)
-{
-	return leases[l];
-}
-
 const char *conf_limit_name(enum conf_limit l)
 {
 	return limits[l];

@@ -27,7 +27,7 @@ struct tree {
 };
 
 /* Call tree_clear after an error too. The tree then has what could be read, and
- * a key may lack its value. The errors are those of conf_load. */
+ * a key may lack its value. The errors are those of conf_check. */
 int tree_read(const char *path, struct tree *out,
 	      struct kv_err *err) KV_MUSTCHECK;
 void tree_clear(struct tree *t);

@@ -326,7 +326,6 @@ bool cli_show_option(unsigned bit, size_t i, struct cli_shown_option *out)
 struct tables {
 	char letters[2 * KV_COUNT(options) + 2];
 	struct option longs[KV_COUNT(options) + 1];
-	size_t n;
 };
 
 static void tables_fill(struct tables *t, unsigned bit)

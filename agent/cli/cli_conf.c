@@ -1,7 +1,7 @@
 /* cli_conf.c: what commands take from the configuration file or, without one,
  * from the command line: routes, the path of the state file, the log settings.
  *
- *   -c FILE -----------> conf_load --> URIs checked --> struct conf
+ *   -c FILE ----------> conf_check --> URIs checked --> struct conf
  *   SOURCE TARGET, ... --------------> URIs checked --> struct conf_route
  */
 #include "agent/cli/cli.h"

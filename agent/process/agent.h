@@ -261,7 +261,6 @@ struct agent_command {
 	 * PAUSE also only when the route writes nothing any more, which takes
 	 * some seconds if the target does not answer. */
 	void (*done)(struct agent_command *c);
-	void *ctx;
 	/* Result. KV_REFUSED: the route is not in the state
 	 * that the user saw (the hold has changed), or the command does not
 	 * apply to it; the text says what to do. KV_BAD_ARGUMENT: until_ms

@@ -33,7 +33,6 @@ struct recognize {
 	const struct state_checkpoint *cp;
 	struct recognize_sample sample;
 	bool has_left_old_path;
-	struct arena *arena;
 	void (*done)(struct recognize *x);
 
 	/* Results. */

@@ -260,7 +260,6 @@ static void ask_store(struct route *r, enum mark_side side)
 	    .cp = &r->load.cp,
 	    .sample = r->load.sample,
 	    .has_left_old_path = r->load.has_left_old_path[side],
-	    .arena = &r->load.arena,
 	    .done = recognized_cb};
 	recognize_start(&r->recognition.store);
 }

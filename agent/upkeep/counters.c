@@ -60,8 +60,6 @@ static void log_result(const struct counters *c,
 static void answer(struct route_raise *raise, const struct store_counters *req)
 {
 	raise->err = req->err;
-	raise->raised = req->raised;
-	raise->steps = req->steps;
 	raise->n_behind = req->n_behind;
 	raise->behind = req->behind;
 	raise->no_ttl = req->no_ttl;

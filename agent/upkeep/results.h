@@ -102,14 +102,11 @@ struct restore_result {
 struct route_raise {
 	/* Called once, later. */
 	void (*done)(struct route_raise *raise);
-	void *ctx;
 	bool dry_run;	/* see store_counters */
 	uint64_t since; /* likewise, for a reverse route */
 	/* Results, valid during `done`. KV_CANCELED: the route has started over
 	 * or is closing. */
 	struct kv_err err;
-	uint64_t raised; /* counters */
-	uint64_t steps;
 	/* Counters that are still behind; the first STORE_BEHIND_MAX of them
 	 * are in `behind`. */
 	uint64_t n_behind;

@@ -264,9 +264,6 @@ static void put_field(struct line *l, const struct log_field *f)
 	case LOG_UINT:
 		put_fmt(l, "%" PRIu64, f->v.u);
 		break;
-	case LOG_INT:
-		put_fmt(l, "%" PRId64, f->v.i);
-		break;
 	case LOG_SLICE:
 		put_value(l, slice_str(slice_print(f->v.slice, text,
 						   SLICE_PRINT_MAX)));

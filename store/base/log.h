@@ -21,11 +21,10 @@ enum log_format { LOG_FORMAT_TEXT, LOG_FORMAT_JSON };
 
 struct log_field {
 	const char *name;
-	enum { LOG_STR, LOG_UINT, LOG_INT, LOG_SLICE, LOG_HASH } kind;
+	enum { LOG_STR, LOG_UINT, LOG_SLICE, LOG_HASH } kind;
 	union {
 		const char *str;
 		uint64_t u;
-		int64_t i;
 		struct slice slice;
 		const struct kv_hash *hash;
 	} v;
@@ -35,8 +34,6 @@ struct log_field {
 	((struct log_field){.name = (n), .kind = LOG_STR, .v.str = (s)})
 #define LOG_U(n, x) \
 	((struct log_field){.name = (n), .kind = LOG_UINT, .v.u = (x)})
-#define LOG_I(n, x) \
-	((struct log_field){.name = (n), .kind = LOG_INT, .v.i = (x)})
 /* A key or value. Bytes that cannot be printed are percent-escaped. */
 #define LOG_B(n, s) \
 	((struct log_field){.name = (n), .kind = LOG_SLICE, .v.slice = (s)})

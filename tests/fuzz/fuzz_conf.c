@@ -1,6 +1,6 @@
 /* fuzz_conf.c: configuration files of any text.
  *
- *   text --conf_load--> routes, or a sentence with the file's name
+ *   text --conf_check--> routes, or a sentence with the file's name
  */
 #include "conf/conf.h"
 
@@ -25,7 +25,7 @@ static void check_file(struct slice text)
 	}
 	FUZZ_CHECK(ftruncate(file, 0) == 0);
 	FUZZ_CHECK(pwrite(file, text.p, text.n, 0) == (ssize_t)text.n);
-	rv = conf_load(path, &c, &err);
+	rv = conf_check(path, NULL, &c, &err);
 	FUZZ_CHECK(rv == KV_OK || rv == KV_BAD_ARGUMENT);
 	if (rv != KV_OK) {
 		FUZZ_CHECK(strncmp(err.text, path, strlen(path)) == 0);

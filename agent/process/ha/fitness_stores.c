@@ -157,7 +157,6 @@ static void recognize_source(struct fitness_judge *j)
 	x->side = MARK_SOURCE;
 	x->mapping = route_env_of(j->r->route)->mapping;
 	x->cp = &j->saved->checkpoint;
-	x->arena = &j->arena;
 	x->done = recognized_cb;
 	scope_begin(&j->scope, &j->request, cancel_recognize, x);
 	recognize_start(x);

@@ -264,8 +264,7 @@ static int64_t sort_table(const struct merge_params *p)
 
 struct sorter *merge_open_sorter(struct merge *m)
 {
-	struct sorter_params p = {.sched = m->p.sched,
-				  .source = m->p.source,
+	struct sorter_params p = {.source = m->p.source,
 				  .conf = m->p.conf,
 				  .mapping = m->p.mapping,
 				  .worker = m->p.worker,

@@ -18,7 +18,6 @@
 struct sorter;
 
 struct sorter_params {
-	struct sched *sched;
 	struct store *source;
 	const struct conf_route *conf;
 	enum mapping_mode mapping;

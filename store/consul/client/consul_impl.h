@@ -16,11 +16,9 @@
 #include "store/consul/client/consul_txn.h"
 #include "store/store_ops.h"
 
-/* Operations that a transaction takes: before Consul 1.14, and since; and the
- * default limit of its bytes. */
+/* Operations that a transaction takes: before Consul 1.14, and since. */
 #define CONSUL_OPS_OLD 64
 #define CONSUL_OPS_NEW 128
-#define CONSUL_MAX_REQUEST ((size_t)512 * 1024)
 #define CONSUL_MAX_KEY ((size_t)32 * 1024)
 /* Larger values are not copied, even where a server takes them; its own limit
  * is 512 KiB by default. CONSUL_MAX_PAIR: the longest answer with one such

@@ -56,7 +56,6 @@ struct scan {
 	bool denied;   /* the user has no right to one of the keys */
 	bool no_value; /* the value of the next pair is too large: read only its
 			  name */
-	size_t cap;
 	bool local;
 	bool asked_limit;
 	/* For store_scan.lease_left: the leases that are yet to be looked up.

@@ -111,7 +111,6 @@ struct zk_lib {
 			     before done() */
 	struct arena arena;
 	const char *path; /* NUL-terminated */
-	struct slice value;
 	struct zk_attrs attrs;
 	int32_t version;
 	const struct zk_step *steps; /* MULTI */

@@ -54,11 +54,11 @@ static void text_lines(void **state)
 
 	log_set_format(LOG_FORMAT_TEXT);
 	LOG_INFO("seed finished", LOG_S("route", "a"), LOG_U("keys", 3),
-		 LOG_I("delta", -4), LOG_S("why", "two words"),
-		 LOG_S("none", NULL), LOG_S("empty", ""));
+		 LOG_S("why", "two words"), LOG_S("none", NULL),
+		 LOG_S("empty", ""));
 	assert_string_equal(tail(k),
 			    "level=info msg=\"seed finished\" route=a keys=3 "
-			    "delta=-4 why=\"two words\" none=- empty=\"\"\n");
+			    "why=\"two words\" none=- empty=\"\"\n");
 	assert_int_equal(strncmp(k->text, "time=2", 6), 0);
 	assert_int_equal(k->text[5 + 23], 'Z');
 	LOG_WARN("plain");
@@ -110,8 +110,8 @@ static void json_lines(void **state)
 
 	log_set_format(LOG_FORMAT_JSON);
 	LOG_INFO("a \"b\"\n\x01", LOG_S("route", "r\xc3\xa9\xff"),
-		 LOG_U("keys", UINT64_MAX / 2), LOG_I("delta", INT64_MIN),
-		 LOG_S("none", NULL), LOG_B("key", slice_of("/\0\x80", 3)));
+		 LOG_U("keys", UINT64_MAX / 2), LOG_S("none", NULL),
+		 LOG_B("key", slice_of("/\0\x80", 3)));
 	json = parse(k);
 	assert_string_equal(json_string_value(json_object_get(json, "level")),
 			    "info");
@@ -121,8 +121,8 @@ static void json_lines(void **state)
 			    "r\xc3\xa9%FF");
 	assert_string_equal(json_string_value(json_object_get(json, "key")),
 			    "/%00%80");
-	assert_int_equal(json_integer_value(json_object_get(json, "delta")),
-			 INT64_MIN);
+	assert_int_equal(json_integer_value(json_object_get(json, "keys")),
+			 INT64_MAX);
 	assert_true(json_is_null(json_object_get(json, "none")));
 	json_decref(json);
 }

@@ -43,7 +43,7 @@ static void write_text(const void *text, size_t n)
 static int load(const char *text, struct conf **out, struct kv_err *err)
 {
 	write_text(text, strlen(text));
-	return conf_load(path, out, err);
+	return conf_check(path, NULL, out, err);
 }
 
 static void test_all(void **state)
@@ -403,7 +403,7 @@ static void test_many_routes(void **state)
 		(void)fprintf(f, "- &r%d {<<: *r%d, name: r%d}\n", i, i - 1, i);
 	}
 	assert_int_equal(fclose(f), 0);
-	assert_int_equal(conf_load(path, &c, NULL), KV_OK);
+	assert_int_equal(conf_check(path, NULL, &c, NULL), KV_OK);
 	assert_int_equal(c->n_routes, 10000);
 	assert_string_equal(c->routes[9999].name, "r9999");
 	assert_string_equal(c->routes[9999].target, "b:");
@@ -417,7 +417,7 @@ static void test_nul_byte(void **state)
 
 	(void)state;
 	write_text(text, sizeof(text) - 1);
-	assert_int_equal(conf_load(path, &c, NULL), KV_BAD_ARGUMENT);
+	assert_int_equal(conf_check(path, NULL, &c, NULL), KV_BAD_ARGUMENT);
 }
 
 /* Root can read any file. */
@@ -427,7 +427,7 @@ static int load_without_root(struct conf **c, struct kv_err *err)
 	int status;
 
 	assert_int_equal(seteuid(user == 0 ? 65534 : user), 0);
-	status = conf_load(path, c, err);
+	status = conf_check(path, NULL, c, err);
 	assert_int_equal(seteuid(user), 0);
 	return status;
 }
@@ -438,10 +438,10 @@ static void test_file(void **state)
 	struct kv_err err;
 
 	(void)state;
-	assert_int_equal(conf_load("/nonexistent/x.yaml", &c, &err),
+	assert_int_equal(conf_check("/nonexistent/x.yaml", NULL, &c, &err),
 			 KV_KEY_NOT_FOUND);
 	assert_non_null(strstr(err.text, "/nonexistent/x.yaml"));
-	assert_int_equal(conf_load("/tmp", &c, &err), KV_BROKEN);
+	assert_int_equal(conf_check("/tmp", NULL, &c, &err), KV_BROKEN);
 	assert_int_equal(chmod(path, 0), 0);
 	assert_int_equal(load_without_root(&c, &err), KV_DENIED);
 	assert_int_equal(chmod(path, 0600), 0);
@@ -480,7 +480,6 @@ static void test_set(void **state)
 	assert_string_equal(conf_delete_name(CONF_DELETE_ALL), "all");
 	assert_string_equal(conf_escape_name(CONF_ESCAPE_PERCENT), "percent");
 	assert_string_equal(conf_drift_name(CONF_DRIFT_KEEP), "keep");
-	assert_string_equal(conf_leases_name(CONF_LEASES_DROP), "drop");
 	conf_route_clear(&r);
 	conf_route_clear(&r);
 }
