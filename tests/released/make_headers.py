@@ -32,8 +32,8 @@ def main(root: Path) -> None:
     includes = "".join(f'#include "{header}"\n' for header in headers)
     text = "".join((root / header).read_text() for header in headers)
     tree = subprocess.check_output(
-        ["clang", "-xc", "-", "-D_GNU_SOURCE", f"-I{root}", "-fsyntax-only", "-Xclang", "-ast-dump=json"],
-        input=includes, text=True)
+        ["clang", "-xc", "-", "-D_GNU_SOURCE", "-I.", "-fsyntax-only", "-Xclang", "-ast-dump=json"],
+        input=includes, text=True, cwd=root)
 
     print(includes)
     for node in json.loads(tree)["inner"]:
