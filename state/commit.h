@@ -3,6 +3,7 @@
 #define KV_STATE_COMMIT_H
 
 #include "state/ledger/ledger.h"
+#include "state/ledger/stakes.h"
 #include "state/lists.h"
 
 /* Writes of a key that surely were not carried out: those of the intents that

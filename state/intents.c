@@ -23,8 +23,7 @@ bool state_intent_is_versioned(const struct state_intent *in)
 	if (in->by_row == NULL) {
 		return in->versioned;
 	}
-	return in->by_row->kind == STATE_ROW_OWNED ||
-	       in->by_row->kind == STATE_ROW_STALE;
+	return state_row_is_ours(in->by_row);
 }
 
 static uint32_t flags_of(const struct state_intent *in)

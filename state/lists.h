@@ -85,8 +85,8 @@ struct state_list_counts {
 	uint64_t quarantine;
 	uint64_t classes[STATE_CLASSES]; /* the same by their class */
 	uint64_t foreign;
-	uint64_t yielded;    /* ledger rows of kind YIELDED */
-	uint64_t overridden; /* of them, see state_row_overridden() */
+	uint64_t yielded;    /* ledger rows that are yielded */
+	uint64_t overridden; /* of them, those of kind OVERRIDDEN */
 	uint64_t left;	     /* ledger rows of kind LEFT */
 	uint64_t held;	     /* deletes that wait for a person */
 	/* Their id: it grows whenever a delete is added that did not wait

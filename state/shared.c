@@ -68,14 +68,9 @@ static void add_stake(const struct stake_reader *r, struct state_stakes *to,
 	to->at[to->n++] = stake;
 }
 
-static bool is_owned(const struct state_row *row)
-{
-	return row->kind == STATE_ROW_OWNED || row->kind == STATE_ROW_STALE;
-}
-
 static bool is_stake(const struct state_row *row)
 {
-	return is_owned(row) || row->kind == STATE_ROW_YIELDED;
+	return state_row_is_ours(row) || state_row_is_yielded(row);
 }
 
 static int read_rows(struct stake_reader *r, struct kv_err *err)
@@ -91,12 +86,12 @@ static int read_rows(struct stake_reader *r, struct kv_err *err)
 	for (size_t i = 0; status == KV_OK && i < r->n; i++) {
 		struct state_stake stake = {
 		    .hash = rows[i].hash,
-		    .is_stale = rows[i].kind == STATE_ROW_STALE,
-		    .is_overridden = state_row_is_overridden(&rows[i])};
+		    .is_stale = state_row_is_stale(&rows[i]),
+		    .is_overridden = rows[i].kind == STATE_ROW_OVERRIDDEN};
 
 		if (is_stake(&rows[i])) {
-			stake.kind =
-			    is_owned(&rows[i]) ? STAKE_OWNS : STAKE_WAITS;
+			stake.kind = state_row_is_ours(&rows[i]) ? STAKE_OWNS
+								 : STAKE_WAITS;
 			add_stake(r, r->keys[i].stakes, stake);
 		}
 	}
@@ -238,9 +233,12 @@ static int yield_keys(struct state *st, int64_t route, struct sorted_keys keys,
 	int status = ledger_read(st, route, keys.at, keys.n, rows, err);
 
 	for (size_t i = 0; status == KV_OK && i < keys.n; i++) {
-		if (is_stake(&rows[i]) && !state_row_is_overridden(&rows[i])) {
-			rows[n++] = state_row_overridden(keys.at[i],
-							 rows[i].source_index);
+		if (is_stake(&rows[i]) &&
+		    rows[i].kind != STATE_ROW_OVERRIDDEN) {
+			rows[n++] = (struct state_row){
+			    .key = keys.at[i],
+			    .kind = STATE_ROW_OVERRIDDEN,
+			    .source_index = rows[i].source_index};
 		}
 	}
 	if (n == 0) {

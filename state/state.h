@@ -1,7 +1,8 @@
 /* state.h: the SQLite file that survives a restart: opening it, and each
  * route's checkpoint and lease. The other headers cover one subject each:
  *
- *   ledger.h    the ledger's rows, open intents, and keys of other routes
+ *   ledger.h    the ledger's rows and open intents
+ *   stakes.h    those of other routes that write the same tree
  *   lists.h     conflicts, deletes, quarantined and foreign keys, differences
  *   commit.h    saving all results of a batch together
  *   orders.h    commands and switches that survive a restart

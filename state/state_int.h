@@ -171,7 +171,7 @@ void counters_parse(const char *text, struct state_checkpoint *cp);
 /* Numbers of rows of a route, or differences of them. Each commit updates them.
  */
 struct tally {
-	int64_t rows[STATE_ROW_LEFT + 1]; /* by kind */
+	int64_t rows[STATE_ROW_LEFT + 1]; /* by base kind */
 	int64_t quarantine;
 	int64_t foreign;
 	int64_t last_conflict; /* the last number given to a conflict */

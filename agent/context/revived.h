@@ -8,7 +8,7 @@
  *
  * In a pair, such a key would be copied into the intact store. So if the store
  * that is not preferred went back, the route that reads it consults the lists
- * of both routes. It gives the key a state_row_revived() in both ledgers, and
+ * of both routes. It gives the key a row of kind REVIVED in both ledgers, and
  * hands it to the reverse route, which holds its delete. The rows last until a
  * person releases that delete, or somebody changes the key at either store.
  */

@@ -69,7 +69,7 @@ static int judge_key(struct cutover *c, struct state *st, struct slice key,
 	}
 	status = state_quarantine_has(st, c->judge.ledger, key, &quarantined,
 				      &c->job_err);
-	if (quarantined || row->kind == STATE_ROW_YIELDED) {
+	if (quarantined || state_row_is_yielded(row)) {
 		finding_add_key(&j->unmirrored, key);
 	} else if (strcmp(kind, "missing") == 0 &&
 		   may_have_expired(c, key, row)) {
@@ -78,7 +78,7 @@ static int judge_key(struct cutover *c, struct state *st, struct slice key,
 		    UNREPORTED_MAX / 2) { /* the rest: next time */
 			unreported_add(&j->restore, there, key, 0);
 		}
-	} else if (extra && row->kind == STATE_ROW_STALE) {
+	} else if (extra && state_row_is_stale(row)) {
 		finding_add_key(&j->stale, key);
 	} else if (is_foreign(c, extra, row)) {
 		/* The other list says better what becomes of its keys. */

@@ -253,7 +253,7 @@ static void report_pending(struct diff *d)
 
 bool diff_is_excused(const struct state_row *row, bool in_source)
 {
-	enum state_row_kind kind = row == NULL ? STATE_ROW_NONE : row->kind;
+	enum state_row_kind kind = state_row_base_kind(row);
 	bool left_alone = kind == STATE_ROW_LEFT && row->source_index != 0;
 	bool foreign = !in_source && kind != STATE_ROW_OWNED;
 

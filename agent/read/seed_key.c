@@ -228,7 +228,7 @@ static void add_delete(struct seed *s, const struct merge_item *mi,
 
 		it->relevance = ITEM_REPEATED;
 		it->has_row = true;
-		it->row.source_index = 0;
+		state_row_set_index(&it->row, 0);
 	}
 }
 
@@ -305,7 +305,7 @@ static bool row_may_be_outdated(const struct seed *s,
 	/* The routes may have been reordered or removed. LOOKUP checks that
 	 * before the row is saved. */
 	if (merge_has_row(mi, STATE_ROW_YIELDED) &&
-	    (shared_is(s->env) || state_row_is_overridden(mi->row))) {
+	    (shared_is(s->env) || mi->row->kind == STATE_ROW_OVERRIDDEN)) {
 		return true;
 	}
 	/* The row names an index of the source's old history. Rows of other
@@ -348,7 +348,7 @@ static void apply_verdict(struct seed *s, const struct merge_item *mi,
 			add_read(s, mi);
 			break;
 		}
-		if (mi->row == NULL || mi->row->kind == STATE_ROW_YIELDED ||
+		if (mi->row == NULL || state_row_is_yielded(mi->row) ||
 		    mi->row->kind == STATE_ROW_GONE) {
 			ENV_COUNT(s->env, adopted);
 		}
@@ -480,7 +480,7 @@ static bool may_be_hidden(const struct route_env *env,
 	}
 	return mi->source == NULL && !mi->skipped &&
 	       store_listings_hide_keys(env->source) &&
-	       out->row_kind != mi->row->kind;
+	       out->row_kind != state_row_base_kind(mi->row);
 }
 
 static bool is_unowned(const struct seed *s, const struct merge_item *item)
@@ -539,7 +539,7 @@ static bool is_equal(const struct reconcile_in *in)
 static bool is_waiting(const struct seed *s, const struct merge_item *item)
 {
 	return unchecked_has(s->env, item->item_key) ||
-	       (s->env->pair.active && state_row_is_revived(item->row));
+	       (s->env->pair.active && merge_has_row(item, STATE_ROW_REVIVED));
 }
 
 bool seed_item(void *ctx, const struct merge_item *item)

@@ -59,7 +59,7 @@ static int load_copy(struct unfit *u, const struct former_route *r,
 		status =
 		    state_ledger_get(r->state, r->number, &name, 1, &row, err);
 	}
-	if (row.kind == STATE_ROW_OWNED || row.kind == STATE_ROW_STALE) {
+	if (state_row_is_ours(&row)) {
 		add_hash(&u->copied_values, key, row.hash);
 		add_hash(
 		    &u->copies, key,

@@ -105,7 +105,7 @@ static const char *explain_yielded(const struct known *k)
 		return "attached to another client's lease or session at the "
 		       "target; left alone";
 	}
-	if (state_row_is_overridden(&k->row)) {
+	if (k->row.kind == STATE_ROW_OVERRIDDEN) {
 		return "not mirrored: another route writes it, and comes first "
 		       "in the configuration";
 	}
@@ -140,7 +140,7 @@ static const char *explain_mirrored(const struct known *k)
 static const char *explain_stale(const struct known *k)
 {
 	/* A reconcile empties both lists, and fills them again. */
-	if (!k->checkpoint.complete || state_row_is_claim(&k->row)) {
+	if (!k->checkpoint.complete || k->row.kind == STATE_ROW_CLAIM) {
 		return "copied earlier, and has yet to be compared with the "
 		       "source";
 	}
@@ -155,7 +155,7 @@ static const char *explain(const struct known *k)
 	if (is_deleted(k)) {
 		return "deleted at the target";
 	}
-	if (state_row_is_revived(&k->row)) {
+	if (k->row.kind == STATE_ROW_REVIVED) {
 		return "only the restored store of the pair has it: it is "
 		       "neither copied nor deleted until you decide";
 	}
@@ -169,7 +169,7 @@ static const char *explain(const struct known *k)
 	if (k->asked->filter == REPORT_EXCLUDED) {
 		return "filtered out by include or exclude";
 	}
-	switch (k->row.kind) {
+	switch (state_row_base_kind(&k->row)) {
 	case STATE_ROW_OWNED:
 		return explain_mirrored(k);
 	case STATE_ROW_YIELDED:
@@ -215,9 +215,10 @@ static void add_row(json_t *object, const struct state_row *row)
 	json_t *part = json_add_object(object, "row");
 
 	json_add_uint(part, "source_index", row->source_index);
-	json_add_uint(part, "version", row->version_a);
-	if (row->version_b != 0 && !state_row_is_overridden(row) &&
-	    !state_row_is_revived(row)) {
+	json_add_uint(part, "version",
+		      row->kind == STATE_ROW_REVIVED ? row->revived_index
+						     : row->version_a);
+	if (row->version_b != 0) {
 		json_add_uint(part, "version_b", row->version_b);
 	}
 	json_add_hash(part, "hash", &row->hash);
@@ -240,7 +241,7 @@ static json_t *known_json(const struct known *k)
 	json_add_text(object, "route", k->asked->name);
 	json_add_key(object, "key", k->asked->key);
 	add_explanation(object, k);
-	json_add_text(object, "ledger", row_text(k->row.kind));
+	json_add_text(object, "ledger", row_text(state_row_base_kind(&k->row)));
 	if (k->row.kind != STATE_ROW_NONE) {
 		add_row(object, &k->row);
 	}

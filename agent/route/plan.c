@@ -66,8 +66,7 @@ static bool is_key(enum state_row_kind kind)
 static void count_row(struct plan *p, const struct reconcile_in *in,
 		      const struct reconcile_out *out)
 {
-	enum state_row_kind was =
-	    in->row == NULL ? STATE_ROW_NONE : in->row->kind;
+	enum state_row_kind was = state_row_base_kind(in->row);
 	enum state_row_kind is = out->row_kind;
 
 	if (out->verdict == RECONCILE_DELETE ||

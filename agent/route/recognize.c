@@ -16,7 +16,7 @@ static void add_to_sample(struct recognize_sample *s,
 			  const struct state_row *rows, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
-		if (row_is_ours(&rows[i])) {
+		if (state_row_is_ours(&rows[i])) {
 			s->rows[s->n++] = rows[i];
 		}
 	}
@@ -156,8 +156,13 @@ static void read_past(struct recognize *x)
 {
 	struct sample_key *newest = &x->read.keys[0];
 
-	newest->at = x->side == MARK_SOURCE ? newest->row.source_index
-					    : newest->row.version_a;
+	if (x->side == MARK_SOURCE) {
+		newest->at = newest->row.source_index;
+	} else if (newest->row.kind == STATE_ROW_REVIVED) {
+		newest->at = newest->row.revived_index;
+	} else {
+		newest->at = newest->row.version_a;
+	}
 	for (size_t i = 1; i < x->read.n; i++) {
 		x->read.keys[i].is_skipped = true;
 	}

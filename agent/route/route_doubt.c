@@ -217,7 +217,7 @@ static bool is_transient(const struct reconcile_in *in)
  */
 static bool is_lost_and_kept(const struct reconcile_in *in)
 {
-	bool is_stale = in->row != NULL && in->row->kind == STATE_ROW_STALE;
+	bool is_stale = state_row_is_stale(in->row);
 	struct reconcile_in deleting = *in;
 
 	if (in->delete_policy != CONF_DELETE_NEVER ||

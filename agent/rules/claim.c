@@ -8,11 +8,12 @@ struct state_row claim_to_row(const struct state_row *claim,
 						target->version.b);
 	struct state_row row = *claim;
 
-	PRE(state_row_is_claim(claim));
+	PRE(claim->kind == STATE_ROW_CLAIM);
 	if (!target->present || !kv_hash_eq(&proof, &claim->hash)) {
 		return (struct state_row){.key = claim->key,
 					  .kind = STATE_ROW_GONE};
 	}
+	row.kind = STATE_ROW_STALE;
 	row.hash = target->hash;
 	row.version_a = target->version.a;
 	row.version_b = target->version.b;

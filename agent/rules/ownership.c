@@ -144,8 +144,7 @@ static enum reconcile_share judge_handed(const struct state_stake *s,
  * the client's even if a later route has the same value, and has adopted it. */
 static bool has_accepted_value(const struct reconcile_in *in)
 {
-	return in->target.present && in->row != NULL &&
-	       in->row->kind == STATE_ROW_YIELDED &&
+	return in->target.present && state_row_is_yielded(in->row) &&
 	       kv_hash_eq(&in->row->hash, &in->target.hash);
 }
 

@@ -6,6 +6,7 @@
 #define KV_RULES_OWNERSHIP_H
 
 #include "agent/rules/reconcile.h"
+#include "state/ledger/stakes.h"
 
 /* Has any other route a stake in the key? */
 bool ownership_has_others(struct state_stakes stakes);

@@ -38,13 +38,17 @@
 
 static enum state_row_kind row_kind(const struct reconcile_in *in)
 {
-	return in->row == NULL ? STATE_ROW_NONE : in->row->kind;
+	return state_row_base_kind(in->row);
+}
+
+static bool is_revived(const struct reconcile_in *in)
+{
+	return in->row != NULL && in->row->kind == STATE_ROW_REVIVED;
 }
 
 static bool is_mirrored(const struct reconcile_in *in)
 {
-	return row_kind(in) == STATE_ROW_OWNED ||
-	       row_kind(in) == STATE_ROW_STALE;
+	return state_row_is_ours(in->row);
 }
 
 static struct store_version row_version(const struct state_row *row)
@@ -271,7 +275,7 @@ bool reconcile_row_is_at_both(const struct state_row *row)
 	if (row->kind == STATE_ROW_LEFT) {
 		return row->version_a != 0 || row->version_b != 0;
 	}
-	return row->kind == STATE_ROW_OWNED || row->kind == STATE_ROW_STALE;
+	return state_row_is_ours(row);
 }
 
 /* ---- the plain mirror --------------------------------------------------- */
@@ -404,8 +408,11 @@ static bool had_source_value(const struct reconcile_in *in)
 {
 	bool has_version = in->row->version_a != 0 || in->row->version_b != 0;
 
-	return row_kind(in) == STATE_ROW_OWNED ||
-	       (has_version && kv_hash_eq(&in->row->hash, &in->source.hash));
+	if (row_kind(in) == STATE_ROW_OWNED) {
+		return true;
+	}
+	return (has_version || is_revived(in)) &&
+	       kv_hash_eq(&in->row->hash, &in->source.hash);
 }
 
 /* A mirrored key that somebody changed or deleted at the target. `drift` is for
@@ -807,7 +814,7 @@ static bool is_still_revived(const struct reconcile_in *in)
 	if (in->source.present == in->target.present) {
 		return false;
 	}
-	return side->unreadable || (side->index == in->row->version_a &&
+	return side->unreadable || (side->index == in->row->revived_index &&
 				    kv_hash_eq(&side->hash, &in->row->hash));
 }
 
@@ -816,7 +823,7 @@ static bool has_value(const struct reconcile_side *side)
 	return side->present && !side->directory;
 }
 
-/* The key has been waiting for a person: see state_row_revived(). */
+/* The key has been waiting for a person: see STATE_ROW_REVIVED. */
 static struct reconcile_out decide_revived(const struct reconcile_in *in)
 {
 	struct reconcile_in as_new = *in;
@@ -914,8 +921,7 @@ static struct reconcile_out decide(const struct reconcile_in *in)
 	if (in->share != SHARE_NONE) {
 		return decide_shared(in);
 	}
-	return state_row_is_revived(in->row) ? decide_revived(in)
-					     : decide_pair(in);
+	return is_revived(in) ? decide_revived(in) : decide_pair(in);
 }
 
 /* Does the decision depend on a key that the target does not let be read? */
@@ -925,7 +931,7 @@ static bool is_target_unknown(const struct reconcile_in *in)
 	    row_kind(in) != STATE_ROW_NONE && row_kind(in) != STATE_ROW_GONE;
 	bool may_be_ours = has_row || in->n_intents > 0;
 
-	if (in->share == SHARE_OUTRANKED || state_row_is_revived(in->row)) {
+	if (in->share == SHARE_OUTRANKED || is_revived(in)) {
 		return false; /* nothing is written in any case */
 	}
 	return in->target.unreadable && (in->source.present || may_be_ours);
@@ -940,7 +946,7 @@ struct reconcile_out reconcile(const struct reconcile_in *in)
 	if (is_target_unknown(in)) {
 		return wait_until_readable(in);
 	}
-	if (in->row == NULL || !state_row_is_claim(in->row)) {
+	if (in->row == NULL || in->row->kind != STATE_ROW_CLAIM) {
 		return decide(in);
 	}
 	row = claim_to_row(in->row, &in->target);

@@ -14,7 +14,7 @@
  *
  * Words used here:
  *   mirrored  The ledger says that this route wrote the key at the target or
- *             adopted it: its row is OWNED or STALE.
+ *             adopted it: see state_row_is_ours().
  *   intent    A note in the state of a write that is about to be sent. It is
  *             open until the result of the write is saved.
  *   pair      Two routes that mirror the same two prefixes in opposite
@@ -219,8 +219,8 @@ struct reconcile_out {
 	struct store_version expect;
 	bool unbind; /* PUT: take the key off another client's lease, see
 			store_op */
-	/* Kind of the ledger's row after the verdict was carried out. NONE:
-	 * drop the row. */
+	/* Base kind of the ledger's row after the verdict was carried out.
+	 * NONE: drop the row. */
 	enum state_row_kind row_kind;
 };
 

@@ -15,7 +15,7 @@ bool superseded_by_row(struct superseded_route route,
 	bool is_new_file = route.has_no_history && !is_delete;
 	bool stale_counts = route.stale_is_kept || is_new_file;
 	bool is_current = row->kind == STATE_ROW_OWNED ||
-			  (row->kind == STATE_ROW_STALE && stale_counts);
+			  (state_row_is_stale(row) && stale_counts);
 
 	return is_current && !route.was_in_doubt &&
 	       is_of_this_history(route, row->source_index);
@@ -91,8 +91,7 @@ bool superseded(struct superseded_route route, const struct reconcile_in *in,
 		return true;
 	}
 	/* A held value is saved even if an open put happens to equal it. */
-	if (in->row != NULL && in->row->kind == STATE_ROW_STALE &&
-	    is_value_of_row(in)) {
+	if (state_row_is_stale(in->row) && is_value_of_row(in)) {
 		return false;
 	}
 	/* After a change of the filters, an open put may be from before its key

@@ -20,8 +20,8 @@ const char *client_change_kind(const struct route_env *env,
 			       const struct reconcile_side *old,
 			       const struct state_row *row)
 {
-	enum state_row_kind kind = row == NULL ? STATE_ROW_NONE : row->kind;
-	bool mirrored = kind == STATE_ROW_OWNED || kind == STATE_ROW_STALE;
+	enum state_row_kind kind = state_row_base_kind(row);
+	bool mirrored = state_row_is_ours(row);
 
 	if (!old->present) {
 		/* Under `drift: keep`, a deleted key is yielded. */

@@ -8,7 +8,7 @@ static bool is_guarded_by_row(const struct batch_item *it)
 {
 	struct store_version version = {it->row.version_a, it->row.version_b};
 
-	if (!row_is_ours(&it->row)) {
+	if (!state_row_is_ours(&it->row)) {
 		return it->guard == STORE_GUARD_ABSENT;
 	}
 	return it->guard == STORE_GUARD_VERSION &&

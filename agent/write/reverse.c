@@ -199,7 +199,7 @@ bool reverse_row(const struct route_env *env, const struct batch_item *it,
 	}
 	*out = it->row;
 	out->key = it->source_key;
-	if (state_row_is_revived(out)) {
+	if (out->kind == STATE_ROW_REVIVED) {
 		return true;
 	}
 	out->source_index = it->target_index;
@@ -229,8 +229,8 @@ bool reverse_row(const struct route_env *env, const struct batch_item *it,
  * key. If the source does not let it be read, its row has an older index. */
 static uint64_t changed_at(const struct batch_item *it)
 {
-	if (it->row.kind == STATE_ROW_STALE &&
-	    it->listed == LISTED_QUARANTINED && !it->read_absent) {
+	if (state_row_is_stale(&it->row) && it->listed == LISTED_QUARANTINED &&
+	    !it->read_absent) {
 		return KV_MAX(it->row.source_index, it->read_index);
 	}
 	return it->row.kind == STATE_ROW_OWNED ? it->row.source_index : 0;

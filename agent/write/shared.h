@@ -3,7 +3,7 @@
  *
  * 1. One route at a time works on a key (apply/admission.h).
  * 2. The first route in the configuration whose source has the key owns it.
- *    Later routes yield: they keep a row of kind YIELDED, and write nothing.
+ *    Later routes yield: they keep a row of kind OVERRIDDEN, and write nothing.
  * 3. When the owner gives the key up, its commit hands the key to the next
  *    route, which reads both stores. The old value stays until then, unless
  *    it is a client's or has to be saved: that is deleted first.

@@ -1,5 +1,6 @@
 /* ledger.c: the rows of the ledger. Each row has a checksum of its route, its
  * key and its content, which is checked whenever the row is read. */
+#include "state/ledger/stored_row.h"
 #include "state/state_int.h"
 
 /* Indexes are saved as SQLite's signed numbers: a larger one would count as
@@ -8,7 +9,7 @@
 
 #define ROW_LEASED ((uint64_t)256)
 
-static int64_t row_sum(int64_t route, const struct state_row *r)
+static int64_t row_sum(int64_t route, const struct stored_row *r)
 {
 	uint8_t bytes[64];
 	struct pack b = {.p = bytes};
@@ -27,28 +28,30 @@ static int64_t row_sum(int64_t route, const struct state_row *r)
 /* ---- reading */
 
 /* Reads the columns of a row whose key is set already. */
-static void row_read(struct sql *q, int64_t route, struct state_row *r)
+static void row_read(struct sql *q, int64_t route, struct state_row *row)
 {
+	struct stored_row r = {.key = row->key};
 	int64_t kind = sql_get_int(q);
 	struct slice hash;
 	int64_t sum;
 
-	r->source_index = sql_get_u64(q);
-	r->version_a = sql_get_u64(q);
-	r->version_b = sql_get_u64(q);
+	r.source_index = sql_get_u64(q);
+	r.version_a = sql_get_u64(q);
+	r.version_b = sql_get_u64(q);
 	hash = sql_get_blob(q);
 	if (!IN(STATE_ROW_OWNED, kind, STATE_ROW_LEFT) ||
-	    hash.n != sizeof r->hash.b) {
+	    hash.n != sizeof r.hash.b) {
 		sql_stop(q, KV_BROKEN, "a ledger row is invalid");
 		return;
 	}
-	r->kind = (enum state_row_kind)kind;
-	memcpy(r->hash.b, hash.p, sizeof r->hash.b);
+	r.kind = (enum state_row_kind)kind;
+	memcpy(r.hash.b, hash.p, sizeof r.hash.b);
 	sum = sql_get_int(q);
-	r->leased = sql_get_int(q) != 0;
-	if (sum != row_sum(route, r)) {
+	r.leased = sql_get_int(q) != 0;
+	if (sum != row_sum(route, &r)) {
 		sql_stop(q, KV_BROKEN, "a ledger row has a wrong checksum");
 	}
+	*row = state_row_decode(&r);
 }
 
 int ledger_read(struct state *st, int64_t route, const struct slice *keys,
@@ -168,17 +171,20 @@ int state_ledger_ends(struct state *st, int64_t route, size_t n,
 
 /* ---- writing */
 
-static void bind_row(struct sql *q, int64_t route, const struct state_row *r)
+static void bind_row(struct sql *q, int64_t route, const struct state_row *row)
 {
-	sql_u64(q, r->source_index);
-	sql_u64(q, r->version_a);
-	sql_u64(q, r->version_b);
-	sql_blob(q, slice_of(r->hash.b, sizeof r->hash.b));
-	sql_int(q, row_sum(route, r));
-	sql_int(q, r->leased ? 1 : 0);
+	struct stored_row r = state_row_encode(row);
+
+	sql_u64(q, r.source_index);
+	sql_u64(q, r.version_a);
+	sql_u64(q, r.version_b);
+	/* Not r.hash: SQLite reads the bytes after this function has ended. */
+	sql_blob(q, slice_of(row->hash.b, sizeof row->hash.b));
+	sql_int(q, row_sum(route, &r));
+	sql_int(q, r.leased ? 1 : 0);
 	sql_int(q, route);
-	sql_blob(q, r->key);
-	sql_int(q, r->kind);
+	sql_blob(q, r.key);
+	sql_int(q, r.kind);
 }
 
 /* The statements that put and remove rows, and what counts these. */
@@ -193,8 +199,8 @@ struct putter {
 	struct walk *walk;
 };
 
-/* Counts that a row changed its kind. STATE_ROW_NONE: there was, or is, no row.
- */
+/* Counts that a row changed its base kind. STATE_ROW_NONE: there was, or is, no
+ * row. */
 static void count_row(struct putter *p, struct slice key,
 		      enum state_row_kind old, enum state_row_kind now)
 {
@@ -249,7 +255,8 @@ static void put_row(struct putter *p, const struct state_row *r)
 
 	if (p->add_first) {
 		if (run_row(p, &p->add, r) > 0) {
-			count_row(p, r->key, STATE_ROW_NONE, r->kind);
+			count_row(p, r->key, STATE_ROW_NONE,
+				  state_row_base_kind(r));
 			return;
 		}
 		p->add_first = false;
@@ -264,7 +271,7 @@ static void put_row(struct putter *p, const struct state_row *r)
 	}
 	p->add_first = old == STATE_ROW_NONE;
 	(void)run_row(p, &p->put, r);
-	count_row(p, r->key, old, r->kind);
+	count_row(p, r->key, old, state_row_base_kind(r));
 }
 
 /* Are these LEDGER_RUN rows to be put, in the order of their keys? */
@@ -303,7 +310,8 @@ static bool add_run(struct putter *p, const struct state_row *rows)
 	}
 	if (sql_run(&p->run) == LEDGER_RUN) {
 		for (size_t i = 0; i < LEDGER_RUN; i++) {
-			count_row(p, rows[i].key, STATE_ROW_NONE, rows[i].kind);
+			count_row(p, rows[i].key, STATE_ROW_NONE,
+				  state_row_base_kind(&rows[i]));
 		}
 	} else {
 		sql_stop(&p->run, KV_BROKEN,
@@ -345,7 +353,7 @@ static int check_rows(const struct state_row *rows, size_t n,
 		      struct kv_err *err)
 {
 	for (size_t i = 0; i < n; i++) {
-		PRE(IN(STATE_ROW_NONE, (int)rows[i].kind, STATE_ROW_LEFT));
+		PRE(IN(STATE_ROW_NONE, (int)rows[i].kind, STATE_ROW_REVIVED));
 		if (rows[i].source_index > INDEX_MAX) {
 			return kv_fail(err, KV_BAD_ARGUMENT,
 				       "an index beyond 63 bits cannot be "
@@ -396,8 +404,8 @@ static int recount_overridden(struct state *st, int64_t route,
 				return status;
 			}
 		}
-		m->overridden -= state_row_is_overridden(&old) ? 1 : 0;
-		m->overridden += state_row_is_overridden(&rows[i]) ? 1 : 0;
+		m->overridden -= old.kind == STATE_ROW_OVERRIDDEN ? 1 : 0;
+		m->overridden += rows[i].kind == STATE_ROW_OVERRIDDEN ? 1 : 0;
 	}
 	return KV_OK;
 }
@@ -450,16 +458,4 @@ int ledger_purge(struct state *st, int64_t route, uint64_t upto,
 		walk_clear(&memory_of(st, route)->walk);
 	}
 	return sql_close(&q, err);
-}
-
-struct kv_hash state_claim_hash(struct kv_hash value, uint64_t version_a,
-				uint64_t version_b)
-{
-	uint8_t bytes[sizeof value.b + 2 * sizeof(uint64_t)];
-	struct pack b = {.p = bytes};
-
-	pack_bytes(&b, value.b, sizeof value.b);
-	pack_u64(&b, version_a);
-	pack_u64(&b, version_b);
-	return kv_hash(slice_of(b.p, b.n));
 }

@@ -1,93 +1,117 @@
-/* ledger.h: what a route has written to the target, what it is about to write,
- * and what other routes have written to the same tree. */
+/* ledger.h: what a route has written to the target, and is about to write.
+ *
+ * The ledger has a row for each key. The row says whether the target's value is
+ * ours, and has the version that guards the next write. An intent announces a
+ * write, so that we can recognize its value after a crash:
+ *
+ *   state_begin()    reads the rows of a batch of keys, and saves its intents
+ *   (the route writes the batch to the target)
+ *   state_commit()   saves the new rows, and closes the intents (commit.h)
+ */
 #ifndef KV_STATE_LEDGER_H
 #define KV_STATE_LEDGER_H
 
 #include "state/state.h"
 
-/* ---- the ledger */
+/* ---- rows */
 
 enum state_row_kind {
-	STATE_ROW_NONE = 0,  /* in results only: there is no row */
-	STATE_ROW_OWNED = 1, /* we wrote or adopted the key */
+	/* The base kinds. Their numbers are saved. */
+
+	STATE_ROW_NONE = 0,  /* there is no row; a commit removes it */
+	STATE_ROW_OWNED = 1, /* we wrote the value, or found it equal */
 	STATE_ROW_GONE = 2,  /* the source deleted the key at source_index */
 	/* The key is left alone: the target won a conflict, and both sides are
-	 * not equal yet; or another route owns the key. */
+	 * not equal yet. */
 	STATE_ROW_YIELDED = 3,
 	/* The key is ours, but the target has an older value, because a later
 	 * change could not be copied: it was too large, a delete under
 	 * `--delete never`, or a delete that waits for a person. */
 	STATE_ROW_STALE = 4,
-	/* Both sides were allowed to differ when the route took over from the
-	 * route of the other direction (state_cut). The key is left alone until
-	 * the source changes it. `hash` is of the source's value. With a
+	/* Both sides were allowed to differ at a cutover. The key is left alone
+	 * until the source changes it. `hash` is of the source's value. With a
 	 * `source_index` of 0, the next reconcile copies the key. */
-	STATE_ROW_LEFT = 5
+	STATE_ROW_LEFT = 5,
+
+	/* Special cases of YIELDED and STALE. None of them has a version. */
+
+	/* Yielded to an earlier route that writes the same tree. */
+	STATE_ROW_OVERRIDDEN,
+	/* Stale, and taken from another ledger of the same route, so it has no
+	 * source_index. The key is ours only if `hash` is the
+	 * state_claim_hash() of what the target has now. */
+	STATE_ROW_CLAIM,
+	/* Stale in both routes of a two-way pair: a restore has brought a
+	 * deleted key back at one store, and it waits for a person.
+	 * `revived_index` and `hash` are the key's at that store. */
+	STATE_ROW_REVIVED
 };
 
 struct state_row {
 	struct slice key; /* the target's key, relative */
 	enum state_row_kind kind;
-	/* Index of the source's change that the target shows. More than 63 bits
-	 * are refused with KV_BAD_ARGUMENT. */
-	uint64_t source_index;
-	uint64_t version_a; /* the target's version */
-	uint64_t version_b;
-	struct kv_hash hash; /* of the value at the target */
 	/* The key was put with a lease. When it is missing, the lease may have
 	 * ended. */
 	bool leased;
+	/* Index of the source's change that the target shows. More than 63 bits
+	 * are refused with KV_BAD_ARGUMENT. */
+	uint64_t source_index;
+	/* The target's struct store_version; both are 0 if there is none. */
+	uint64_t version_a;
+	uint64_t version_b;
+	struct kv_hash hash;	/* of the value at the target */
+	uint64_t revived_index; /* only for REVIVED */
 };
 
-/* A claim is a row from another ledger of the same route, whose indexes mean
- * nothing in this one. The key is ours if the target still has the version and
- * the value that the other ledger names, and is unknown otherwise. */
-static inline bool state_row_is_claim(const struct state_row *row)
+/* Most rules treat a special case like its base kind, so they call these four
+ * functions instead of reading `kind`. A NULL row counts as NONE. */
+static inline enum state_row_kind
+state_row_base_kind(const struct state_row *row)
 {
-	return row->kind == STATE_ROW_STALE && row->source_index == 0 &&
-	       row->version_a == 0 && row->version_b == 0;
+	if (row == NULL) {
+		return STATE_ROW_NONE;
+	}
+	switch (row->kind) {
+	case STATE_ROW_OVERRIDDEN:
+		return STATE_ROW_YIELDED;
+	case STATE_ROW_CLAIM:
+	case STATE_ROW_REVIVED:
+		return STATE_ROW_STALE;
+	default:
+		return row->kind;
+	}
 }
 
-/* The row of a key that is yielded to an earlier route at a shared target, and
- * not to a client. It has a version that no store gives out. */
-static inline struct state_row state_row_overridden(struct slice key,
-						    uint64_t source_index)
+static inline bool state_row_is_yielded(const struct state_row *row)
 {
-	return (struct state_row){.key = key,
-				  .kind = STATE_ROW_YIELDED,
-				  .source_index = source_index,
-				  .version_b = INT64_MAX};
+	return state_row_base_kind(row) == STATE_ROW_YIELDED;
 }
 
-static inline bool state_row_is_overridden(const struct state_row *row)
+static inline bool state_row_is_stale(const struct state_row *row)
 {
-	return row->kind == STATE_ROW_YIELDED && row->version_a == 0 &&
-	       row->version_b == INT64_MAX;
+	return state_row_base_kind(row) == STATE_ROW_STALE;
 }
 
-/* The row that both routes of a pair have for a key which a restore has brought
- * back at one store, and which waits for a person. `index` and `hash` are the
- * key's at that store. No store gives out the row's version. */
-static inline struct state_row
-state_row_revived(struct slice key, uint64_t index, struct kv_hash hash)
+/* Does the row say that the target has a value of ours? */
+static inline bool state_row_is_ours(const struct state_row *row)
 {
-	return (struct state_row){.key = key,
-				  .kind = STATE_ROW_STALE,
-				  .version_a = index,
-				  .version_b = INT64_MAX,
-				  .hash = hash};
+	return state_row_base_kind(row) == STATE_ROW_OWNED ||
+	       state_row_is_stale(row);
 }
 
-/* `row` may be NULL. */
-static inline bool state_row_is_revived(const struct state_row *row)
-{
-	return row != NULL && row->kind == STATE_ROW_STALE &&
-	       row->version_b == INT64_MAX;
-}
+/* These change a row, and keep its kind consistent with its other members. A
+ * special case stays if its base kind does. But a stale row is a CLAIM exactly
+ * while it has neither index nor version, and forgetting the version ends
+ * REVIVED. */
+void state_row_set_base_kind(struct state_row *row, enum state_row_kind kind);
+void state_row_set_index(struct state_row *row, uint64_t source_index);
+void state_row_forget_version(struct state_row *row);
 
-/* The hash of a claim, which covers the version as well. */
+/* Combines the hash of a value with its version. */
 struct kv_hash state_claim_hash(struct kv_hash value, uint64_t version_a,
 				uint64_t version_b);
+
+/* ---- reading the ledger */
 
 /* Reads up to `limit` rows of all kinds behind the key `after` (empty: from the
  * start), in bytewise order of their keys. Rows and keys are in the arena. *n <
@@ -127,12 +151,12 @@ int state_ledger_ends(struct state *st, int64_t route, size_t n,
 		      struct arena *arena, struct state_row **rows,
 		      size_t *found, struct kv_err *err) KV_MUSTCHECK;
 
-/* Reads all leased rows that are OWNED or STALE. */
+/* Reads all leased rows that are ours. */
 int state_ledger_leased(struct state *st, int64_t route, struct arena *arena,
 			struct state_row **rows, size_t *n,
 			struct kv_err *err) KV_MUSTCHECK;
 
-/* Counts the OWNED, YIELDED and STALE rows. */
+/* Counts the rows that are ours or yielded. */
 int state_ledger_count(struct state *st, int64_t route, uint64_t *n,
 		       struct kv_err *err) KV_MUSTCHECK;
 
@@ -181,81 +205,5 @@ int state_begin(struct state *st, int64_t route, const struct slice *keys,
 int state_intents_load(struct state *st, int64_t route, struct arena *arena,
 		       struct state_intent **intents, int64_t **ids, size_t *n,
 		       struct kv_err *err) KV_MUSTCHECK;
-
-/* ---- routes that write the same tree */
-
-/* Another route, and how to name one of this route's keys in it: remove `cut`
- * from the key's beginning (a key that is not below `cut` does not exist
- * there), or put `add` before it. */
-struct state_other {
-	int64_t route;
-	struct slice cut, add;
-};
-
-/* The other routes in the order of the configuration. The first `before` of
- * them come before this route, `self`. */
-struct state_others {
-	const struct state_other *list;
-	size_t n;
-	size_t before;
-	int64_t self;
-};
-
-/* Translates a key of this route. The result is empty when the other route has
- * no such key. */
-struct slice state_other_key(const struct state_other *o, struct slice key,
-			     struct arena *arena);
-
-/* A route's place in the configuration, seen from the route that asks. */
-enum stake_rank { RANK_EARLIER, RANK_SELF, RANK_LATER };
-
-enum stake_kind {
-	STAKE_OWNS,   /* its row is OWNED or STALE */
-	STAKE_WAITS,  /* its row is YIELDED: it would write the key */
-	STAKE_HANDED, /* it was handed the key, and has yet to read it */
-	STAKE_PUTS,   /* it has an open intent to put the key */
-	STAKE_DELETES /* it has an open intent to delete the key */
-};
-
-/* A row or an open intent that one route has for a key. */
-struct state_stake {
-	int64_t route;
-	enum stake_rank rank;
-	enum stake_kind kind;
-	struct kv_hash hash; /* of the value that it owns, was left, or puts */
-	bool is_stale;	     /* OWNS: its source may lack that value */
-	bool is_excluded;    /* HANDED: see state_intent */
-	bool is_overridden;  /* WAITS: for a route, not a client */
-	int64_t intent_id;   /* 0 for a row */
-};
-
-static inline bool stake_is_open_write(const struct state_stake *s)
-{
-	return s->kind == STAKE_PUTS || s->kind == STAKE_DELETES;
-}
-
-/* All stakes in one key, in the order of their routes. */
-struct state_stakes {
-	struct state_stake *at;
-	size_t n;
-};
-
-/* Reads the stakes of all routes, also those of o->self: stakes[i] are those in
- * keys[i]. They are in the arena. */
-int state_stakes(struct state *st, const struct state_others *o,
-		 const struct slice *keys, size_t n, struct arena *arena,
-		 struct state_stakes *stakes, struct kv_err *err) KV_MUSTCHECK;
-
-/* A key that a commit settles at a shared target. Any hand-over of the key to
- * the committing route ends. */
-struct state_shared {
-	struct slice key;
-	bool owns; /* the route owns the key, so later routes yield it */
-	/* The route that is handed the key, or 0. It gets an intent
-	 * with `to_reread`, the hash `left` and `is_excluded`. */
-	int64_t next;
-	struct kv_hash left;
-	bool is_excluded;
-};
 
 #endif /* KV_STATE_LEDGER_H */

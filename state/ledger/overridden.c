@@ -1,11 +1,13 @@
 /* overridden.c: counts the keys that a route has yielded to earlier routes.
  * ledger_put() keeps that count up to date. */
+#include "state/ledger/stored_row.h"
 #include "state/state_int.h"
 
 int overridden_count(struct state *st, int64_t route, uint64_t *n,
 		     struct kv_err *err)
 {
-	struct state_row like = state_row_overridden(slice_str(""), 0);
+	struct state_row row = {.kind = STATE_ROW_OVERRIDDEN};
+	struct stored_row like = state_row_encode(&row);
 	struct memory *m = memory_of(st, route);
 	int status = KV_OK;
 

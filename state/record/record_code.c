@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "state/ledger/stored_row.h"
+
 #define SHARED_MAX 255
 
 static bool reads(const struct coder *c)
@@ -254,15 +256,19 @@ static void each_key(struct coder *c, void *key)
 
 static void each_row(struct coder *c, void *element)
 {
-	struct state_row *x = element;
+	struct state_row *row = element;
+	struct stored_row x = state_row_encode(row);
 
-	code_key(c, &x->key);
-	CODE(c, x->kind, STATE_ROW_LEFT);
-	CODE(c, x->source_index, INT64_MAX);
-	code_u64(c, &x->version_a);
-	code_u64(c, &x->version_b);
-	code_hash(c, &x->hash);
-	code_bool(c, &x->leased);
+	code_key(c, &x.key);
+	CODE(c, x.kind, STATE_ROW_LEFT);
+	CODE(c, x.source_index, INT64_MAX);
+	code_u64(c, &x.version_a);
+	code_u64(c, &x.version_b);
+	code_hash(c, &x.hash);
+	code_bool(c, &x.leased);
+	if (reads(c)) {
+		*row = state_row_decode(&x);
+	}
 }
 
 static void each_intent(struct coder *c, void *element)

@@ -2,6 +2,8 @@
  * route inherits from another file. agent/journal/README.md has the rules. */
 #include "state/record/record_merge.h"
 
+#include "state/ledger/stored_row.h"
+
 #define PAGE_ROWS 4096
 
 /* ---- a pause */
@@ -68,20 +70,23 @@ static bool is_worth_claiming(const struct merger *m,
 			      const struct state_row *row)
 {
 	if (m->only_claims) {
-		return state_row_is_claim(row);
+		return row->kind == STATE_ROW_CLAIM;
 	}
-	return row->kind == STATE_ROW_OWNED || row->kind == STATE_ROW_STALE;
+	return state_row_is_ours(row);
 }
 
 static struct state_row claim_of(const struct state_row *row)
 {
-	if (state_row_is_claim(row)) {
+	struct stored_row stored = state_row_encode(row);
+
+	if (row->kind == STATE_ROW_CLAIM) {
 		return *row;
 	}
 	return (struct state_row){
 	    .key = row->key,
-	    .kind = STATE_ROW_STALE,
-	    .hash = state_claim_hash(row->hash, row->version_a, row->version_b),
+	    .kind = STATE_ROW_CLAIM,
+	    .hash =
+		state_claim_hash(row->hash, stored.version_a, stored.version_b),
 	    .leased = row->leased};
 }
 

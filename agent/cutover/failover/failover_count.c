@@ -81,15 +81,14 @@ static const struct store_pair *find_pair(struct comparison *x,
 
 static bool is_left_alone(const struct state_row *row)
 {
-	return !row->leased && !state_row_is_overridden(row) &&
-	       (row->kind == STATE_ROW_LEFT || row->kind == STATE_ROW_YIELDED);
+	return !row->leased && row->kind != STATE_ROW_OVERRIDDEN &&
+	       (row->kind == STATE_ROW_LEFT || state_row_is_yielded(row));
 }
 
 /* A key on a lease may have expired. */
 static bool is_expected(const struct state_row *row)
 {
-	return !row->leased &&
-	       (row->kind == STATE_ROW_OWNED || row->kind == STATE_ROW_STALE);
+	return !row->leased && state_row_is_ours(row);
 }
 
 /* Had the route's source the key, when the route last heard of it? A row is
@@ -98,7 +97,7 @@ static bool is_at_source(struct comparison *x, const struct state_row *row)
 {
 	struct state_quarantined *entry = NULL;
 
-	if (row->kind != STATE_ROW_STALE) {
+	if (!state_row_is_stale(row)) {
 		return true;
 	}
 	return state_quarantine_get(x->state, x->ledger, row->key, &x->arena,
@@ -136,7 +135,7 @@ static void compare_row(struct comparison *x, const struct state_row *row)
 		hash = content_hash(content_of_pair(pair));
 	}
 	if (pair != NULL &&
-	    (row->kind == STATE_ROW_STALE || kv_hash_eq(&hash, &row->hash))) {
+	    (state_row_is_stale(row) || kv_hash_eq(&hash, &row->hash))) {
 		return;
 	}
 	if (!is_intended(x, row, &hash)) {

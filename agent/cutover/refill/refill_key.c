@@ -16,21 +16,21 @@ static bool has_live_row(const struct refill_key *k)
 /* Does the ledger say that the target should have the source's last value? */
 static bool is_owned(const struct refill_policy *p, const struct refill_key *k)
 {
-	if (state_row_is_revived(&k->row)) {
+	if (k->row.kind == STATE_ROW_REVIVED) {
 		return false;
 	}
-	if (state_row_is_claim(&k->row)) {
+	if (k->row.kind == STATE_ROW_CLAIM) {
 		return !p->keeps_deleted;
 	}
 	return k->row.kind == STATE_ROW_OWNED ||
-	       (k->row.kind == STATE_ROW_STALE && k->is_held);
+	       (state_row_is_stale(&k->row) && k->is_held);
 }
 
 static bool target_matches_row(const struct refill_key *k)
 {
 	struct kv_hash hash = content_hash(content_of_pair(k->target));
 
-	if (state_row_is_claim(&k->row)) {
+	if (k->row.kind == STATE_ROW_CLAIM) {
 		hash = state_claim_hash(hash, k->target->version.a,
 					k->target->version.b);
 	}
@@ -82,7 +82,7 @@ static enum refill_verdict decide_without_copy(const struct refill_policy *p,
 static enum refill_verdict decide_unowned(const struct refill_policy *p,
 					  const struct refill_key *k)
 {
-	if (k->source != NULL || k->row.kind == STATE_ROW_YIELDED) {
+	if (k->source != NULL || state_row_is_yielded(&k->row)) {
 		return REFILL_LEFT_UNOWNED;
 	}
 	if (!has_live_row(k) && !p->shares_target) {

@@ -72,6 +72,10 @@ static bool is_undone(const struct state_row *row,
 {
 	struct store_version before = {row->version_a, row->version_b};
 
+	if (row->kind == STATE_ROW_OVERRIDDEN ||
+	    row->kind == STATE_ROW_REVIVED) {
+		return false;
+	}
 	return target != NULL && store_version_eq(target->version, before);
 }
 
@@ -95,15 +99,14 @@ static bool is_dealt_with(const struct key_check *k,
 		return !in->is_delete &&
 		       is_last_change(k, in->source_index, &in->hash, source);
 	}
-	if (row->kind == STATE_ROW_YIELDED &&
+	if (state_row_is_yielded(row) &&
 	    k->env->conf->conflict == CONF_TARGET_WINS) {
 		return true; /* whatever the source does */
 	}
 	if (source == NULL) {
 		return row->kind == STATE_ROW_GONE;
 	}
-	return (row->kind == STATE_ROW_OWNED ||
-		row->kind == STATE_ROW_YIELDED) &&
+	return (row->kind == STATE_ROW_OWNED || state_row_is_yielded(row)) &&
 	       is_last_change(k, row->source_index, &row->hash, source);
 }
 

@@ -58,17 +58,18 @@ struct merge_item {
 	enum state_cause cause; /* of `refused` */
 };
 
+/* Has the key a row of this kind, or of a special case of it? */
 static inline bool merge_has_row(const struct merge_item *item,
 				 enum state_row_kind kind)
 {
-	return item->row != NULL && item->row->kind == kind;
+	return item->row != NULL && (item->row->kind == kind ||
+				     state_row_base_kind(item->row) == kind);
 }
 
 /* Does the ledger say that the target's key is our copy? */
 static inline bool merge_is_mirrored(const struct merge_item *item)
 {
-	return merge_has_row(item, STATE_ROW_OWNED) ||
-	       merge_has_row(item, STATE_ROW_STALE);
+	return state_row_is_ours(item->row);
 }
 
 /* Merges of one route that may run at the same time sort in different tables.

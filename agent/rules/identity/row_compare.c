@@ -5,12 +5,11 @@
 
 static bool is_witness(enum row_side side, const struct state_row *row)
 {
-	if (state_row_is_revived(row)) {
+	if (row->kind == STATE_ROW_REVIVED) {
 		return false;
 	}
 	if (side != ROW_AT_SOURCE) {
-		return row->kind == STATE_ROW_OWNED ||
-		       row->kind == STATE_ROW_STALE;
+		return state_row_is_ours(row);
 	}
 	/* The row of a quarantined key or a held delete may have the index of a
 	 * listing. A row of an earlier history has none. */

@@ -22,14 +22,14 @@ struct sighting sighting_of(const struct conf_route *conf,
 static bool ignores_source(const struct conf_route *conf,
 			   const struct state_row *row)
 {
-	if (row->kind == STATE_ROW_YIELDED) {
+	if (state_row_is_yielded(row)) {
 		return conf->conflict == CONF_TARGET_WINS &&
-		       !state_row_is_overridden(row);
+		       row->kind != STATE_ROW_OVERRIDDEN;
 	}
 	if (row->kind == STATE_ROW_LEFT) {
 		return row->source_index == 0; /* it is left to a reconcile */
 	}
-	return state_row_is_revived(row);
+	return row->kind == STATE_ROW_REVIVED;
 }
 
 static bool lacks_delete(const struct conf_route *conf,
@@ -38,7 +38,7 @@ static bool lacks_delete(const struct conf_route *conf,
 	if (row->kind == STATE_ROW_NONE || row->kind == STATE_ROW_GONE) {
 		return false;
 	}
-	if (row->kind == STATE_ROW_STALE &&
+	if (state_row_is_stale(row) &&
 	    conf->delete_policy == CONF_DELETE_NEVER) {
 		return false;
 	}
@@ -56,7 +56,7 @@ static bool missed_by_row(const struct conf_route *conf, struct sighting seen,
 	}
 	/* A stale row may have the index of a change that the target lacks. */
 	return seen.as == SEEN_HIDDEN || row->kind == STATE_ROW_NONE ||
-	       row->kind == STATE_ROW_STALE || seen.index > row->source_index;
+	       state_row_is_stale(row) || seen.index > row->source_index;
 }
 
 /* A directory gets a new index from each child that comes or goes. In a pair,

@@ -37,7 +37,7 @@ static void done_or_wait(const struct apply *a, struct batch_item *it,
 static bool is_ours(const struct route_env *env, const struct batch_item *it,
 		    const struct reconcile_side *target, uint64_t *index)
 {
-	bool ours = row_is_ours(&it->row);
+	bool ours = state_row_is_ours(&it->row);
 
 	*index =
 	    ours && env_has_current_indexes(env) ? it->row.source_index : 0;
@@ -66,11 +66,11 @@ static void keep_for_now(const struct apply *a, struct batch_item *it,
 		it->source_version = (struct store_version){0, 0};
 		it->target_index = target->index;
 		batch_item_set_row(it,
-				   it->row.kind == STATE_ROW_STALE
+				   state_row_is_stale(&it->row)
 				       ? STATE_ROW_STALE
 				       : STATE_ROW_OWNED,
 				   index, target);
-	} else if (env_has_new_target(a->env) && row_is_ours(&it->row)) {
+	} else if (env_has_new_target(a->env) && state_row_is_ours(&it->row)) {
 		/* It would prove the same restore again. */
 		batch_item_forget_version(it);
 	}
@@ -106,7 +106,7 @@ static enum save_need save_need_of(const struct route_env *env,
 	/* Its row is stale like that of a held delete, but there was no hold.
 	 */
 	if (need == SAVE_REQUIRED && it->why == DELETE_RECOUNTED &&
-	    row_is_ours(in.row) && !out->conflict) {
+	    state_row_is_ours(in.row) && !out->conflict) {
 		return SAVE_ROUTINE;
 	}
 	return need;
@@ -205,7 +205,7 @@ static bool may_delete(const struct apply *a, struct batch_item *it,
 	it->hold = HOLD_ADD;
 	it->listed = ours ? LISTED_NOT : LISTED_FOREIGN;
 	it->source_index = KV_MAX(it->source_index, in->source.index);
-	if (row_is_ours(&it->row)) {
+	if (state_row_is_ours(&it->row)) {
 		batch_item_set_stale(it);
 	}
 	return false;
@@ -262,8 +262,10 @@ static void set_waiting(struct batch_item *it, const struct reconcile_in *in)
 		it->hold = HOLD_ADD;
 		it->source_index = KV_MAX(it->source_index, in->source.index);
 	} else if (!in->source.unreadable) {
-		it->row = state_row_revived(it->key, in->source.index,
-					    in->source.hash);
+		it->row = (struct state_row){.key = it->key,
+					     .kind = STATE_ROW_REVIVED,
+					     .revived_index = in->source.index,
+					     .hash = in->source.hash};
 		it->has_row = true;
 	}
 }
@@ -284,12 +286,12 @@ static void set_nothing(struct apply *a, struct batch_item *it,
 		 * deleted it at the target. */
 		batch_item_set_row(it, STATE_ROW_GONE, in->source.index, NULL);
 	}
-	if (state_row_is_overridden(&it->row)) {
+	if (it->row.kind == STATE_ROW_OVERRIDDEN) {
 		/* No route overrides the key any more: a client has won it. */
 		decide_no_write(it, in, out);
 	}
 	if (out->hand_over && reconcile_has_new_store(in) &&
-	    !in->source.present && row_is_ours(&it->row)) {
+	    !in->source.present && state_row_is_ours(&it->row)) {
 		/* The source was restored and has lost the key. The reverse
 		 * route will put it back there. Until then the ledger must not
 		 * have the key: a watch that compares lists with it would
@@ -297,11 +299,12 @@ static void set_nothing(struct apply *a, struct batch_item *it,
 		batch_item_set_row(it, STATE_ROW_NONE, in->source.index, NULL);
 	}
 	if (out->hand_over && env_source_went_back(env) && in->source.present &&
-	    row_is_ours(&it->row) && in->source.index <= it->row.source_index) {
+	    state_row_is_ours(&it->row) &&
+	    in->source.index <= it->row.source_index) {
 		/* The reverse route may be paused. Until it has written the
 		 * key, the row would prove the same rollback again and again.
 		 */
-		it->row.source_index = 0;
+		state_row_set_index(&it->row, 0);
 		it->has_row = true;
 		if (!kv_hash_eq(&it->row.hash, &in->source.hash)) {
 			/* Nor may the restored value pass for a user's change.
@@ -311,7 +314,7 @@ static void set_nothing(struct apply *a, struct batch_item *it,
 		}
 	}
 	if (out->hand_over && env_has_new_target(env) &&
-	    row_is_ours(&it->row) && !state_row_is_revived(&it->row)) {
+	    state_row_is_ours(&it->row) && it->row.kind != STATE_ROW_REVIVED) {
 		/* So would the version that the target had before it went back.
 		 * The reverse route may be in doubt for hours. */
 		batch_item_forget_version(it);
@@ -337,7 +340,7 @@ static void set_nothing(struct apply *a, struct batch_item *it,
 static bool ends_wait(const struct reconcile_in *in,
 		      const struct reconcile_out *out)
 {
-	return state_row_is_revived(in->row) &&
+	return in->row->kind == STATE_ROW_REVIVED &&
 	       out->verdict != RECONCILE_NOTHING &&
 	       out->verdict != RECONCILE_DELETE;
 }
@@ -380,7 +383,7 @@ static void apply_verdict(struct apply *a, struct batch_item *it,
 	case RECONCILE_ADOPT:
 		it->source_version = in->source.version;
 		it->target_index = in->target.index;
-		if (!row_is_ours(&it->row) && it->tries.n_intents == 0) {
+		if (!state_row_is_ours(&it->row) && it->tries.n_intents == 0) {
 			ENV_COUNT(a->env, adopted);
 		}
 		break;
@@ -395,7 +398,9 @@ static void apply_verdict(struct apply *a, struct batch_item *it,
 	}
 	decide_no_write(it, in, &out);
 	if (in->share == SHARE_OUTRANKED && out.verdict == RECONCILE_YIELD) {
-		it->row = state_row_overridden(it->key, in->source.index);
+		it->row = (struct state_row){.key = it->key,
+					     .kind = STATE_ROW_OVERRIDDEN,
+					     .source_index = in->source.index};
 	}
 	done_or_wait(a, it, &in->target);
 }
@@ -429,7 +434,7 @@ static void note_sign(struct route_env *env, struct slice key,
 	const struct state_row *row = in->row;
 	enum env_sign sign = ENV_SIGN_NONE;
 
-	if (env_has_new_target(env) || !row_is_ours(row)) {
+	if (env_has_new_target(env) || !state_row_is_ours(row)) {
 		return;
 	}
 	if (in->target.present) {
@@ -454,7 +459,7 @@ static void skip_source(struct batch_item *it, const struct store_pair *source,
 {
 	in->obstacle = OBSTACLE_SKIPPED;
 	in->source.index = KV_MAX(in->source.index, source->index);
-	if (it->why == DELETE_NOT || row_is_ours(&it->row) ||
+	if (it->why == DELETE_NOT || state_row_is_ours(&it->row) ||
 	    it->tries.n_intents > 0) {
 		it->why = DELETE_SKIPPED;
 	}
@@ -587,7 +592,7 @@ static bool is_stand_in(const struct named *target, const struct batch_item *it)
 			return true;
 		}
 	}
-	return row_is_ours(&it->row) &&
+	return state_row_is_ours(&it->row) &&
 	       named_stands_in(target, it->key, &it->row.hash);
 }
 

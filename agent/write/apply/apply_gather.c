@@ -62,7 +62,7 @@ static void fill_quarantined(struct route_env *env, const struct batch_item *it,
 	q->class = class_of(env, it);
 	q->source_index = it->source_index;
 	q->wall_ms = sched_wall(env->sched);
-	q->stale = it->has_row && it->row.kind == STATE_ROW_STALE;
+	q->stale = it->has_row && state_row_is_stale(&it->row);
 	if (q->cause == STATE_CAUSE_TARGET_HIDDEN) {
 		env->counts.no_room++;
 	}
@@ -134,7 +134,7 @@ void gather_conflict(struct apply *a, struct batch_item *it, struct gather *g,
 static void note_unnamed(struct apply *a, const struct batch_item *it)
 {
 	bool named = it->listed == LISTED_QUARANTINED ||
-		     (row_is_ours(&it->row) && it->hold == HOLD_END);
+		     (state_row_is_ours(&it->row) && it->hold == HOLD_END);
 	uint64_t index = KV_MAX(it->source_index, it->read_index);
 
 	if (named || it->relevance != ITEM_RELEVANT) {
@@ -150,7 +150,7 @@ static bool may_be_held(const struct route_env *env,
 			const struct batch_item *it)
 {
 	return env->lists.held > 0 || (env->pos.cp.hold.reconciling &&
-				       it->decided_by.kind == STATE_ROW_STALE);
+				       state_row_is_stale(&it->decided_by));
 }
 
 static bool has_tried_put(const struct batch_item *it)
@@ -182,7 +182,7 @@ static void gather_held(struct route_env *env, const struct batch_item *it,
 		h->wall_ms = sched_wall(env->sched);
 		h->foreign = it->listed == LISTED_FOREIGN;
 		h->has_returned = has_tried_put(it);
-		if (state_row_is_revived(&it->row)) {
+		if (it->row.kind == STATE_ROW_REVIVED) {
 			delete_hold_revived(env);
 		}
 		env_count_held(env);

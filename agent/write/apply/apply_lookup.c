@@ -25,7 +25,8 @@
 static bool needs_old_value(const struct route_env *env,
 			    const struct batch_item *it)
 {
-	if (!row_is_ours(&it->row) || !replaced_is_on(env->disk.replaced)) {
+	if (!state_row_is_ours(&it->row) ||
+	    !replaced_is_on(env->disk.replaced)) {
 		return false;
 	}
 	if (!it->is_delete && delete_came_with_loss(env, it->source_index)) {
@@ -43,7 +44,7 @@ void apply_write_by_row(const struct apply *a, struct batch_item *it)
 	}
 	it->step = ITEM_WRITE;
 	it->rescue = SAVE_NOT;
-	if (row_is_ours(&it->row)) {
+	if (state_row_is_ours(&it->row)) {
 		it->guard = STORE_GUARD_VERSION;
 		it->expect.a = it->row.version_a;
 		it->expect.b = it->row.version_b;
@@ -59,10 +60,10 @@ void apply_write_by_row(const struct apply *a, struct batch_item *it)
 void apply_quarantine_by_row(struct batch_item *it)
 {
 	it->listed = LISTED_QUARANTINED;
-	if (row_is_ours(&it->row)) {
-		it->row.kind = STATE_ROW_STALE;
+	if (state_row_is_ours(&it->row)) {
+		state_row_set_base_kind(&it->row, STATE_ROW_STALE);
 		if (!it->content.unreadable) {
-			it->row.source_index = it->source_index;
+			state_row_set_index(&it->row, it->source_index);
 		}
 		it->has_row = true;
 	}
@@ -85,16 +86,16 @@ static bool watch_has_asked(const struct route_env *env,
 /* Decides a delete by the ledger's row. */
 static void delete_by_row(struct apply *a, struct batch_item *it)
 {
-	if (!row_is_ours(&it->row) &&
+	if (!state_row_is_ours(&it->row) &&
 	    a->env->conf->delete_policy == CONF_DELETE_ALL) {
 		/* The target's value may go, whoever wrote it. */
 		it->step = ITEM_READ;
-	} else if (!row_is_ours(&it->row)) {
+	} else if (!state_row_is_ours(&it->row)) {
 		/* The target has nothing of ours. A tombstone gets the new
 		 * index, so that an older change that is reported again does
 		 * not bring the key back. */
 		if (it->row.kind == STATE_ROW_GONE) {
-			it->row.source_index = it->source_index;
+			state_row_set_index(&it->row, it->source_index);
 			it->has_row = true;
 		}
 		batch_item_done(it);
@@ -154,7 +155,7 @@ static bool is_too_old(const struct route_env *env, const struct batch_item *it)
 static bool may_be_directory(const struct route_env *env,
 			     const struct batch_item *it)
 {
-	bool is_new = !it->is_delete && !row_is_ours(&it->row);
+	bool is_new = !it->is_delete && !state_row_is_ours(&it->row);
 	/* A file gets a directory's attrs, but does not need it as a key. */
 	size_t size = store_kept(env->source) == STORE_KEPT_NONE
 			  ? content_size(it->content)
@@ -172,7 +173,7 @@ static bool may_repeat_values(const struct route_env *env)
 
 static bool repeats_value(const struct batch_item *it)
 {
-	return !it->is_delete && row_is_ours(&it->row) &&
+	return !it->is_delete && state_row_is_ours(&it->row) &&
 	       kv_hash_eq(&it->row.hash, &it->hash);
 }
 
@@ -180,10 +181,8 @@ static bool repeats_value(const struct batch_item *it)
  * claim? */
 static bool lacks_version(const struct state_row *row)
 {
-	if (state_row_is_revived(row)) {
-		return true;
-	}
-	return row_is_ours(row) && row->version_a == 0 && row->version_b == 0;
+	return state_row_is_ours(row) && row->version_a == 0 &&
+	       row->version_b == 0;
 }
 
 /* A heartbeat may run at both stores. Its puts are left to the retries, which
@@ -232,9 +231,8 @@ static void decide_by_row(struct apply *a, struct batch_item *it)
 		apply_quarantine_by_row(it);
 	} else if (loses_contest(env, it)) {
 		batch_item_done(it);
-	} else if (row->kind == STATE_ROW_YIELDED ||
-		   row->kind == STATE_ROW_LEFT || env_doubts_source(env) ||
-		   env_has_new_target(env)) {
+	} else if (state_row_is_yielded(row) || row->kind == STATE_ROW_LEFT ||
+		   env_doubts_source(env) || env_has_new_target(env)) {
 		it->step = ITEM_READ;
 	} else if (may_repeat_values(env) && repeats_value(it)) {
 		/* In a pair, the change brings back the value that both sides
@@ -277,6 +275,7 @@ static bool is_same_row(const struct state_row *a, const struct state_row *b)
 	}
 	return a->source_index == b->source_index &&
 	       a->version_a == b->version_a && a->version_b == b->version_b &&
+	       a->revived_index == b->revived_index &&
 	       kv_hash_eq(&a->hash, &b->hash);
 }
 

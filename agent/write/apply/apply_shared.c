@@ -74,7 +74,9 @@ static void leave_to_others(const struct route_env *env, struct batch_item *it,
 	}
 	undecide(it, row);
 	if (source_has_key) {
-		it->row = state_row_overridden(it->key, index);
+		it->row = (struct state_row){.key = it->key,
+					     .kind = STATE_ROW_OVERRIDDEN,
+					     .source_index = index};
 		it->has_row = true;
 	} else if (row->kind != STATE_ROW_NONE) {
 		batch_item_set_row(it, STATE_ROW_GONE, index, NULL);
@@ -114,7 +116,7 @@ static bool decision_stands(const struct batch_item *it,
 			    struct state_stakes stakes)
 {
 	bool updates_own_value =
-	    it->step == ITEM_WRITE && !it->is_delete && row_is_ours(row);
+	    it->step == ITEM_WRITE && !it->is_delete && state_row_is_ours(row);
 
 	/* A scan reads the target before its batch is admitted. It may have
 	 * seen a value that another route has deleted since. */
@@ -198,7 +200,7 @@ void apply_shared_read(struct batch_item *it, struct reconcile_in *in)
 	it->shared.share = in->share;
 	it->shared.left = find_left(it, in);
 	it->shared.is_override = is_override(it, in);
-	if (row_is_ours(&it->row) && share_was_other_routes(in->share)) {
+	if (state_row_is_ours(&it->row) && share_was_other_routes(in->share)) {
 		/* Another route has taken the key, and was interrupted before
 		 * it could save that. */
 		it->row =
@@ -213,7 +215,7 @@ void apply_shared_decided(struct batch_item *it)
 	/* We cannot replace the other route's value. Our row must be saved, and
 	 * must not name that value, as if we had accepted it from a client. */
 	if (it->shared.share == SHARE_THEIRS && it->step != ITEM_WRITE &&
-	    it->row.kind == STATE_ROW_YIELDED) {
+	    state_row_is_yielded(&it->row)) {
 		it->row.hash = (struct kv_hash){{0}};
 		it->has_row = true;
 	}
@@ -227,8 +229,8 @@ static void give_up(const struct route_env *env, const struct batch_item *it,
 {
 	enum shared_left left = it->wrote ? LEFT_NOTHING : it->shared.left;
 
-	out->next = ownership_next(it->shared.stakes,
-				   it->row.kind == STATE_ROW_YIELDED);
+	out->next =
+	    ownership_next(it->shared.stakes, state_row_is_yielded(&it->row));
 	if (left != LEFT_NOTHING) {
 		out->left = it->conflict_target.hash;
 		out->is_excluded = left == LEFT_EXCLUDED;
@@ -249,7 +251,7 @@ static bool outcome_of(const struct route_env *env, const struct batch_item *it,
 		return false;
 	}
 	*out = (struct state_shared){.key = it->key,
-				     .owns = row_is_ours(&it->row)};
+				     .owns = state_row_is_ours(&it->row)};
 	if (out->owns) {
 		/* A write from before a reorder may have landed after the
 		 * earlier route compared the key. */
@@ -260,7 +262,7 @@ static bool outcome_of(const struct route_env *env, const struct batch_item *it,
 		/* A route that gets a new ledger has given up all its keys. Its
 		 * first copy finds those that it does not take again. */
 		if (it->conflict_target.present &&
-		    it->row.kind != STATE_ROW_YIELDED &&
+		    !state_row_is_yielded(&it->row) &&
 		    ownership_is_abandoned(it->shared.stakes)) {
 			out->next = ownership_next(it->shared.stakes, true);
 		}
@@ -273,7 +275,7 @@ static bool outcome_of(const struct route_env *env, const struct batch_item *it,
 	/* If nobody else wants a key that we could not write, its hand-over
 	 * stays open for our next attempt. */
 	return out->next != 0 || it->listed != LISTED_QUARANTINED ||
-	       it->row.kind != STATE_ROW_YIELDED;
+	       !state_row_is_yielded(&it->row);
 }
 
 void apply_shared_save(const struct apply *a, struct arena *arena,
@@ -308,7 +310,7 @@ void apply_shared_saved(const struct apply *a, const struct state_commit *c)
 			const struct state_stake *s = &stakes.at[k];
 
 			if (s->rank == RANK_LATER && !s->is_overridden &&
-			    row_is_ours(&a->batch->items[i].row)) {
+			    state_row_is_ours(&a->batch->items[i].row)) {
 				shared_recount(a->env, s->route);
 			}
 		}

@@ -47,7 +47,7 @@ static void count_written(struct apply *a, struct batch_item *it)
  * is changed. */
 static void count_leased(struct route_env *env, const struct batch_item *it)
 {
-	bool was = row_is_ours(&it->row) && it->row.leased;
+	bool was = state_row_is_ours(&it->row) && it->row.leased;
 	bool is = !it->is_delete && it->content.leased;
 
 	if (is && !was) {
@@ -104,14 +104,14 @@ static void keep_stale(const struct route_env *env, struct batch_item *it)
 	unheard = unheard && target->present &&
 		  it->guard == STORE_GUARD_VERSION &&
 		  store_version_eq(it->expect, target->version);
-	if (it->guard == STORE_GUARD_ABSENT && row_is_ours(&it->row)) {
+	if (it->guard == STORE_GUARD_ABSENT && state_row_is_ours(&it->row)) {
 		/* READ has found that the target lacks the key. */
 		batch_item_set_row(it, STATE_ROW_GONE, it->source_index, NULL);
 	} else if (unheard) {
 		batch_item_set_row(it, STATE_ROW_STALE, it->source_index,
 				   target);
 		it->target_index = target->index;
-	} else if (row_is_ours(&it->row)) {
+	} else if (state_row_is_ours(&it->row)) {
 		batch_item_set_stale(it);
 		if (env_has_new_target(env)) {
 			/* It would prove the same restore again. */
@@ -177,7 +177,7 @@ static bool is_denied_key(const struct apply *a, int status)
 /* Does the put take a copy for lost only because a listing lacks it? */
 static bool may_hide_copy(const struct batch_item *it)
 {
-	return it->guard == STORE_GUARD_ABSENT && row_is_ours(&it->row) &&
+	return it->guard == STORE_GUARD_ABSENT && state_row_is_ours(&it->row) &&
 	       it->read_index == 0;
 }
 

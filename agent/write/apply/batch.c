@@ -187,14 +187,13 @@ void batch_item_set_row(struct batch_item *it, enum state_row_kind kind,
 void batch_item_set_stale(struct batch_item *it)
 {
 	it->has_row = true;
-	it->row.kind = STATE_ROW_STALE;
-	it->row.source_index = it->source_index;
+	state_row_set_base_kind(&it->row, STATE_ROW_STALE);
+	state_row_set_index(&it->row, it->source_index);
 }
 
 void batch_item_forget_version(struct batch_item *it)
 {
-	it->row.version_a = 0;
-	it->row.version_b = 0;
+	state_row_forget_version(&it->row);
 	it->has_row = true;
 }
 

@@ -12,6 +12,7 @@
 #include "agent/rules/content.h"
 #include "agent/rules/reconcile.h"
 #include "agent/write/apply/tries.h"
+#include "state/ledger/stakes.h"
 
 /* What an item needs next. The picture in apply.h shows the way. */
 enum item_step {
@@ -232,12 +233,6 @@ struct batch_item *batch_find(const struct batch *b, struct slice key);
 /* Copies an item of another batch, with its intents and its step. The key may
  * not have an item here, except for a blank one. */
 void batch_copy_item(struct batch *b, const struct batch_item *it);
-
-/* Does the row say that the target has a value of ours? */
-static inline bool row_is_ours(const struct state_row *row)
-{
-	return row->kind == STATE_ROW_OWNED || row->kind == STATE_ROW_STALE;
-}
 
 /* What the item's write is about to do. */
 static inline struct state_intent batch_item_intent(const struct batch_item *it)

@@ -141,7 +141,10 @@ static bool target_is_as_saved(const struct reconcile_in *in)
 		 * have deleted the key since. */
 		return !in->target.present && in->n_intents == 0;
 	}
-	if (row->kind != STATE_ROW_OWNED && row->kind != STATE_ROW_STALE) {
+	if (row->kind == STATE_ROW_OVERRIDDEN) {
+		return false; /* the row does not describe the target */
+	}
+	if (!state_row_is_ours(row)) {
 		return !in->target.present && row->version_a == 0 &&
 		       row->version_b == 0;
 	}
@@ -166,7 +169,7 @@ void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
 static bool is_recreated(const struct route_env *env,
 			 const struct reconcile_in *in, bool may_be_lost)
 {
-	if (in->row == NULL || !row_is_ours(in->row) || in->row->leased) {
+	if (!state_row_is_ours(in->row) || in->row->leased) {
 		return false;
 	}
 	return may_be_lost || env->fuse.is_total_loss;
@@ -234,15 +237,14 @@ static void keep_row(struct batch_item *it, const struct reconcile_in *in,
 	    (reconcile_doubts_source(in) && in->source.index != 0);
 
 	it->has_row = kind != STATE_ROW_NONE && kind != STATE_ROW_GONE;
-	it->row.kind = kind;
+	state_row_set_base_kind(&it->row, kind);
 	if (has_new_index) {
 		/* A higher one would hide the key's next change. */
-		it->row.source_index =
-		    KV_MIN(it->row.source_index, in->source.index);
+		state_row_set_index(
+		    &it->row, KV_MIN(it->row.source_index, in->source.index));
 	}
-	if (reconcile_has_new_target(in) && row_is_ours(&it->row)) {
-		it->row.version_a = 0;
-		it->row.version_b = 0;
+	if (reconcile_has_new_target(in) && state_row_is_ours(&it->row)) {
+		state_row_forget_version(&it->row);
 	}
 }
 

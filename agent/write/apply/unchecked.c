@@ -43,7 +43,7 @@ static bool is_waiting_delete(const struct batch_item *it)
 				it->cause != STATE_CAUSE_SOURCE_HIDDEN;
 
 	return it->step == ITEM_DONE && waits_for_target && is_absent &&
-	       is_allowed(it->why) && row_is_ours(&it->row);
+	       is_allowed(it->why) && state_row_is_ours(&it->row);
 }
 
 void unchecked_recall(const struct route_env *env, struct batch *b,
@@ -89,8 +89,8 @@ void unchecked_note_delete(const struct route_env *env, struct batch *b,
 	entry = find(env, it->key);
 	if (entry != NULL && is_allowed(entry->why)) {
 		/* A newer row would mean that the saved intent is over. */
-		it->row.source_index =
-		    KV_MIN(it->row.source_index, newest_index(entry));
+		state_row_set_index(&it->row, KV_MIN(it->row.source_index,
+						     newest_index(entry)));
 		tries_leave_unchecked(it, TRIES_RECALLED);
 		return;
 	}

@@ -171,11 +171,13 @@ static void read_rows(struct gather *g, struct gather_route *r)
 		return;
 	}
 	for (size_t k = 0; k < KEYS; k++) {
-		if (r->keys[k].row != rows[k].kind) {
+		enum state_row_kind kind = state_row_base_kind(&rows[k]);
+
+		if (r->keys[k].row != kind) {
 			trace("ledger of %s: %s is %s", r->name, key_names[k],
-			      kinds[rows[k].kind]);
+			      kinds[kind]);
 		}
-		r->keys[k].row = rows[k].kind;
+		r->keys[k].row = kind;
 	}
 }
 

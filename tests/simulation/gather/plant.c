@@ -16,7 +16,7 @@ void plant_set(enum gather_plant plant)
 static bool skips_save(const struct reconcile_in *in,
 		       const struct reconcile_out *out)
 {
-	bool is_held = in->row != NULL && in->row->kind == STATE_ROW_STALE;
+	bool is_held = state_row_is_stale(in->row);
 
 	if (out->conflict) {
 		return planted == GATHER_PLANT_unsaved_conflict;

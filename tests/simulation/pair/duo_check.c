@@ -6,6 +6,7 @@
 #include "agent/route/route_int.h"
 #include "agent/rules/content.h"
 #include "duo.h"
+#include "state/ledger/stored_row.h"
 
 #define KEY(k) (int)(k)->name.n, (const char *)(k)->name.p
 #define VALUE(v)                                                             \
@@ -107,10 +108,12 @@ void duo_applied(struct fake_world *w, struct fake_key *key,
 
 static void trace_row(size_t route, const struct state_row *row)
 {
+	struct stored_row r = state_row_encode(row);
+
 	trace("row %zu: %.*s kind %d index %llu version %llu", route,
-	      (int)row->key.n, (const char *)row->key.p, (int)row->kind,
-	      (unsigned long long)row->source_index,
-	      (unsigned long long)row->version_a);
+	      (int)r.key.n, (const char *)r.key.p, (int)r.kind,
+	      (unsigned long long)r.source_index,
+	      (unsigned long long)r.version_a);
 }
 
 void duo_saved(struct duo *d, size_t route, const struct state_commit *c)
@@ -190,8 +193,7 @@ static void check_row(struct duo *d, size_t route, const struct duo_key *k,
 
 	d->counts->rows_checked++;
 	if (!now.present) {
-		if (row->kind == STATE_ROW_OWNED ||
-		    row->kind == STATE_ROW_STALE) {
+		if (state_row_is_ours(row)) {
 			run_fail("%.*s is gone, and %s has a row of it", KEY(k),
 				 d->conf[route].name);
 		}

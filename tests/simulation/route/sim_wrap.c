@@ -12,6 +12,7 @@
 #include "agent/read/seed.h"
 #include "sim.h"
 #include "state/commit.h"
+#include "state/ledger/stored_row.h"
 #include "state/record/records.h"
 
 static struct sim *current;
@@ -151,13 +152,13 @@ static int commit_traced(struct state *st, const struct state_commit *c,
 		  ? ""
 		  : " (not complete)");
 	for (size_t i = 0; i < c->n_rows; i++) {
-		const struct state_row *r = &c->rows[i];
+		struct stored_row r = state_row_encode(&c->rows[i]);
 
 		trace("state:   row %.*s kind %d source %llu "
 		      "version %llu",
-		      (int)r->key.n, (const char *)r->key.p, (int)r->kind,
-		      (unsigned long long)r->source_index,
-		      (unsigned long long)r->version_a);
+		      (int)r.key.n, (const char *)r.key.p, (int)r.kind,
+		      (unsigned long long)r.source_index,
+		      (unsigned long long)r.version_a);
 	}
 	for (size_t i = 0; i < c->n_conflicts; i++) {
 		trace("state:   conflict %.*s, %s", (int)c->conflicts[i].key.n,

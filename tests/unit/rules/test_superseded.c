@@ -58,7 +58,7 @@ static void a_row_proves_it_only_if_it_is_current(void **state KV_UNUSED)
 	struct key k;
 
 	set_up(&k);
-	for (k.row.kind = STATE_ROW_NONE; k.row.kind <= STATE_ROW_LEFT;
+	for (k.row.kind = STATE_ROW_NONE; k.row.kind <= STATE_ROW_REVIVED;
 	     k.row.kind++) {
 		bool is_owned = k.row.kind == STATE_ROW_OWNED;
 
@@ -66,7 +66,7 @@ static void a_row_proves_it_only_if_it_is_current(void **state KV_UNUSED)
 		assert_int_equal(is_superseded(&k), is_owned);
 		k.route.stale_is_kept = true;
 		assert_int_equal(is_superseded(&k),
-				 is_owned || k.row.kind == STATE_ROW_STALE);
+				 is_owned || state_row_is_stale(&k.row));
 	}
 }
 

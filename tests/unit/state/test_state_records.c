@@ -92,9 +92,14 @@ static void some_commit(struct world *w)
 	struct slice key = some_key(w), other = some_key(w);
 	uint64_t n = pick(1000) + 1;
 	struct kv_hash hash = kv_hash(slice_of(&n, sizeof n));
-	struct state_row rows[] = {
-	    {key, (enum state_row_kind)pick(6), n, UINT64_MAX, n, hash, n & 1},
-	    world_row("/z", STATE_ROW_OWNED, n)};
+	struct state_row rows[] = {{.key = key,
+				    .kind = (enum state_row_kind)pick(6),
+				    .source_index = n,
+				    .version_a = UINT64_MAX,
+				    .version_b = n,
+				    .hash = hash,
+				    .leased = n & 1},
+				   world_row("/z", STATE_ROW_OWNED, n)};
 	struct state_conflict conflict = {key,	n,    n & 1, true,
 					  hash, hash, n,     "won"};
 	struct state_deleted deleted = {key, n, n, "reported"};

@@ -137,6 +137,7 @@ KV_UNUSED static bool world_row_eq(const struct state_row *a,
 	return slice_eq(a->key, b->key) && a->kind == b->kind &&
 	       a->source_index == b->source_index &&
 	       a->version_a == b->version_a && a->version_b == b->version_b &&
+	       a->revived_index == b->revived_index &&
 	       kv_hash_eq(&a->hash, &b->hash);
 }
 
