@@ -30,8 +30,8 @@ static struct slice fuse_pack(const struct state_checkpoint *cp,
 	uint64_t all = 0;
 
 	for (size_t i = 0; i < STATE_FUSE_OLDER; i++) {
-		pack_u64(&b, cp->fuse_older[i]);
-		all |= cp->fuse_older[i];
+		pack_u64(&b, cp->fuse.older[i]);
+		all |= cp->fuse.older[i];
 	}
 	return slice_of(bytes, all == 0 ? 0 : b.n);
 }
@@ -41,7 +41,7 @@ static void fuse_unpack(struct slice bytes, struct state_checkpoint *cp)
 	struct unpack b = {.p = bytes.p, .n = bytes.n};
 
 	for (size_t i = 0; i < STATE_FUSE_OLDER && b.n > 0; i++) {
-		cp->fuse_older[i] = unpack_u64(&b);
+		cp->fuse.older[i] = unpack_u64(&b);
 	}
 }
 
@@ -63,9 +63,9 @@ static int64_t checkpoint_sum(int64_t route, const struct state_checkpoint *cp,
 	pack_u64(&b, cp->source_index);
 	pack_u64(&b, cp->target_index);
 	pack_u64(&b, sum_text(counters));
-	if (cp->fuse_since_ms != 0 || cp->fuse_deletes != 0) {
-		pack_u64(&b, cp->fuse_since_ms);
-		pack_u64(&b, cp->fuse_deletes);
+	if (cp->fuse.since_ms != 0 || cp->fuse.deletes != 0) {
+		pack_u64(&b, cp->fuse.since_ms);
+		pack_u64(&b, cp->fuse.deletes);
 	}
 	if (fuse.n > 0) {
 		pack_u64(&b, sum_part(fuse));
@@ -88,8 +88,8 @@ static void checkpoint_read(struct sql *q, int64_t route,
 	cp->target_index = sql_get_u64(q);
 	sql_get_text(q, counters, sizeof counters);
 	sum = sql_get_int(q);
-	cp->fuse_since_ms = sql_get_u64(q);
-	cp->fuse_deletes = sql_get_u64(q);
+	cp->fuse.since_ms = sql_get_u64(q);
+	cp->fuse.deletes = sql_get_u64(q);
 	fuse_unpack(sql_get_blob(q), cp);
 	if (!saved && sum == 0) {
 		memset(cp, 0, sizeof *cp);
@@ -132,8 +132,8 @@ int checkpoint_save(struct state *st, int64_t route,
 	sql_u64(&q, cp->target_index);
 	sql_text(&q, counters);
 	sql_int(&q, checkpoint_sum(route, cp, counters));
-	sql_u64(&q, cp->fuse_since_ms);
-	sql_u64(&q, cp->fuse_deletes);
+	sql_u64(&q, cp->fuse.since_ms);
+	sql_u64(&q, cp->fuse.deletes);
 	sql_blob(&q, fuse_pack(cp, older));
 	sql_int(&q, route);
 	if (sql_run(&q) == 0) {

@@ -13,7 +13,7 @@
 #include "state/state_int.h"
 
 #define EXAMPLE "example "
-#define PEAK "peak_" /* and a place in fuse_peaks */
+#define PEAK "peak_" /* and a place in fuse.peaks */
 
 /* The members of struct state_hold. Each is saved as hold_NAME unless it is 0.
  */
@@ -66,10 +66,10 @@ static_assert(COUNTERS_MAX >
 
 static char *print_peaks(const struct state_checkpoint *cp, char *p)
 {
-	for (size_t i = 0; i < KV_COUNT(cp->fuse_peaks); i++) {
-		if (cp->fuse_peaks[i] != 0) {
+	for (size_t i = 0; i < KV_COUNT(cp->fuse.peaks); i++) {
+		if (cp->fuse.peaks[i] != 0) {
 			p += sprintf(p, PEAK "%zu=%" PRIu64 " ", i,
-				     cp->fuse_peaks[i]);
+				     cp->fuse.peaks[i]);
 		}
 	}
 	return p;
@@ -85,8 +85,8 @@ static void set_peak(struct state_checkpoint *cp, struct slice name,
 		return;
 	}
 	i = (size_t)name.p[name.n - 1] - '0';
-	if (i < KV_COUNT(cp->fuse_peaks)) {
-		cp->fuse_peaks[i] = value;
+	if (i < KV_COUNT(cp->fuse.peaks)) {
+		cp->fuse.peaks[i] = value;
 	}
 }
 

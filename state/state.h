@@ -167,6 +167,18 @@ struct state_dropped {
 	char key[SLICE_PRINT_MAX]; /* an example, in printable form */
 };
 
+/* What the fuse remembers about the inferred deletes of the last hour. */
+struct state_fuse {
+	/* How many were applied since since_ms, and in the periods before it,
+	 * the latest first. */
+	uint64_t since_ms;
+	uint64_t deletes;
+	uint64_t older[STATE_FUSE_OLDER];
+	/* The most mirrored keys in each of these periods, the present one
+	 * first. 0: an older version has counted the deletes. */
+	uint64_t peaks[1 + STATE_FUSE_OLDER];
+};
+
 /* Why inferred deletes wait; a later value outranks an earlier one. The numbers
  * are saved. */
 enum state_hold_cause {
@@ -278,14 +290,7 @@ struct state_checkpoint {
 	/* The run of the source (store_origin) in which all changes up to
 	 * `index` were reported; 0: not known. */
 	uint64_t source_run;
-	/* For the fuse of inferred deletes: how many were applied since
-	 * fuse_since_ms, and in the periods before it, the latest first. */
-	uint64_t fuse_since_ms;
-	uint64_t fuse_deletes;
-	uint64_t fuse_older[STATE_FUSE_OLDER];
-	/* The most mirrored keys in each of these periods, the
-	 * present one first. 0: an older version has counted the deletes. */
-	uint64_t fuse_peaks[1 + STATE_FUSE_OLDER];
+	struct state_fuse fuse;
 	struct state_hold hold;
 	struct state_replaced replaced;
 	struct state_doubt doubt;

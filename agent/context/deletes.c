@@ -63,7 +63,7 @@ static void begin_hold(struct route_env *env)
 
 	/* Not later: new keys may be copied before the missing ones are
 	 * deleted. */
-	fuse_note_keys(&env->pos.cp, sched_wall(env->sched),
+	fuse_note_keys(&env->pos.cp.fuse, sched_wall(env->sched),
 		       keys - KV_MIN(env->fuse.pending, keys));
 	if (env->lists.held == 0 && !hold->reconciling) {
 		*hold = (struct state_hold){.keys = env->lists.keys,
@@ -104,9 +104,9 @@ static uint64_t count_recent(struct route_env *env, uint64_t keys)
 	uint64_t now = sched_wall(env->sched);
 
 	if (env->conf->max_delete.kind != CONF_FUSE_DEFAULT) {
-		return fuse_recent(&env->pos.cp, now);
+		return fuse_recent(&env->pos.cp.fuse, now);
 	}
-	return fuse_recent_net(&env->pos.cp, now, keys);
+	return fuse_recent_net(&env->pos.cp.fuse, now, keys);
 }
 
 static enum state_hold_cause ask_fuse(const struct route_env *env,
@@ -115,7 +115,7 @@ static enum state_hold_cause ask_fuse(const struct route_env *env,
 				      const struct state_hold *hold,
 				      char *reason, size_t cap)
 {
-	struct state_checkpoint cp = env->pos.cp;
+	struct state_fuse fuse = env->pos.cp.fuse;
 	struct fuse_in in = {.rule = env->conf->max_delete,
 			     .deletes = load->ours,
 			     .foreign = load->foreign,
@@ -126,7 +126,7 @@ static enum state_hold_cause ask_fuse(const struct route_env *env,
 			     .is_from_file = conf_is_from_file(env->conf),
 			     .recent = recent + env->fuse.pending,
 			     .recent_all =
-				 fuse_recent(&cp, sched_wall(env->sched)),
+				 fuse_recent(&fuse, sched_wall(env->sched)),
 			     .hold = *hold};
 
 	return fuse_judge(&in, reason, cap);
@@ -299,12 +299,12 @@ void delete_count(struct route_env *env, enum delete_why why, bool ours)
 	env->fuse.unsaved += ours ? 1 : 0;
 	if (why == DELETE_RELEASED || env->fuse.is_released || env->rejoins) {
 		if (ours) {
-			fuse_excuse(&env->pos.cp);
+			fuse_excuse(&env->pos.cp.fuse);
 		}
 		return;
 	}
 	if (ours || env->conf->max_delete.kind != CONF_FUSE_DEFAULT) {
-		fuse_count(&env->pos.cp, sched_wall(env->sched));
+		fuse_count(&env->pos.cp.fuse, sched_wall(env->sched));
 	}
 	env->fuse.pending -= env->fuse.pending > 0 ? 1 : 0;
 }

@@ -233,7 +233,7 @@ static bool has_deleted_lately(const struct agent_route *r)
 		return false;
 	}
 	cp = route_env_of(r->route)->pos.cp;
-	return fuse_recent_net(&cp, sched_wall(agent_sched(r->agent)),
+	return fuse_recent_net(&cp.fuse, sched_wall(agent_sched(r->agent)),
 			       cp.hold.keys) > 0;
 }
 

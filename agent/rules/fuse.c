@@ -258,81 +258,79 @@ enum state_hold_cause fuse_judge(const struct fuse_in *in, char *reason,
 }
 
 /* Moves the slots on to the present. */
-static void move_slots(struct state_checkpoint *cp, uint64_t now)
+static void move_slots(struct state_fuse *fuse, uint64_t now)
 {
 	uint64_t slots;
 
 	/* The clock was set back. All deletes that count now are kept for
 	 * another hour; otherwise they would count until the clock has caught
 	 * up. */
-	if (cp->fuse_since_ms == 0 || now < cp->fuse_since_ms) {
-		cp->fuse_since_ms = now;
+	if (fuse->since_ms == 0 || now < fuse->since_ms) {
+		fuse->since_ms = now;
 	}
-	slots = (now - cp->fuse_since_ms) / FUSE_SLOT_MS;
-	cp->fuse_since_ms += slots * FUSE_SLOT_MS;
+	slots = (now - fuse->since_ms) / FUSE_SLOT_MS;
+	fuse->since_ms += slots * FUSE_SLOT_MS;
 	for (slots = KV_MIN(slots, STATE_FUSE_OLDER + 1); slots > 0; slots--) {
 		for (size_t i = STATE_FUSE_OLDER - 1; i > 0; i--) {
-			cp->fuse_older[i] = cp->fuse_older[i - 1];
+			fuse->older[i] = fuse->older[i - 1];
 		}
-		cp->fuse_older[0] = cp->fuse_deletes;
-		cp->fuse_deletes = 0;
-		memmove(&cp->fuse_peaks[1], &cp->fuse_peaks[0],
-			STATE_FUSE_OLDER * sizeof cp->fuse_peaks[0]);
-		cp->fuse_peaks[0] = 0;
+		fuse->older[0] = fuse->deletes;
+		fuse->deletes = 0;
+		memmove(&fuse->peaks[1], &fuse->peaks[0],
+			STATE_FUSE_OLDER * sizeof fuse->peaks[0]);
+		fuse->peaks[0] = 0;
 	}
 }
 
-uint64_t fuse_recent(struct state_checkpoint *cp, uint64_t now)
+uint64_t fuse_recent(struct state_fuse *fuse, uint64_t now)
 {
 	uint64_t sum;
 
-	move_slots(cp, now);
-	sum = cp->fuse_deletes;
+	move_slots(fuse, now);
+	sum = fuse->deletes;
 	for (size_t i = 0; i < STATE_FUSE_OLDER; i++) {
-		sum += cp->fuse_older[i];
+		sum += fuse->older[i];
 	}
 	return sum;
 }
 
-uint64_t fuse_recent_net(struct state_checkpoint *cp, uint64_t now,
-			 uint64_t keys)
+uint64_t fuse_recent_net(struct state_fuse *fuse, uint64_t now, uint64_t keys)
 {
-	uint64_t recent = fuse_recent(cp, now), peak = keys;
+	uint64_t recent = fuse_recent(fuse, now), peak = keys;
 
-	for (size_t i = 0; i < KV_COUNT(cp->fuse_peaks); i++) {
-		uint64_t deletes =
-		    i == 0 ? cp->fuse_deletes : cp->fuse_older[i - 1];
+	for (size_t i = 0; i < KV_COUNT(fuse->peaks); i++) {
+		uint64_t deletes = i == 0 ? fuse->deletes : fuse->older[i - 1];
 
-		if (deletes > 0 && cp->fuse_peaks[i] == 0) {
+		if (deletes > 0 && fuse->peaks[i] == 0) {
 			return recent; /* the peak is not known */
 		}
-		peak = KV_MAX(peak, cp->fuse_peaks[i]);
+		peak = KV_MAX(peak, fuse->peaks[i]);
 	}
 	return KV_MIN(recent, peak - keys);
 }
 
 /* A peak is at least 1, because 0 means that it is not known. */
-void fuse_note_keys(struct state_checkpoint *cp, uint64_t now, uint64_t keys)
+void fuse_note_keys(struct state_fuse *fuse, uint64_t now, uint64_t keys)
 {
-	move_slots(cp, now);
-	if (cp->fuse_peaks[0] == 0) {
+	move_slots(fuse, now);
+	if (fuse->peaks[0] == 0) {
 		/* An older version may have counted some without a peak. */
-		cp->fuse_peaks[0] = KV_MAX(keys + cp->fuse_deletes, 1);
+		fuse->peaks[0] = KV_MAX(keys + fuse->deletes, 1);
 	}
-	cp->fuse_peaks[0] = KV_MAX(cp->fuse_peaks[0], keys);
+	fuse->peaks[0] = KV_MAX(fuse->peaks[0], keys);
 }
 
-void fuse_count(struct state_checkpoint *cp, uint64_t now)
+void fuse_count(struct state_fuse *fuse, uint64_t now)
 {
-	fuse_note_keys(cp, now, 0); /* the peak may be in the slot before */
-	cp->fuse_deletes++;
+	fuse_note_keys(fuse, now, 0); /* the peak may be in the slot before */
+	fuse->deletes++;
 }
 
-void fuse_excuse(struct state_checkpoint *cp)
+void fuse_excuse(struct state_fuse *fuse)
 {
-	for (size_t i = 0; i < KV_COUNT(cp->fuse_peaks); i++) {
-		if (cp->fuse_peaks[i] > 1) {
-			cp->fuse_peaks[i]--;
+	for (size_t i = 0; i < KV_COUNT(fuse->peaks); i++) {
+		if (fuse->peaks[i] > 1) {
+			fuse->peaks[i]--;
 		}
 	}
 }

@@ -57,16 +57,15 @@ void fuse_remember(struct state_hold *hold, enum state_hold_cause cause,
 
 /* How many deletes count as those of the last hour? `now` is the wall clock in
  * milliseconds. If the clock was set back, none is forgotten. */
-uint64_t fuse_recent(struct state_checkpoint *cp, uint64_t now);
+uint64_t fuse_recent(struct state_fuse *fuse, uint64_t now);
 /* The same, but no more than the mirrored keys have fallen from their peak in
  * that hour to `keys`. */
-uint64_t fuse_recent_net(struct state_checkpoint *cp, uint64_t now,
-			 uint64_t keys);
+uint64_t fuse_recent_net(struct state_fuse *fuse, uint64_t now, uint64_t keys);
 /* Notes how many keys are mirrored, before some are found missing. */
-void fuse_note_keys(struct state_checkpoint *cp, uint64_t now, uint64_t keys);
+void fuse_note_keys(struct state_fuse *fuse, uint64_t now, uint64_t keys);
 /* Counts one delete that was carried out. */
-void fuse_count(struct state_checkpoint *cp, uint64_t now);
+void fuse_count(struct state_fuse *fuse, uint64_t now);
 /* Notes a delete that a person has allowed: it is no fall from the peak. */
-void fuse_excuse(struct state_checkpoint *cp);
+void fuse_excuse(struct state_fuse *fuse);
 
 #endif /* KV_FUSE_H */

@@ -441,10 +441,10 @@ static void code_checkpoint(struct coder *c, struct record_head *h)
 	code_chars(c, cp->target_identity, sizeof cp->target_identity);
 	code_u64(c, &cp->source_index);
 	code_u64(c, &cp->target_index);
-	code_u64(c, &cp->fuse_since_ms);
-	code_u64(c, &cp->fuse_deletes);
+	code_u64(c, &cp->fuse.since_ms);
+	code_u64(c, &cp->fuse.deletes);
 	for (size_t i = 0; i < STATE_FUSE_OLDER; i++) {
-		code_u64(c, &cp->fuse_older[i]);
+		code_u64(c, &cp->fuse.older[i]);
 	}
 	counters_print(cp, counters + print_words(h, counters));
 	code_text(c, &text);

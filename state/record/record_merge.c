@@ -235,10 +235,10 @@ static void carry_hold(struct state_summary *journal,
 
 static uint64_t counted_deletes(const struct state_checkpoint *cp)
 {
-	uint64_t n = cp->fuse_deletes;
+	uint64_t n = cp->fuse.deletes;
 
 	for (size_t i = 0; i < STATE_FUSE_OLDER; i++) {
-		n += cp->fuse_older[i];
+		n += cp->fuse.older[i];
 	}
 	return n;
 }
@@ -248,10 +248,7 @@ static void carry_hour(struct state_checkpoint *to,
 		       const struct state_checkpoint *from)
 {
 	if (counted_deletes(from) > counted_deletes(to)) {
-		to->fuse_since_ms = from->fuse_since_ms;
-		to->fuse_deletes = from->fuse_deletes;
-		memcpy(to->fuse_older, from->fuse_older, sizeof to->fuse_older);
-		memcpy(to->fuse_peaks, from->fuse_peaks, sizeof to->fuse_peaks);
+		to->fuse = from->fuse;
 	}
 }
 

@@ -195,9 +195,7 @@ static uint64_t sum_of_news(const struct now *now)
 	e.head.n_intents = 0;
 	cp->counters.puts = cp->counters.deletes = 0;
 	cp->counters.splits = cp->counters.torn = 0;
-	cp->fuse_since_ms = cp->fuse_deletes = 0;
-	memset(cp->fuse_older, 0, sizeof cp->fuse_older);
-	memset(cp->fuse_peaks, 0, sizeof cp->fuse_peaks);
+	cp->fuse = (struct state_fuse){0};
 	cp->hold.began_ms = 0; /* any listing that lacks a key sets it */
 	cp->dropped = (struct state_dropped){.n = cp->dropped.n > 0};
 	return sum_of_entry(&e) ^

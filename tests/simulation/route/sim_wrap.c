@@ -147,7 +147,7 @@ static int commit_traced(struct state *st, const struct state_commit *c,
 				    : (unsigned long long)c->checkpoint->index,
 	      c->checkpoint == NULL
 		  ? 0ULL
-		  : (unsigned long long)c->checkpoint->fuse_deletes,
+		  : (unsigned long long)c->checkpoint->fuse.deletes,
 	      c->checkpoint != NULL && c->checkpoint->complete
 		  ? ""
 		  : " (not complete)");

@@ -131,14 +131,14 @@ static void only_unattended_deletes_count_for_the_hour(void **state KV_UNUSED)
 	delete_count(env, DELETE_RELEASED, true);
 	env->rejoins = true;
 	delete_count(env, DELETE_ABSENT, true);
-	assert_int_equal(fuse_recent(&env->pos.cp, NOW_MS), 1);
+	assert_int_equal(fuse_recent(&env->pos.cp.fuse, NOW_MS), 1);
 }
 
 static void deletes_of_an_older_version_count_in_full(void **state KV_UNUSED)
 {
 	struct route_env *env = mirrored(100);
 
-	env->pos.cp.fuse_deletes = 49;
+	env->pos.cp.fuse.deletes = 49;
 	delete_judge_list(env, 2);
 	assert_int_equal(judge_missing(env), DELETE_HOLD);
 

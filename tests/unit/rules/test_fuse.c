@@ -174,14 +174,14 @@ static void test_hour_slides(void **state)
 {
 	(void)state;
 	for (uint64_t at = 0; at < 120; at++) {
-		struct state_checkpoint cp = {0};
+		struct state_fuse fuse = {0};
 		uint64_t start = 1700000000000 + at * MINUTE_MS;
 
-		assert_int_equal(fuse_recent(&cp, 1700000000000), 0);
-		fuse_count(&cp, start);
-		fuse_count(&cp, start + MINUTE_MS);
-		assert_int_equal(fuse_recent(&cp, start + 59 * MINUTE_MS), 2);
-		assert_int_equal(fuse_recent(&cp, start + 72 * MINUTE_MS), 0);
+		assert_int_equal(fuse_recent(&fuse, 1700000000000), 0);
+		fuse_count(&fuse, start);
+		fuse_count(&fuse, start + MINUTE_MS);
+		assert_int_equal(fuse_recent(&fuse, start + 59 * MINUTE_MS), 2);
+		assert_int_equal(fuse_recent(&fuse, start + 72 * MINUTE_MS), 0);
 	}
 }
 
@@ -189,7 +189,7 @@ static void test_hour_slides(void **state)
  * than those of 60. */
 static void test_hour_is_bounded(void **state)
 {
-	struct state_checkpoint cp = {0};
+	struct state_fuse fuse = {0};
 	uint64_t now = 1700000000000;
 
 	(void)state;
@@ -197,29 +197,29 @@ static void test_hour_is_bounded(void **state)
 		uint64_t recent;
 
 		now += MINUTE_MS;
-		fuse_count(&cp, now);
-		recent = fuse_recent(&cp, now);
+		fuse_count(&fuse, now);
+		recent = fuse_recent(&fuse, now);
 		assert_true(recent <= 71);
 		assert_true(recent >= KV_MIN(i, 60));
 	}
 	/* A clock that goes back forgets none; one that leaps, all. */
-	assert_true(fuse_recent(&cp, now - 5 * 60 * MINUTE_MS) >= 60);
-	assert_int_equal(fuse_recent(&cp, now + 1000 * 60 * MINUTE_MS), 0);
+	assert_true(fuse_recent(&fuse, now - 5 * 60 * MINUTE_MS) >= 60);
+	assert_int_equal(fuse_recent(&fuse, now + 1000 * 60 * MINUTE_MS), 0);
 }
 
 /* A clock that was years ahead for a while, and counted then: what it counted
  * is gone an hour after it was put right, and so is what comes later. */
 static void test_clock_was_ahead(void **state)
 {
-	struct state_checkpoint cp = {0};
+	struct state_fuse fuse = {0};
 	uint64_t now = 1700000000000;
 
 	(void)state;
-	fuse_count(&cp, now + 1000000 * MINUTE_MS);
-	fuse_count(&cp, now);
-	assert_int_equal(fuse_recent(&cp, now), 2);
-	assert_int_equal(fuse_recent(&cp, now + 59 * MINUTE_MS), 2);
-	assert_int_equal(fuse_recent(&cp, now + 72 * MINUTE_MS), 0);
+	fuse_count(&fuse, now + 1000000 * MINUTE_MS);
+	fuse_count(&fuse, now);
+	assert_int_equal(fuse_recent(&fuse, now), 2);
+	assert_int_equal(fuse_recent(&fuse, now + 59 * MINUTE_MS), 2);
+	assert_int_equal(fuse_recent(&fuse, now + 72 * MINUTE_MS), 0);
 }
 
 int main(void)

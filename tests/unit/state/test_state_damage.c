@@ -94,7 +94,7 @@ static void fill(struct world *w)
 				      .complete = true,
 				      .source_identity = "etcd:1",
 				      .target_identity = "etcd:2",
-				      .fuse_deletes = 3};
+				      .fuse.deletes = 3};
 	struct state_commit c = {.rows = rows,
 				 .n_rows = ROWS,
 				 .foreign = &foreign,
@@ -733,9 +733,9 @@ static void test_older_schema(void **state)
 	assert_int_equal(match, STATE_ROUTE_SAME);
 	/* What is new works. */
 	OK(&w, state_checkpoint_load(w.st, c.route, &cp, &w.err));
-	cp.fuse_since_ms = 5;
-	cp.fuse_deletes = 6;
-	cp.fuse_older[5] = 7;
+	cp.fuse.since_ms = 5;
+	cp.fuse.deletes = 6;
+	cp.fuse.older[5] = 7;
 	row.leased = true;
 	OK(&w, state_commit(w.st, &c, &w.err));
 	OK(&w, state_lease_save(w.st, c.route, &lease, &w.err));
@@ -746,8 +746,8 @@ static void test_older_schema(void **state)
 	OK(&w, state_ledger_get(w.st, c.route, &a, 1, &row, &w.err));
 	assert_true(row.leased);
 	OK(&w, state_checkpoint_load(w.st, c.route, &cp, &w.err));
-	assert_int_equal(cp.fuse_deletes, 6);
-	assert_int_equal(cp.fuse_older[5], 7);
+	assert_int_equal(cp.fuse.deletes, 6);
+	assert_int_equal(cp.fuse.older[5], 7);
 	world_close(&w);
 	OK(&w, state_open(w.path, STATE_READ, &w.st, &w.err));
 	world_tear_down(&w);

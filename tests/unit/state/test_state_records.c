@@ -114,7 +114,7 @@ static void some_commit(struct world *w)
 	struct state_checkpoint cp = {.index = n,
 				      .complete = pick(4) > 0,
 				      .source_identity = "one",
-				      .fuse_older = {[2] = n},
+				      .fuse.older = {[2] = n},
 				      .hold.cause = n % 3,
 				      .counters.puts = n};
 	int64_t id = (int64_t)pick(8) + 1;

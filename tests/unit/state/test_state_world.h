@@ -208,8 +208,8 @@ KV_UNUSED static void say_checkpoint(struct picture *p,
 	say(p, " checkpoint %" PRIu64 " %d '%s' '%s' %" PRIu64 " %" PRIu64,
 	    cp->index, cp->complete, cp->source_identity, cp->target_identity,
 	    cp->source_index, cp->target_index);
-	say(p, " fuse %" PRIu64 " %" PRIu64, cp->fuse_since_ms,
-	    cp->fuse_deletes);
+	say(p, " fuse %" PRIu64 " %" PRIu64, cp->fuse.since_ms,
+	    cp->fuse.deletes);
 #define X(name, help) say(p, " " #name "=%" PRIu64, cp->counters.name);
 	STATE_COUNTER_MAP(X)
 #undef X
