@@ -2,6 +2,7 @@
  * the target. */
 #include "agent/context/deletes.h"
 
+#include "agent/context/position.h"
 #include "agent/rules/fuse.h"
 
 const char *delete_why_text(enum delete_why why)
@@ -58,12 +59,12 @@ static uint64_t present_keys(const struct route_env *env)
  * finding out which ones do, the fuse forgets the last hold. */
 static void begin_hold(struct route_env *env)
 {
-	struct state_hold *hold = &env->pos.cp.hold;
+	struct state_hold *hold = position_edit_hold(env);
 	uint64_t keys = mirrored_keys(env);
 
 	/* Not later: new keys may be copied before the missing ones are
 	 * deleted. */
-	fuse_note_keys(&env->pos.cp.fuse, sched_wall(env->sched),
+	fuse_note_keys(position_edit_fuse(env), sched_wall(env->sched),
 		       keys - KV_MIN(env->fuse.pending, keys));
 	if (env->lists.held == 0 && !hold->reconciling) {
 		*hold = (struct state_hold){.keys = env->lists.keys,
@@ -78,14 +79,14 @@ void delete_loaded(struct route_env *env)
 {
 	env->fuse = (struct env_fuse){0};
 	if (env->lists.held > 0 && !env->pos.cp.hold.known) {
-		env->pos.cp.hold =
+		*position_edit_hold(env) =
 		    (struct state_hold){.cause = STATE_HOLD_MANY, .known = 1};
 	}
 }
 
 void delete_reconcile_begins(struct route_env *env)
 {
-	struct state_hold *hold = &env->pos.cp.hold;
+	struct state_hold *hold = position_edit_hold(env);
 
 	begin_hold(env);
 	hold->reconciling = 1;
@@ -94,7 +95,7 @@ void delete_reconcile_begins(struct route_env *env)
 
 void delete_reconcile_ends(struct route_env *env)
 {
-	env->pos.cp.hold.reconciling = 0;
+	position_edit_hold(env)->reconciling = 0;
 	env->fuse = (struct env_fuse){0};
 }
 
@@ -104,9 +105,9 @@ static uint64_t count_recent(struct route_env *env, uint64_t keys)
 	uint64_t now = sched_wall(env->sched);
 
 	if (env->conf->max_delete.kind != CONF_FUSE_DEFAULT) {
-		return fuse_recent(&env->pos.cp.fuse, now);
+		return fuse_recent(position_edit_fuse(env), now);
 	}
-	return fuse_recent_net(&env->pos.cp.fuse, now, keys);
+	return fuse_recent_net(position_edit_fuse(env), now, keys);
 }
 
 static enum state_hold_cause ask_fuse(const struct route_env *env,
@@ -236,7 +237,7 @@ bool delete_judge_scan(struct route_env *env, const struct delete_load *load,
 
 bool delete_remember(struct route_env *env, enum state_hold_cause cause)
 {
-	struct state_hold *hold = &env->pos.cp.hold;
+	struct state_hold *hold = position_edit_hold(env);
 	struct state_hold before = *hold;
 
 	fuse_remember(hold, cause, env->conf->max_delete);
@@ -299,12 +300,12 @@ void delete_count(struct route_env *env, enum delete_why why, bool ours)
 	env->fuse.unsaved += ours ? 1 : 0;
 	if (why == DELETE_RELEASED || env->fuse.is_released || env->rejoins) {
 		if (ours) {
-			fuse_excuse(&env->pos.cp.fuse);
+			fuse_excuse(position_edit_fuse(env));
 		}
 		return;
 	}
 	if (ours || env->conf->max_delete.kind != CONF_FUSE_DEFAULT) {
-		fuse_count(&env->pos.cp.fuse, sched_wall(env->sched));
+		fuse_count(position_edit_fuse(env), sched_wall(env->sched));
 	}
 	env->fuse.pending -= env->fuse.pending > 0 ? 1 : 0;
 }

@@ -7,6 +7,7 @@
 
 #include "agent/context/command_text.h"
 #include "agent/context/env.h"
+#include "agent/context/position.h"
 #include "agent/context/topic.h"
 #include "agent/rules/filter.h"
 #include "store/base/log.h"
@@ -23,7 +24,8 @@ void dropped_begin(struct dropped *d)
 {
 	dropped_free(d);
 	*d = (struct dropped){.env = d->env, .begun = true};
-	d->env->pos.cp.dropped = (struct state_dropped){.counted = true};
+	*position_edit_dropped(d->env) =
+	    (struct state_dropped){.counted = true};
 }
 
 static bool counts(const void *is_dropped, const void *ctx KV_UNUSED)
@@ -50,7 +52,7 @@ static bool remember(struct dropped *d, struct slice key, bool drops)
 
 static void note(struct dropped *d, const struct store_dropped *k, bool scan)
 {
-	struct state_dropped *sum = &d->env->pos.cp.dropped;
+	struct state_dropped *sum = position_edit_dropped(d->env);
 	bool drops = k->attr != STORE_ATTR_NONE &&
 		     !filter_skips(d->env->conf, k->leased);
 
@@ -84,7 +86,7 @@ void dropped_note_page(struct dropped *d, const struct store_page *page,
 	     k = k->next) {
 		note(d, k, scan);
 	}
-	d->env->pos.cp.dropped.at_least |= page->acls_unread;
+	position_edit_dropped(d->env)->at_least |= page->acls_unread;
 }
 
 void dropped_note_batch(struct dropped *d, const struct store_batch *b)

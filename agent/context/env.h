@@ -161,13 +161,12 @@ struct env_leases {
 /* How far the route has come, in indexes of the source. Owner: position.c. */
 struct env_position {
 	/* The checkpoint that the next commit saves. Everything up to cp.index
-	 * is at the target. Some of its members have other owners: the
-	 * identities and greatest indexes (history.c), what the fuse remembers
-	 * (deletes.c), `dropped` (dropped.c), `replaced` (replaced.c,
-	 * history.c), `doubt` and `is_settings_pass` (the route) and the
-	 * counters (ENV_COUNT).
-	 */
-	struct state_checkpoint cp;
+	 * is at the target. It is const, so that the compiler refuses a change
+	 * that does not go through position.h. */
+	union {
+		const struct state_checkpoint cp;
+		struct state_checkpoint private_cp; /* only for position.c */
+	};
 	/* Everything up to here is at the target, except for keys that are
 	 * parked (see apply.h). */
 	uint64_t reached;
@@ -383,11 +382,6 @@ struct route_env {
 	/* Each counter is raised where its event happens. */
 	struct route_counts counts;
 };
-
-/* Counts one more event in the checkpoint's counter of that name (see
- * STATE_COUNTER_MAP), and since the start of the process. */
-#define ENV_COUNT(env, name) \
-	((void)((env)->pos.cp.counters.name++, (env)->counts.done.name++))
 
 /* ---- the lists (env_lists.c) -------------------------------------------- */
 

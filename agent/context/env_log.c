@@ -1,5 +1,6 @@
 /* env_log.c: keeps a route from logging the same thing too often. */
 #include "agent/context/env.h"
+#include "agent/context/position.h"
 #include "store/base/log.h"
 
 #define LOGGED_MAX 256

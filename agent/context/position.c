@@ -1,11 +1,13 @@
-/* position.c: how far a route has come, in indexes of the source. */
+/* position.c: the owner of a route's checkpoint. */
 #include "agent/context/position.h"
+
+/* ---- moving back */
 
 void position_load(struct route_env *env, const struct state_checkpoint *cp)
 {
 	struct env_position *p = &env->pos;
 
-	p->cp = *cp;
+	p->private_cp = *cp;
 	p->saved = cp->index;
 	p->reached = cp->index;
 	p->checked_to = cp->index;
@@ -14,12 +16,14 @@ void position_load(struct route_env *env, const struct state_checkpoint *cp)
 	p->reached_run = cp->source_run;
 }
 
-void position_reset(struct route_env *env)
+void position_reset_source(struct route_env *env)
 {
 	struct env_position *p = &env->pos;
 
-	p->cp.index = 0;
-	p->cp.complete = false;
+	PRE(env_doubts_source(env));
+	p->private_cp.index = 0;
+	p->private_cp.source_index = 0;
+	p->private_cp.complete = false;
 	p->saved = 0;
 	p->reached = 0;
 	p->checked_to = 0;
@@ -27,9 +31,34 @@ void position_reset(struct route_env *env)
 	p->unnamed_to = 0;
 }
 
-void position_set_incomplete(struct route_env *env)
+void position_reset_target(struct route_env *env)
 {
-	env->pos.cp.complete = false;
+	PRE(env_has_new_target(env) ||
+	    store_capabilities(env->target)->local_indexes);
+	env->pos.private_cp.target_index = 0;
+}
+
+/* ---- moving forward */
+
+static void move_checkpoint(struct env_position *p, uint64_t index,
+			    uint64_t run)
+{
+	PRE(index >= p->cp.index);
+	PRE(index <= p->reached && p->reached <= p->checked_to);
+	p->private_cp.index = index;
+	p->private_cp.source_run = run;
+}
+
+void position_saw_source(struct route_env *env, uint64_t index)
+{
+	env->pos.private_cp.source_index =
+	    KV_MAX(env->pos.cp.source_index, index);
+}
+
+void position_saw_target(struct route_env *env, uint64_t index)
+{
+	env->pos.private_cp.target_index =
+	    KV_MAX(env->pos.cp.target_index, index);
 }
 
 void position_scan_begins(struct route_env *env, uint64_t index)
@@ -46,16 +75,17 @@ void position_reconciled(struct route_env *env, uint64_t index, bool exact,
 			 uint64_t run)
 {
 	struct env_position *p = &env->pos;
+	uint64_t to = KV_MAX(p->cp.index, index);
 
-	p->cp.complete = true;
-	p->cp.owners = true;
-	p->cp.index = KV_MAX(p->cp.index, index);
-	p->cp.exact = exact && p->unnamed_to <= p->cp.index;
-	p->cp.source_run = run;
+	PRE(!env_doubts_source(env) && !env_has_new_target(env));
 	p->pulled_run = run;
 	p->reached_run = run;
-	p->reached = KV_MAX(p->reached, p->cp.index);
-	p->checked_to = KV_MAX(p->checked_to, p->cp.index);
+	p->reached = KV_MAX(p->reached, to);
+	p->checked_to = KV_MAX(p->checked_to, to);
+	p->private_cp.complete = true;
+	p->private_cp.owners = true;
+	p->private_cp.exact = exact && p->unnamed_to <= to;
+	move_checkpoint(p, to, run);
 }
 
 void position_pulled(struct route_env *env, uint64_t run)
@@ -77,21 +107,77 @@ void position_advance(struct route_env *env, uint64_t index, uint64_t run,
 	if (parked || unreported_is_due(&env->unreported, p->reached)) {
 		return;
 	}
-	p->cp.exact = p->reached >= p->unnamed_to &&
-		      (settled || (p->cp.exact && p->reached == p->cp.index));
-	p->cp.index = KV_MAX(p->cp.index, p->reached);
-	p->cp.source_run = p->reached_run;
+	p->private_cp.exact =
+	    p->reached >= p->unnamed_to &&
+	    (settled || (p->cp.exact && p->reached == p->cp.index));
+	move_checkpoint(p, p->reached, p->reached_run);
+}
+
+void position_saved(struct route_env *env, uint64_t index)
+{
+	env->pos.saved = KV_MAX(env->pos.saved, index);
+}
+
+/* ---- what the next start has to do */
+
+void position_set_incomplete(struct route_env *env)
+{
+	env->pos.private_cp.complete = false;
+}
+
+void position_set_settings_pass(struct route_env *env, bool is_settings_pass)
+{
+	env->pos.private_cp.is_settings_pass = is_settings_pass;
 }
 
 void position_note_unnamed(struct route_env *env, uint64_t index)
 {
 	if (index > env->pos.cp.index) {
 		env->pos.unnamed_to = KV_MAX(env->pos.unnamed_to, index);
-		env->pos.cp.exact = false;
+		env->pos.private_cp.exact = false;
 	}
 }
 
-void position_saved(struct route_env *env, uint64_t index)
+/* ---- what is saved along with the indexes */
+
+char *position_edit_identity(struct route_env *env, enum mark_side side)
 {
-	env->pos.saved = KV_MAX(env->pos.saved, index);
+	struct state_checkpoint *cp = &env->pos.private_cp;
+
+	return side == MARK_SOURCE ? cp->source_identity : cp->target_identity;
+}
+
+uint64_t *position_edit_former(struct route_env *env, enum mark_side side)
+{
+	return env->pos.private_cp.former[side];
+}
+
+struct state_fuse *position_edit_fuse(struct route_env *env)
+{
+	return &env->pos.private_cp.fuse;
+}
+
+struct state_hold *position_edit_hold(struct route_env *env)
+{
+	return &env->pos.private_cp.hold;
+}
+
+struct state_doubt *position_edit_doubt(struct route_env *env)
+{
+	return &env->pos.private_cp.doubt;
+}
+
+struct state_replaced *position_edit_replaced(struct route_env *env)
+{
+	return &env->pos.private_cp.replaced;
+}
+
+struct state_dropped *position_edit_dropped(struct route_env *env)
+{
+	return &env->pos.private_cp.dropped;
+}
+
+struct state_counters *position_edit_counters(struct route_env *env)
+{
+	return &env->pos.private_cp.counters;
 }

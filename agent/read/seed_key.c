@@ -11,6 +11,7 @@
  * at the moment. Both stores are then read again for this key alone. */
 #include <stdio.h>
 
+#include "agent/context/position.h"
 #include "agent/read/adopt.h"
 #include "agent/read/bare.h"
 #include "agent/read/seed_int.h"

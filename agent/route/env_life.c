@@ -46,7 +46,7 @@ void env_reconciled(struct route_env *env, uint64_t index, bool exact,
 	revived_end(env);
 	delete_reconcile_ends(env);
 	history_reconciled(env);
-	doubt_reconciled(&env->pos.cp.doubt);
+	doubt_reconciled(position_edit_doubt(env));
 	position_reconciled(env, index, exact, run);
 	env->logged.conflicts.n = 0;
 	ENV_COUNT(env, reconciles);

@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "agent/context/position.h"
 #include "agent/route/route_int.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/write/new_mark.h"
@@ -163,7 +164,7 @@ static void warn_of_mark(const struct route *r, const struct mark *mark)
 
 void route_judge_doubt(struct route *r, struct stage_facts *f)
 {
-	struct state_checkpoint *cp = &r->env.pos.cp;
+	const struct state_checkpoint *cp = &r->env.pos.cp;
 	/* A person has just asked for a pass of a cutover or a rejoin. */
 	bool may_doubt =
 	    r->env.state != NULL && r->p.adopt == NULL && !r->p.rejoins;
@@ -176,7 +177,7 @@ void route_judge_doubt(struct route *r, struct stage_facts *f)
 			       r->p.conf->rollback == CONF_ROLLBACK_HOLD,
 	    .source = &r->check.source};
 
-	doubt_judge(&cp->doubt, &facts);
+	doubt_judge(position_edit_doubt(&r->env), &facts);
 	if (facts.stranger->there && !facts.doubts_mark && !r->p.rejoins) {
 		warn_of_mark(r, facts.stranger);
 	}
@@ -298,7 +299,7 @@ bool route_end_count(struct route *r)
 		doubt_release(d);
 	}
 	if (r->p.dry_run) {
-		r->env.pos.cp.doubt = *d;
+		*position_edit_doubt(&r->env) = *d;
 		route_show_doubt(r);
 	}
 	return d->hold != 0;
@@ -344,7 +345,7 @@ static void save_done(void *ctx)
 	if (r->scan.err.status != KV_OK || r->run.canceled) {
 		return;
 	}
-	r->env.pos.cp.doubt = r->scan.cp.doubt;
+	*position_edit_doubt(&r->env) = r->scan.cp.doubt;
 	route_show_doubt(r);
 	live_save_soon(&r->live);
 	if (wait_is_doubt(r->held.why)) {

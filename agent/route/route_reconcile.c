@@ -392,7 +392,7 @@ static void finish_done(void *ctx)
 		verifier_forget(&r->verify);
 		copy_end(&r->copy);
 		route_settle_lost_ledger(r);
-		r->env.pos.cp.is_settings_pass = false;
+		position_set_settings_pass(&r->env, false);
 		route_progress(r);
 	}
 	route_end_work(r, &r->scan.err);

@@ -1,6 +1,7 @@
 /* route_start.c: what follows from a check of the history. After LOAD: does the
  * route resume at its checkpoint, or does it have to reconcile? After an error:
  * can it continue, or does it have to start over? */
+#include "agent/context/position.h"
 #include "agent/context/topic.h"
 #include "agent/route/route_int.h"
 #include "agent/rules/filter.h"
@@ -227,7 +228,7 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	f->needs_audit = route_needs_audit(r, f->reconciles);
 	r->scan.audit.is_clean = false;
 	r->restart.why_class = why_class_of(r);
-	r->env.pos.cp.is_settings_pass = why != NULL && is_settings_pass(r);
+	position_set_settings_pass(&r->env, why != NULL && is_settings_pass(r));
 	/* The watch has met something that a restore would explain, such as a
 	 * new key with an old index. */
 	if (f->reconciles && !r->env.pos.cp.is_settings_pass &&

@@ -14,6 +14,7 @@
  */
 #include <stdio.h>
 
+#include "agent/context/position.h"
 #include "agent/route/route_int.h"
 #include "agent/write/reverse.h"
 #include "conf/suggest.h"
@@ -491,7 +492,7 @@ static void release_route(struct route *r)
 		return;
 	}
 	LOG_INFO("released", LOG_S("route", r->p.conf->name));
-	r->env.pos.cp.doubt.hold = 0;
+	position_edit_doubt(&r->env)->hold = 0;
 	held_end(&r->held);
 	if (r->restart.after == STAGE_HELD) {
 		r->restart.after = STAGE_WAIT;

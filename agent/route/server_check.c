@@ -2,6 +2,7 @@
  * those of the two URIs are not. */
 #include "agent/route/server_check.h"
 
+#include "agent/context/position.h"
 #include "agent/rules/identity/identity.h"
 #include "agent/write/history.h"
 #include "store/base/text/duration.h"
@@ -192,7 +193,7 @@ static int judge_flapping(struct server_check *c, int side,
 	char wait[DURATION_TEXT_MAX];
 
 	if (uri->n_endpoints == 0 ||
-	    flapping_allows(f, env->pos.cp.former[side],
+	    flapping_allows(f, position_edit_former(env, side),
 			    hash_of(known_identity(env, side)),
 			    hash_of(found->identity), sched_now(env->sched))) {
 		return KV_OK;

@@ -68,8 +68,8 @@ static void save_done(void *ctx)
 
 	if (l->err.status == KV_OK) {
 		if (env->pos.cp.complete) { /* as state_lease_save does */
-			env->pos.cp.is_settings_pass =
-			    l->saved.ttl_ms != l->now.ttl_ms;
+			position_set_settings_pass(env, l->saved.ttl_ms !=
+							    l->now.ttl_ms);
 		}
 		l->saved = l->now;
 		l->is_saved = env->leases.exists;

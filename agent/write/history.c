@@ -15,12 +15,22 @@ static void set_identity(char *to, const char *identity)
 	(void)snprintf(to, STATE_IDENTITY_MAX, "%s", identity);
 }
 
+static void set_histories(enum history source, enum history target,
+			  char *source_identity, char *target_identity)
+{
+	identity_set_history(source_identity, source);
+	/* A target that is only doubted keeps its versions. */
+	if (target == HISTORY_REPLACED) {
+		identity_set_history(target_identity, target);
+	}
+}
+
 void history_loaded(struct route_env *env)
 {
 	history_set_stamped(env, false);
 	env->history.source_run = 0;
 	if (store_capabilities(env->target)->local_indexes) {
-		env->pos.cp.target_index = 0;
+		position_reset_target(env);
 	}
 }
 
@@ -72,25 +82,26 @@ void history_begin(struct route_env *env, const struct store_origin *source,
 		   const struct store_origin *target, bool versions_are_enough)
 {
 	struct env_history *h = &env->history;
-	struct state_checkpoint *cp = &env->pos.cp;
+	const struct state_checkpoint *cp = &env->pos.cp;
+	char *saved_source = position_edit_identity(env, MARK_SOURCE);
+	char *saved_target = position_edit_identity(env, MARK_TARGET);
 
 	h->versions_are_enough = versions_are_enough;
 	set_identity(h->source_identity, source->identity);
 	set_identity(h->target_identity, target->identity);
-	set_identity(cp->source_identity, source->identity);
-	set_identity(cp->target_identity, target->identity);
-	history_to_checkpoint(h->source, h->target, cp);
+	set_identity(saved_source, source->identity);
+	set_identity(saved_target, target->identity);
+	set_histories(h->source, h->target, saved_source, saved_target);
 	if (env_doubts_source(env) &&
 	    !store_capabilities(env->source)->local_indexes) {
-		cp->replaced.earlier_history = 1;
+		position_edit_replaced(env)->earlier_history = 1;
 	}
 	if (env_doubts_source(env)) {
-		cp->source_index = 0;
-		position_reset(env);
+		position_reset_source(env);
 		env_overtaken_clear(env);
 	}
 	if (env_has_new_target(env)) {
-		cp->target_index = 0;
+		position_reset_target(env);
 		position_set_incomplete(env);
 	}
 	if (h->target != HISTORY_SAME || cp->counters.reconciles == 0) {
@@ -113,26 +124,30 @@ void history_reconciled(struct route_env *env)
 	snapshot_day_reconciled(env);
 	h->source = HISTORY_SAME;
 	h->target = HISTORY_SAME;
-	set_identity(env->pos.cp.source_identity, h->source_identity);
-	set_identity(env->pos.cp.target_identity, h->target_identity);
+	set_identity(position_edit_identity(env, MARK_SOURCE),
+		     h->source_identity);
+	set_identity(position_edit_identity(env, MARK_TARGET),
+		     h->target_identity);
 }
 
 void env_saw_source(struct route_env *env, const struct store_origin *o)
 {
 	if (o->epoch == env->history.source_epoch) {
 		(void)identity_learn(env->history.source_identity, o->identity);
-		(void)identity_learn(env->pos.cp.source_identity, o->identity);
+		(void)identity_learn(position_edit_identity(env, MARK_SOURCE),
+				     o->identity);
 	}
-	env->pos.cp.source_index = KV_MAX(env->pos.cp.source_index, o->index);
+	position_saw_source(env, o->index);
 }
 
 void env_saw_target(struct route_env *env, const struct store_origin *o)
 {
 	if (o->epoch == env->history.target_epoch) {
 		(void)identity_learn(env->history.target_identity, o->identity);
-		(void)identity_learn(env->pos.cp.target_identity, o->identity);
+		(void)identity_learn(position_edit_identity(env, MARK_TARGET),
+				     o->identity);
 	}
-	env->pos.cp.target_index = KV_MAX(env->pos.cp.target_index, o->index);
+	position_saw_target(env, o->index);
 }
 
 bool history_outlasts_identity(const struct route_env *env, enum mark_side side,
@@ -151,11 +166,10 @@ static void update_identity(struct route_env *env, enum mark_side side,
 {
 	if (side == MARK_SOURCE) {
 		identity_update(env->history.source_identity, identity);
-		identity_update(env->pos.cp.source_identity, identity);
 	} else {
 		identity_update(env->history.target_identity, identity);
-		identity_update(env->pos.cp.target_identity, identity);
 	}
+	identity_update(position_edit_identity(env, side), identity);
 	if (env->marks != NULL) {
 		identity_update(env->marks->identity[side], identity);
 	}
@@ -193,11 +207,7 @@ enum env_sign history_take_sign(struct route_env *env)
 void history_to_checkpoint(enum history source, enum history target,
 			   struct state_checkpoint *cp)
 {
-	identity_set_history(cp->source_identity, source);
-	/* A target that is only doubted keeps its versions. */
-	if (target == HISTORY_REPLACED) {
-		identity_set_history(cp->target_identity, target);
-	}
+	set_histories(source, target, cp->source_identity, cp->target_identity);
 }
 
 bool history_is_saved(const struct env_history *h,

@@ -2,9 +2,9 @@
  * that was wiped or restored has another history: its indexes and versions must
  * not be compared with the ledger's until a reconcile has ended.
  *
- * These functions write env->history, and the checkpoint's identities and
- * greatest indexes. The route runs the checks that find out. Only the former
- * identities are written by route/server_check.c.
+ * These functions write env->history, and pass the stores' identities and
+ * greatest indexes on to the checkpoint (position.h). The route runs the checks
+ * that find out.
  */
 #ifndef KV_WRITE_HISTORY_H
 #define KV_WRITE_HISTORY_H

@@ -5,6 +5,7 @@
  */
 #include <stdio.h>
 
+#include "agent/context/position.h"
 #include "agent/rules/filter.h"
 #include "agent/rules/ownership.h"
 #include "agent/write/apply/apply_int.h"

@@ -7,6 +7,7 @@
  *      |--> guard failed, or no answer: READ
  *      `--> refused, or the guard keeps failing: quarantine
  */
+#include "agent/context/position.h"
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/open_writes.h"
 #include "agent/write/history.h"

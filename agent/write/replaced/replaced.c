@@ -4,6 +4,7 @@
 #include "agent/write/replaced/replaced.h"
 
 #include "agent/context/env.h"
+#include "agent/context/position.h"
 #include "agent/context/topic.h"
 #include "agent/write/replaced/bring_back.h"
 #include "state/saved_files.h"
@@ -389,7 +390,7 @@ static bool is_shown(const struct replaced *r)
 static void count_values(struct replaced *r, uint64_t n)
 {
 	struct route_env *env = r->env;
-	struct state_replaced *known = &env->pos.cp.replaced;
+	struct state_replaced *known = position_edit_replaced(env);
 	struct file *f = &r->files[r->occasion];
 
 	r->open.values += n;
@@ -403,7 +404,7 @@ static void count_values(struct replaced *r, uint64_t n)
 		known->file_values = r->open.values;
 	}
 	if (r->open.is_lost) {
-		env->pos.cp.hold.saved += n;
+		position_edit_hold(env)->saved += n;
 	}
 	if (r->open.is_lost && env_source_went_back(env)) {
 		/* So a command that was shown also covers keys that return

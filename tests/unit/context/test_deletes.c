@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "agent/context/deletes.h"
+#include "agent/context/position.h"
 #include "agent/rules/fuse.h"
 
 #define NOW_MS UINT64_C(1700000000000)
@@ -25,7 +26,9 @@ static struct route_env *mirrored(uint64_t keys)
 	static struct route_env env;
 
 	conf = (struct conf_route){.max_delete.kind = CONF_FUSE_DEFAULT};
-	env = (struct route_env){.sched = &sched, .conf = &conf};
+	memset(&env, 0, sizeof env);
+	env.sched = &sched;
+	env.conf = &conf;
 	env.lists.keys = keys;
 	delete_loaded(&env);
 	return &env;
@@ -131,14 +134,14 @@ static void only_unattended_deletes_count_for_the_hour(void **state KV_UNUSED)
 	delete_count(env, DELETE_RELEASED, true);
 	env->rejoins = true;
 	delete_count(env, DELETE_ABSENT, true);
-	assert_int_equal(fuse_recent(&env->pos.cp.fuse, NOW_MS), 1);
+	assert_int_equal(fuse_recent(position_edit_fuse(env), NOW_MS), 1);
 }
 
 static void deletes_of_an_older_version_count_in_full(void **state KV_UNUSED)
 {
 	struct route_env *env = mirrored(100);
 
-	env->pos.cp.fuse.deletes = 49;
+	position_edit_fuse(env)->deletes = 49;
 	delete_judge_list(env, 2);
 	assert_int_equal(judge_missing(env), DELETE_HOLD);
 
