@@ -10,7 +10,7 @@
  *   MARKS    here: after a READ or a scan that met another writer, and before
  *            a WRITE if the last look at the marks has expired (marks.h)
  *   WAIT     here; apply_defer.c moves keys that wait to the park
- *   SAVE     apply_save.c
+ *   SAVE     apply_save.c; apply_gather.c and apply_intents.c fill its commit
  *
  * A batch first waits for its admission (admission.h). apply_shared.c adds to
  * these steps if other routes write the same tree, and apply_session.c if the

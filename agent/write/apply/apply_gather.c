@@ -3,10 +3,52 @@
 #include "agent/write/apply/apply_gather.h"
 #include "agent/context/position.h"
 #include "agent/context/topic.h"
+#include "agent/write/apply/unchecked.h"
 #include "agent/write/client_change.h"
+#include "agent/write/reread.h"
 #include "agent/write/reverse.h"
 #include "store/base/log.h"
 #include "store/internal/refused.h"
+#include "store/internal/rights.h"
+
+/* Room for the lists of the commit while they are filled. The commit has their
+ * lengths. */
+struct gather {
+	struct state_row *rows;
+	struct state_row *reverse_rows;
+	struct state_conflict *conflicts;
+	struct state_quarantined *quarantine;
+	struct slice *unquarantine;
+	struct slice *foreign;
+	struct slice *unforeign;
+	struct state_held *hold;
+	struct slice *unhold;
+	struct slice *rereads;
+	struct state_deleted *deleted;
+};
+
+static void make_room(struct apply *a, struct gather *g, struct state_commit *c)
+{
+	struct arena *arena = &a->save->arena;
+	size_t n = a->batch->n + 1;
+
+	c->rows = g->rows = arena_alloc(arena, n * sizeof *g->rows);
+	c->reverse_rows = g->reverse_rows =
+	    arena_alloc(arena, n * sizeof *g->reverse_rows);
+	c->conflicts = g->conflicts =
+	    arena_alloc(arena, n * sizeof *g->conflicts);
+	c->quarantine = g->quarantine =
+	    arena_alloc(arena, n * sizeof *g->quarantine);
+	c->unquarantine = g->unquarantine =
+	    arena_alloc(arena, n * sizeof *g->unquarantine);
+	c->foreign = g->foreign = arena_alloc(arena, n * sizeof *g->foreign);
+	c->unforeign = g->unforeign =
+	    arena_alloc(arena, n * sizeof *g->unforeign);
+	c->hold = g->hold = arena_alloc(arena, n * sizeof *g->hold);
+	c->unhold = g->unhold = arena_alloc(arena, n * sizeof *g->unhold);
+	c->rereads = g->rereads = arena_alloc(arena, n * sizeof *g->rereads);
+	c->deleted = g->deleted = arena_alloc(arena, n * sizeof *g->deleted);
+}
 
 /* The class under which the key is counted. */
 static enum state_class class_of(const struct route_env *env,
@@ -92,8 +134,8 @@ static struct state_row saved_row(const struct apply *a,
 }
 
 /* A conflict is counted and logged once, even if its save is tried again. */
-void gather_conflict(struct apply *a, struct batch_item *it, struct gather *g,
-		     struct state_commit *c)
+static void gather_conflict(struct apply *a, struct batch_item *it,
+			    struct gather *g, struct state_commit *c)
 {
 	struct route_env *env = a->env;
 	const struct reconcile_side *source = &it->conflict_source;
@@ -212,8 +254,8 @@ static bool ends_contest(const struct route_env *env,
 }
 
 /* Adds to the commit all that an item which is done has to save. */
-void gather_item(struct apply *a, struct batch_item *it, struct gather *g,
-		 struct state_commit *c)
+static void gather_item(struct apply *a, struct batch_item *it,
+			struct gather *g, struct state_commit *c)
 {
 	struct route_env *env = a->env;
 
@@ -256,4 +298,108 @@ void gather_item(struct apply *a, struct batch_item *it, struct gather *g,
 		g->unforeign[c->n_unforeign++] = it->key;
 	}
 	gather_held(env, it, g, c);
+}
+
+static bool is_for_reverse(const struct apply *a, const struct batch_item *it)
+{
+	if (reverse_has_contested(a->env, it->key)) {
+		return false; /* it retries the key in any case */
+	}
+	return it->step == ITEM_DONE &&
+	       (it->leave || reverse_must_reread(a, it));
+}
+
+/* Gathers the keys that the reverse route has to read: once for the state, and
+ * once as a batch for the reverse route. */
+static void gather_rereads(struct apply *a, struct slice *rereads)
+{
+	struct apply_save *s = a->save;
+	struct batch *b = a->batch;
+
+	for (size_t i = 0; i < b->n; i++) {
+		struct batch_item *it = &b->items[i];
+
+		if (s->commit.reverse == 0 || !is_for_reverse(a, it)) {
+			continue;
+		}
+		if (s->rereads == NULL) {
+			s->rereads = batch_new(sched_now(a->env->sched));
+		}
+		reread_add(s->rereads, it->source_key, it->key, it->asked + 1);
+		rereads[s->commit.n_rereads++] = it->source_key;
+	}
+}
+
+/* Does the item show that the source does not hide its key? */
+static bool is_in_sight(const struct batch_item *it)
+{
+	bool is_hidden = it->listed == LISTED_QUARANTINED &&
+			 it->cause == STATE_CAUSE_SOURCE_HIDDEN;
+
+	return it->step == ITEM_DONE && it->relevance == ITEM_RELEVANT &&
+	       it->source_key.n > 0 && !is_hidden;
+}
+
+/* Gathers the keys that may have been hidden until now: see revealed.h. */
+static void gather_revealed(struct apply *a)
+{
+	struct apply_save *s = a->save;
+	const struct batch *b = a->batch;
+
+	if (a->env->lists.classes[STATE_CLASS_UNREADABLE] == 0 ||
+	    !store_withholds_silently(a->env->source)) {
+		return;
+	}
+	s->revealed = arena_alloc(&s->arena, (b->n + 1) * sizeof *s->revealed);
+	for (size_t i = 0; i < b->n; i++) {
+		const struct batch_item *it = &b->items[i];
+		bool is_key =
+		    it->read_index != 0 ? !it->read_absent : !it->is_delete;
+
+		if (is_in_sight(it)) {
+			s->revealed[s->n_revealed++] =
+			    (struct apply_revealed){it->source_key, is_key};
+		}
+	}
+}
+
+static bool must_keep_tombstones(const struct apply *a)
+{
+	uint64_t now = sched_now(a->env->sched);
+
+	if (a->save->is_partial || reverse_needs_tombstones(a->env)) {
+		return true;
+	}
+	/* The env learns of this batch's open intents only after the save. */
+	return a->env->pair.active && intents_open_until(a, now) > now;
+}
+
+void gather_batch(struct apply *a, struct state_commit *c)
+{
+	struct batch *b = a->batch;
+	struct gather g;
+
+	make_room(a, &g, c);
+	a->save->keeps_tombstones = must_keep_tombstones(a);
+	for (size_t i = 0; i < b->n; i++) {
+		if (b->items[i].step == ITEM_DONE) {
+			unchecked_note_delete(a->env, b, &b->items[i]);
+			apply_session_settle(a->env, &b->items[i]);
+			gather_item(a, &b->items[i], &g, c);
+		}
+	}
+	gather_rereads(a, g.rereads);
+	gather_revealed(a);
+}
+
+void gather_conflicts(struct apply *a, struct state_commit *c)
+{
+	struct gather g;
+
+	make_room(a, &g, c);
+	for (size_t i = 0; i < a->batch->n; i++) {
+		if (is_unsaved_conflict(&a->batch->items[i])) {
+			gather_conflict(a, &a->batch->items[i], &g, c);
+		}
+	}
 }
