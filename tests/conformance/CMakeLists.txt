@@ -1,82 +1,48 @@
-# One suite, every backend: a test a backend and group, so that each has its
-# own time in the output.
+# One suite for every backend.
 file(GLOB CONFORMANCE CONFIGURE_DEPENDS *.c)
 add_executable(conformance ${CONFORMANCE})
 target_link_libraries(conformance PRIVATE kv_fixtures kv_sqlite kv_etcd
   kv_consul kv_zookeeper kv_dir
   PkgConfig::CMOCKA)
 
-set(GROUPS open single keys scan write watch fan calls server lock lease share)
-foreach(backend sqlite etcd etcds etcd_auth etcd3 etcd35 consul consuls consul_acl
-  zk zk_general zks zk34 zk_digest zk3)
-  foreach(group ${GROUPS})
-    if(backend STREQUAL etcd_auth AND group MATCHES "open|scan|keys|lock|lease|share")
-      continue()
+# These groups stop, freeze or wipe their server, so each is a test of its own. All
+# others share one server in the test conformance/BACKEND/data.
+set(OWN_SERVER watch server lock lease share)
+
+# conformance_tests(BACKEND GROUP...)
+function(conformance_tests backend)
+  set(sharing "")
+  foreach(group ${ARGN})
+    if(group IN_LIST OWN_SERVER)
+      kv_test(conformance/${backend}/${group} conformance conformance ${backend} ${group})
+    else()
+      list(APPEND sharing ${group})
     endif()
-    if(backend MATCHES "^(zk_general|zk34)$" AND group MATCHES "open|calls")
-      continue()
-    endif()
-    # zks reads in the general way, too.
-    if(backend STREQUAL zk_general AND group MATCHES "write|server|lock|lease")
-      continue()
-    endif()
-    if(backend STREQUAL zks AND NOT group MATCHES "write|calls|server|lease")
-      continue()
-    endif()
-    if(backend STREQUAL zk_digest AND
-        NOT group MATCHES "single|write|watch|lock")
-      continue()
-    endif()
-    if(group STREQUAL fan AND NOT backend MATCHES
-        "^(sqlite|etcd|etcd3|consul|zk|zk_general|zk3)$")
-      continue()
-    endif()
-    if(backend MATCHES "^(etcd3|zk3)$" AND
-        NOT group MATCHES "write|watch|fan|server|lock|lease")
-      continue()
-    endif()
-    if(backend STREQUAL etcd3 AND group MATCHES "lock|lease")
-      continue()
-    endif()
-    if(backend MATCHES "^consul(s|_acl)$" AND
-        group MATCHES "open|keys|calls|server|lock|lease")
-      continue()
-    endif()
-    if(backend STREQUAL zk34 AND group STREQUAL server)
-      continue()
-    endif()
-    if(backend STREQUAL sqlite AND group STREQUAL server)
-      continue()
-    endif()
-    kv_test(conformance/${backend}/${group} conformance
-      $<TARGET_FILE:conformance> ${backend} ${group})
   endforeach()
-endforeach()
+  if(sharing)
+    list(JOIN sharing "," groups)
+    kv_test(conformance/${backend}/data conformance conformance ${backend} ${groups})
+  endif()
+endfunction()
 
-foreach(backend sqlite etcd etcd_auth consul consul_acl zk)
-  kv_test(conformance/${backend}/fence conformance
-    $<TARGET_FILE:conformance> ${backend} fence)
-endforeach()
-
+conformance_tests(sqlite open single keys scan write fan calls fence watch lock lease share)
+conformance_tests(sqlite_history single keys scan write fence watch lock)
+conformance_tests(dir open single keys scan write fan calls watch)
+conformance_tests(etcd open single keys scan write fan calls fence watch server lock lease share)
+conformance_tests(etcds open single keys scan write calls watch server lock lease share)
+conformance_tests(etcd_auth single write calls fence watch server)
+conformance_tests(etcd3 write fan watch server)
+conformance_tests(etcd35 open single keys scan write calls watch server lock lease share)
 # Through `etcd grpc-proxy`, beside another client's watch.
-foreach(group ${GROUPS} fence)
-  kv_test(conformance/etcd_proxy/${group} conformance
-    $<TARGET_FILE:conformance> etcd_proxy ${group})
-endforeach()
-
-# A folder has no server, locks or leases.
-foreach(group open single keys scan write watch fan calls)
-  kv_test(conformance/dir/${group} conformance
-    $<TARGET_FILE:conformance> dir ${group})
-endforeach()
-
-foreach(group single keys scan write watch lock fence)
-  kv_test(conformance/sqlite_history/${group} conformance
-    $<TARGET_FILE:conformance> sqlite_history ${group})
-endforeach()
-
-# ZooKeeper of Debian 14.
-foreach(group single scan write watch fan server lock lease share)
-  kv_test(conformance/zk39/${group} conformance
-    $<TARGET_FILE:conformance> zk39 ${group})
-endforeach()
+conformance_tests(etcd_proxy open single keys scan write fan calls fence watch server lock lease share)
+conformance_tests(consul open single keys scan write fan calls fence watch server lock lease share)
+conformance_tests(consuls single scan write watch share)
+conformance_tests(consul_acl single scan write fence watch share)
+conformance_tests(zk open single keys scan write fan calls fence watch server lock lease share)
+conformance_tests(zk_general single keys scan fan watch share)
+# zks reads in the general way, too.
+conformance_tests(zks write calls server lease)
+conformance_tests(zk_digest single write watch lock)
+conformance_tests(zk3 write fan watch server lock lease)
+conformance_tests(zk34 single keys scan write watch lock lease share)
+conformance_tests(zk39 single scan write fan watch server lock lease share)

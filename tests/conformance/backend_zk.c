@@ -1,5 +1,5 @@
-/* backend_zk.c: runs the conformance suite against ZooKeeper. One server a
- * group, one subtree a test. */
+/* backend_zk.c: runs the conformance suite against ZooKeeper. Each test has
+ * its own subtree on a shared server. */
 #include "tests/conformance/backend_zk.h"
 
 #include <stdio.h>

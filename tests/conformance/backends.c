@@ -188,7 +188,7 @@ static const struct backend dir_backend = {
     .short_segments = true,
 };
 
-/* ---- etcd: one server a group, one prefix a test -------------------------*/
+/* ---- etcd: a shared server, one prefix a test ----------------------------*/
 
 struct etcd_env {
 	struct etcd_server *server;
@@ -485,7 +485,7 @@ static const struct backend etcd_proxy_backend =
 static const struct backend etcd35_backend =
     ETCD_ROW("etcd35", etcd_server_next_missing, etcd35_set_up);
 
-/* ---- consul: one server a group, one prefix a test -----------------------*/
+/* ---- consul: a shared server, one prefix a test --------------------------*/
 
 struct consul_env {
 	struct consul_server *server;

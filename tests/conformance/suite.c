@@ -1,5 +1,6 @@
-/* suite.c: conformance BACKEND [GROUP [PATTERN]]: runs one group, or all of
- * them. Exit code 77: the backend cannot run here, and why is said. */
+/* suite.c: conformance BACKEND [GROUP,... [PATTERN]]: runs the named groups on
+ * one server, or else every group on a server of its own. Exit code 77: the
+ * backend cannot run here, and why is said. */
 #include <signal.h>
 #include <stdio.h>
 
@@ -25,9 +26,19 @@ static const struct backend *find_backend(const char *name)
 	return NULL;
 }
 
+static const struct group *find_group(const char *name)
+{
+	for (size_t i = 0; i < KV_COUNT(groups); i++) {
+		if (strcmp(groups[i].name, name) == 0) {
+			return &groups[i];
+		}
+	}
+	return NULL;
+}
+
 static int usage(void)
 {
-	fprintf(stderr, "usage: conformance BACKEND [GROUP [PATTERN]]\n");
+	fprintf(stderr, "usage: conformance BACKEND [GROUP,... [PATTERN]]\n");
 	for (size_t i = 0; i < suite_n_backends; i++) {
 		fprintf(stderr, "  backend %s\n", suite_backends[i]->name);
 	}
@@ -37,12 +48,44 @@ static int usage(void)
 	return USAGE;
 }
 
+static int run_named(const struct backend *be, char *names)
+{
+	const struct group *named[KV_COUNT(groups)];
+	size_t n = 0;
+	int failed = 0;
+
+	while (names != NULL) {
+		const struct group *g = find_group(strsep(&names, ","));
+
+		if (g == NULL || n == KV_COUNT(named)) {
+			return usage();
+		}
+		named[n++] = g;
+	}
+	world_start_backend(be);
+	for (size_t i = 0; i < n; i++) {
+		failed += named[i]->run();
+	}
+	world_stop_backend();
+	return failed == 0 ? 0 : 1;
+}
+
+static int run_all(const struct backend *be)
+{
+	int failed = 0;
+
+	for (size_t i = 0; i < KV_COUNT(groups); i++) {
+		world_start_backend(be);
+		failed += groups[i].run();
+		world_stop_backend();
+	}
+	return failed == 0 ? 0 : 1;
+}
+
 int main(int argc, char **argv)
 {
 	const struct backend *be = argc > 1 ? find_backend(argv[1]) : NULL;
 	const char *why;
-	bool ran = false;
-	int failed = 0;
 
 	/* As the program does: a broken connection is an error, not the end. */
 	(void)signal(SIGPIPE, SIG_IGN);
@@ -55,15 +98,8 @@ int main(int argc, char **argv)
 		printf("SKIP: conformance of %s: %s\n", be->name, why);
 		return SKIPPED;
 	}
-	world_use(be);
 	if (argc > 3) {
 		cmocka_set_test_filter(argv[3]);
 	}
-	for (size_t i = 0; i < KV_COUNT(groups); i++) {
-		if (argc < 3 || strcmp(argv[2], groups[i].name) == 0) {
-			failed += groups[i].run();
-			ran = true;
-		}
-	}
-	return !ran ? usage() : failed == 0 ? 0 : 1;
+	return argc > 2 ? run_named(be, argv[2]) : run_all(be);
 }

@@ -53,7 +53,7 @@ struct backend {
 	/* NULL: it can run here. Else why not: the suite is skipped, by name.
 	 */
 	const char *(*missing)(void);
-	void *(*set_up)(void); /* once a group */
+	void *(*set_up)(void); /* once for one or more groups */
 	void (*tear_down)(void *env);
 	/* A URI for the tree at `prefix` ("" or "/a/b"). `fresh` counts the
 	 * tests: stores of one test share their place. */
@@ -162,11 +162,9 @@ struct call {
 
 int world_set_up(void **state);
 int world_tear_down(void **state);
-/* Sets up and tears down what a group shares. */
-int world_group_set_up(void **state);
-int world_group_tear_down(void **state);
-/* Which backend the groups are for; before any of the above. */
-void world_use(const struct backend *be);
+/* The tests that run between these two calls share the backend's server. */
+void world_start_backend(const struct backend *be);
+void world_stop_backend(void);
 
 /* Another store: at `prefix`; or at any URI (the status in *status, NULL out,
  * when it cannot be opened). Closed with the world if not before. */

@@ -682,6 +682,5 @@ int group_calls(void)
 	    suite_test(a_call_survives_lack_of_memory),
 	};
 
-	return cmocka_run_group_tests_name("calls", tests, world_group_set_up,
-					   world_group_tear_down);
+	return cmocka_run_group_tests_name("calls", tests, NULL, NULL);
 }

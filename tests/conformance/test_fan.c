@@ -356,6 +356,5 @@ int group_fan(void)
 	    suite_test(a_wanted_progress_report_is_given),
 	};
 
-	return cmocka_run_group_tests_name("fan", tests, world_group_set_up,
-					   world_group_tear_down);
+	return cmocka_run_group_tests_name("fan", tests, NULL, NULL);
 }

@@ -406,6 +406,5 @@ int group_fence(void)
 	    suite_test(raising_counters_needs_the_lock),
 	};
 
-	return cmocka_run_group_tests_name("fence", tests, world_group_set_up,
-					   world_group_tear_down);
+	return cmocka_run_group_tests_name("fence", tests, NULL, NULL);
 }

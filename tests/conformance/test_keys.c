@@ -389,6 +389,5 @@ int group_keys(void)
 	    suite_test(the_prefix_may_hold_a_value),
 	};
 
-	return cmocka_run_group_tests_name("keys", tests, world_group_set_up,
-					   world_group_tear_down);
+	return cmocka_run_group_tests_name("keys", tests, NULL, NULL);
 }

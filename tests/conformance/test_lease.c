@@ -564,6 +564,5 @@ int group_lease(void)
 	    suite_test(silence_loses_it),
 	};
 
-	return cmocka_run_group_tests_name("lease", tests, world_group_set_up,
-					   world_group_tear_down);
+	return cmocka_run_group_tests_name("lease", tests, NULL, NULL);
 }

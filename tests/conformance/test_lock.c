@@ -717,6 +717,5 @@ int group_lock(void)
 	    suite_test(a_lock_of_a_store_that_is_gone),
 	};
 
-	return cmocka_run_group_tests_name("lock", tests, world_group_set_up,
-					   world_group_tear_down);
+	return cmocka_run_group_tests_name("lock", tests, NULL, NULL);
 }

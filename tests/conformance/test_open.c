@@ -184,6 +184,5 @@ int group_open(void)
 	    suite_test(actions_have_names),
 	};
 
-	return cmocka_run_group_tests_name("open", tests, world_group_set_up,
-					   world_group_tear_down);
+	return cmocka_run_group_tests_name("open", tests, NULL, NULL);
 }

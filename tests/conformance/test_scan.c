@@ -747,6 +747,5 @@ int group_scan(void)
 	    suite_test(list_of_a_leaf_is_empty),
 	};
 
-	return cmocka_run_group_tests_name("scan", tests, world_group_set_up,
-					   world_group_tear_down);
+	return cmocka_run_group_tests_name("scan", tests, NULL, NULL);
 }

@@ -358,6 +358,5 @@ int group_server(void)
 	    suite_test(again_and_again),
 	};
 
-	return cmocka_run_group_tests_name("server", tests, world_group_set_up,
-					   world_group_tear_down);
+	return cmocka_run_group_tests_name("server", tests, NULL, NULL);
 }

@@ -276,6 +276,5 @@ int group_share(void)
 	    suite_test(a_break_is_told_to_all),
 	};
 
-	return cmocka_run_group_tests_name("share", tests, world_group_set_up,
-					   world_group_tear_down);
+	return cmocka_run_group_tests_name("share", tests, NULL, NULL);
 }

@@ -420,6 +420,5 @@ int group_single(void)
 	    suite_test(named_keys_of_lost_credentials_are_no_answer),
 	};
 
-	return cmocka_run_group_tests_name("single", tests, world_group_set_up,
-					   world_group_tear_down);
+	return cmocka_run_group_tests_name("single", tests, NULL, NULL);
 }

@@ -977,6 +977,5 @@ int group_watch(void)
 	    suite_test(a_silent_watch_is_confirmed),
 	};
 
-	return cmocka_run_group_tests_name("watch", tests, world_group_set_up,
-					   world_group_tear_down);
+	return cmocka_run_group_tests_name("watch", tests, NULL, NULL);
 }

@@ -783,6 +783,5 @@ int group_write(void)
 	    suite_test(a_write_that_waits_can_be_canceled),
 	};
 
-	return cmocka_run_group_tests_name("write", tests, world_group_set_up,
-					   world_group_tear_down);
+	return cmocka_run_group_tests_name("write", tests, NULL, NULL);
 }

@@ -24,24 +24,17 @@ static const struct backend *chosen;
 static void *chosen_env;
 static unsigned serial;
 
-void world_use(const struct backend *be)
+void world_start_backend(const struct backend *be)
 {
 	chosen = be;
+	chosen_env = be->set_up();
+	POST(chosen_env != NULL);
 }
 
-int world_group_set_up(void **state)
+void world_stop_backend(void)
 {
-	(void)state;
-	chosen_env = chosen->set_up();
-	return chosen_env == NULL ? -1 : 0;
-}
-
-int world_group_tear_down(void **state)
-{
-	(void)state;
 	chosen->tear_down(chosen_env);
 	chosen_env = NULL;
-	return 0;
 }
 
 /* ---- the loop ------------------------------------------------------------*/
