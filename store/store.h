@@ -93,7 +93,8 @@ int store_register(struct store_registry *r, const struct store_ops *ops,
 		   struct kv_err *err) KV_MUSTCHECK;
 void store_registry_free(struct store_registry *r);
 
-/* Flags of store_open. */
+/* Flags of store_open. Plain keys and values need only the first. The flags are
+ * not listed in numeric order. */
 enum {
 	STORE_CREATE = 1, /* create the file of an embedded store if it is
 			     missing */
@@ -113,12 +114,12 @@ enum {
 	/* With STORE_LEASES: a key that any session holds is reported as
 	 * leased, even if it outlives the session (Consul's `release`). */
 	STORE_HELD_IS_LEASED = 16,
-	/* The tree is an application's own, which is kept up to date
-	 * while the application is at another store. New znodes inherit the ACL
-	 * of their parent, unless ACLs are copied or the URI says acls=open.
-	 * Without STORE_ATTRS, the application's znodes with null data remain
-	 * keys (hidden ones) while they have children, and its Consul keys keep
-	 * their Flags. */
+	/* For copying changes back to the store that an application has left in
+	 * a cutover: preserves what the application has set up there. New
+	 * znodes inherit the ACL of their parent, unless ACLs are copied or the
+	 * URI says acls=open. Without STORE_ATTRS, the application's znodes
+	 * with null data remain keys (hidden ones) while they have children,
+	 * and its Consul keys keep their Flags. */
 	STORE_WAY_BACK = 128,
 };
 
@@ -251,9 +252,10 @@ struct store_change {
 	/* The key is bound to a lease or session, whoever owns it. Unlike
 	 * `leased`, this is set regardless of the flags of store_open. */
 	bool any_lease;
-	/* Only from a store that can be restored while the watch runs: the key
-	 * went missing, and no other key shows that the history went on. With a
-	 * put, it has been created again since. */
+	/* A restore, rather than a client, may have removed the key: no other
+	 * key proves that the store has kept its history. With a put, the key
+	 * was removed and then created again. Only a store that can be restored
+	 * while the watch runs (Consul) sets this. */
 	bool unwitnessed;
 };
 
@@ -276,13 +278,16 @@ struct store_batch {
 	 * again) continues in the next batch. `index` is still the one from
 	 * before it. */
 	bool partial;
-	/* Only without caps.told_deletes: the backend has read the tree again.
-	 * This batch comes before the first delete that was inferred from it.
-	 * It says how many deletes will come, and how many keys were known. */
+	/* Announces deletes, so that the caller can judge their number before
+	 * the first one arrives. The backend has read the tree again, and found
+	 * that `inferred_deletes` of its `known_keys` are missing. Only without
+	 * caps.told_deletes. */
 	bool relisted;
-	/* Only from a store that can be restored while the watch runs: this
-	 * batch begins a comparison in which all of at least ten known keys
-	 * have changed or gone, and most or ten have changed. */
+	/* Warns that the changes which begin with this batch may come from a
+	 * restore: the backend has read the tree again, and no known key is as
+	 * it was. It takes ten changed keys, or ten known keys of which more
+	 * were changed than deleted. Only a store that can be restored while
+	 * the watch runs (Consul) sets this. */
 	bool rewritten;
 	uint64_t inferred_deletes;
 	uint64_t known_keys;

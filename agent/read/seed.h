@@ -1,8 +1,13 @@
 /* seed.h: one pass over both stores. It makes the first copy and every later
  * reconcile.
  *
- *   merge --> reconcile() --> write, row, read --> batches --> applies
- *                  `--------> delete (the source lacks the key) --> backlog
+ * The merge walks through source, target and ledger in key order, and
+ * reconcile() decides each key. A key that needs work goes one of four ways:
+ *
+ *   it must be written        --> batch `writes` --.
+ *   only the state changes    --> batch `rows`   --+--> applies (apply.h)
+ *   it must be read again     --> batch `reads`  --'
+ *   it is to be deleted       --> backlog
  *
  * Only differences are written. Deletes are only collected: nobody reported
  * them, the keys are merely missing at the source. When the pass has ended, its
@@ -70,7 +75,9 @@ struct seed {
 	struct list sealed;	/* full batches that wait for the window */
 	struct backlog_put put; /* deletes on their way into the backlog */
 
-	struct key_table lent; /* keys ahead of the merge, see seed_lend.c */
+	/* Keys that were lent before the merge reached them: see "lending"
+	 * below. */
+	struct key_table lent;
 
 	bool dry;
 	/* Dry run, set by the owner: intents that a killed agent left open,
@@ -95,7 +102,7 @@ struct seed {
 
 	/* About the source's scan: see the functions below. */
 	uint64_t source_low;
-	bool source_is_one;
+	bool source_is_one; /* all pages were read at the same index */
 	uint64_t source_end;
 	uint64_t source_count;
 	struct merge_progress progress;
@@ -153,26 +160,36 @@ bool seed_is_idle(const struct seed *s);
 void seed_start(struct seed *s, bool dry);
 /* Repeats what failed before `trouble` was called. */
 void seed_retry(struct seed *s);
-/* Ends the pause that `waits_for_owner` or a full struct rescue began. */
+/* Continues a pass that has paused, either for `waits_for_owner`, or because a
+ * rejoin had too many old values waiting to be saved (rescue_is_full). */
 void seed_go_on(struct seed *s);
 /* Gives up a running pass. `aborted` is called later. */
 void seed_abort(struct seed *s);
+
+/* ---- lending
+ *
+ * A pass can take long, and changes that arrive meanwhile should not wait for
+ * its end. So the owner may borrow a key from the pass, and write its change
+ * from the backlog. The two never work on one key at once (seed_lend.c). */
 
 /* May the owner write this key of the target now? If so, the pass leaves it
  * alone while `is_borrowed` says so. Call seed_given_back() after the write. */
 bool seed_lend(struct seed *s, struct slice key);
 void seed_given_back(struct seed *s);
-/* seed_lend() refuses all keys after this one. Valid until the next event. */
+/* Shows where the owner can stop asking: seed_lend() refuses all keys after
+ * this one, because too many are lent. Valid until the next event. */
 struct slice seed_lends_below(const struct seed *s);
 /* Sends batches that are not full, so that their keys can be lent. */
 void seed_flush(struct seed *s);
 
-/* Valid after `end`. Everything that happened at the source up to index `low`
- * was seen; later changes may be missing. `end` is the source's index when the
- * scan was over. */
+/* ---- results; the first four are valid once the pass has ended */
+
+/* The scan has seen all changes of the source up to this index. Later ones may
+ * be missing. */
 uint64_t seed_source_low(const struct seed *s);
+/* The source's index when the scan was over. */
 uint64_t seed_source_end(const struct seed *s);
-/* Did the whole scan show the source at one index? */
+/* Were all pages of the source read at the same index, like a snapshot? */
 bool seed_source_is_one(const struct seed *s);
 /* Keys of the source that the filter let through. */
 uint64_t seed_source_count(const struct seed *s);

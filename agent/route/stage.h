@@ -1,6 +1,16 @@
 /* stage.h: the stages of a route, and which one follows which. */
 /* clang-format off */
 /*
+ * The first start of a plain mirror (WATCH only if the source reports deletes):
+ *
+ *   WAIT -> LOAD -> CHECK -> PREPARE -> RECOVER -> WATCH -> SEED -> QUIET -> BACKLOG -> FINISH -> FOLLOW
+ *
+ * A restart that resumes at the checkpoint:
+ *
+ *   WAIT -> LOAD -> CHECK -> RECOVER -> FOLLOW
+ *
+ * With the special cases:
+ *
  *   WAIT -> LOAD -+-> PAUSED -> WAIT
  *                 +-> LEASE -> PAUSED
  *                 +-> RECOGNIZE -> WAIT                     (a new address)
@@ -25,8 +35,15 @@
 
 #include <stdbool.h>
 
-/* Code compares stages by their order. A one-shot is a route that ends after
- * one reconcile. */
+/* Code compares stages with < and >, so a new stage must go into the right
+ * range:
+ *
+ *   IDLE to TURN         the route starts, and copies nothing yet
+ *   AUDIT to FOLLOW      it has passed CHECK; from RECOVER on it writes
+ *   PREPARE to COUNTERS  within that range: a reconcile, in this order
+ *   HELD and DONE        it has stopped
+ *
+ * A one-shot is a route that ends after one reconcile. */
 enum route_stage {
 	STAGE_IDLE,	 /* the route has not been started */
 	STAGE_PAUSED,	 /* by a person */
@@ -36,7 +53,7 @@ enum route_stage {
 	STAGE_CHECK,	 /* checks the history of both stores */
 	STAGE_LEASE,	 /* gets the lease at the target */
 	STAGE_TURN,	 /* waits while other routes reconcile */
-	STAGE_AUDIT,	 /* lists the source: has any key gone back? */
+	STAGE_AUDIT,	 /* is any source key older than its ledger row? */
 	STAGE_COUNT,	 /* in doubt: counts what a reconcile would destroy */
 	STAGE_DOUBT,	 /* saves the doubt, or that there is none */
 	STAGE_RECOVER,	 /* settles writes that an earlier run left open */
@@ -86,8 +103,9 @@ struct stage_facts {
 	bool must_save_replacement; /* LOAD has yet to save that a store was
 				       replaced */
 	bool is_in_doubt;
-	bool
-	    accepts_marks; /* an older version's checkpoint has yet to say so */
+	/* The checkpoint does not record yet which primary marks the route
+	 * accepts, as after an upgrade. DOUBT or PREPARE saves that. */
+	bool accepts_marks;
 	bool needs_audit;
 	bool reconciles;
 	bool awaits_turn;

@@ -1,6 +1,12 @@
 /* step.c: the step function of a route. A callback records what has happened,
  * and wakes it. It does what the upkeep wants, and then begins stages for as
- * long as next_stage() names one. */
+ * long as next_stage() names one. Start at route_step(), at the end.
+ *
+ *   r->p     the parameters with which the route was made
+ *   r->u     what the route shares with its upkeep (its side jobs)
+ *   r->run   the scope of the work that a restart cancels
+ *   r->life  the scope of the work that goes on until the route is closed
+ */
 #include "agent/context/topic.h"
 #include "agent/route/route_int.h"
 #include "agent/write/reverse.h"
@@ -51,6 +57,8 @@ static void begin_check(struct route *r)
 {
 	if (r->previous == STAGE_LOAD) {
 		reverse_loaded(&r->env);
+		/* Check again that source and target are not the same tree: a
+		 * load balancer may lead elsewhere by now. */
 		ends_question(r->env.marks, r->env.pos.cp.source_index);
 	}
 	history_check_start(&r->check, true);
@@ -221,9 +229,23 @@ static bool is_drained(struct route *r)
 	       r->follow.moved_to <= r->env.pos.saved;
 }
 
+/* Is it time to stop for a pause, a close or `ctl reconcile`? Before a close,
+ * this also finishes the route's backup. */
+static bool prepare_requested_stop(struct route *r)
+{
+	if (r->u.draining) {
+		return is_drained(r) && backup_finish(&r->files.backup);
+	}
+	/* After the stop, LOAD finds the command to reconcile. */
+	return r->stage == STAGE_FOLLOW && r->u.orders.reconcile_ms != 0;
+}
+
 /* Cancels the stage if it cannot continue, or has nothing left to do. */
 static void maybe_stop(struct route *r)
 {
+	/* These three usually do nothing. They stop the route if source and
+	 * target are the same tree, if it has failed while other routes wait
+	 * for its keys, or if a new primary mark raises a doubt. */
 	route_stop_at_one_tree(r);
 	route_maybe_make_way(r);
 	(void)route_stop_at_new_mark(r);
@@ -235,10 +257,7 @@ static void maybe_stop(struct route *r)
 	if (r->stage == STAGE_RELEASE && r->work == WORK_DONE) {
 		route_done(r, KV_OK);
 	}
-	/* LOAD finds the command to reconcile. */
-	if (r->u.draining
-		? is_drained(r) && backup_finish(&r->files.backup)
-		: r->stage == STAGE_FOLLOW && r->u.orders.reconcile_ms != 0) {
+	if (prepare_requested_stop(r)) {
 		route_stop(r);
 	}
 }
@@ -313,16 +332,43 @@ static bool rests_in_hold(const struct route *r)
 	       (r->stage == STAGE_FOLLOW || r->stage == STAGE_HELD);
 }
 
+/* Lets each side job start what is due. Usually nothing is. */
+static void step_upkeep(struct route *r)
+{
+	/* Held deletes can be counted only while no new changes come in. */
+	bool watch_must_wait = held_maybe_judge(&r->held);
+
+	follow_stop_pulls(&r->follow, watch_must_wait);
+	backup_step(&r->files.backup);
+
+	/* These retry the keys that could not be copied because of: */
+	vacated_maybe_check(&r->vacated); /* another client's lease */
+	room_step(&r->room);		  /* no room, or no right to write */
+	contest_step(&r->contest);	  /* another client's constant writes */
+	hidden_step(&r->hidden);	  /* no right to read */
+
+	auditor_step(&r->auditor); /* looks for changes that the watch missed */
+	if (rests_in_hold(r)) {
+		verifier_note_hold(&r->verify); /* outdates the last verify */
+	}
+}
+
 void route_step(struct route *r)
 {
-	journal_touch(r->env.journal);
+	journal_touch(r->env.journal); /* only for `ha` */
+
+	/* Act on what has happened since the last step. */
 	take_wants(r);
 	maybe_stop(r);
+
+	/* Begin stages until one has to wait. */
 	while (!r->life.canceled) {
 		struct stage_facts facts = gather_facts(r);
 		enum route_stage next;
 
 		if (has_passed_check(&facts)) {
+			/* Adds the results of CHECK to `facts`, such as whether
+			 * to resume or to reconcile. */
 			route_conclude_check(r, &facts);
 		}
 		next = next_stage(&facts);
@@ -331,16 +377,8 @@ void route_step(struct route *r)
 		}
 		begin_stage(r, next);
 	}
-	follow_stop_pulls(&r->follow, held_maybe_judge(&r->held));
-	backup_step(&r->files.backup);
-	vacated_maybe_check(&r->vacated);
-	room_step(&r->room);
-	contest_step(&r->contest);
-	hidden_step(&r->hidden);
-	auditor_step(&r->auditor);
-	if (rests_in_hold(r)) {
-		verifier_note_hold(&r->verify);
-	}
+
+	step_upkeep(r);
 	show_phase(r);
-	route_maybe_answer(r, false);
+	route_maybe_answer(r, false); /* a command that has taken effect */
 }

@@ -1,17 +1,22 @@
 /* reconcile.c: decides what to do with one key. A plain mirror follows this
  * table, which is decide_mirror():
  *
- *                   target lacks it      target has it
- *   source lacks it   forget the row       ours? delete it : foreign
- *   source has it     put it               equal?  adopt it
- *                                          differ, ours?  put it
- *                                          differ, not ours?  conflict
+ *   source    target         result                          function
+ *   lacks it  lacks it       a row becomes a tombstone       decide_absent
+ *   lacks it  our value      delete it                       decide_extra
+ *   lacks it  another value  foreign; if mirrored, conflict  decide_extra
+ *   has it    lacks it       put it; if mirrored, drift      decide_missing
+ *   has it    equal value    adopt it: only save a row       decide_equal
+ *   has it    our old value  put it                          decide_differ
+ *   has it    another value  conflict; if mirrored, drift    decide_differ
  *
- * "Ours" is a value at the target that this route wrote. Its hash is then in
- * the ledger or in an open intent. Any other value that differs is a conflict,
- * and the route's policy decides.
+ * A key is "mirrored" if the ledger says that this route wrote or adopted it:
+ * row_is_ours(). The value that the target has now is "ours" if its hash is in
+ * that row or in an open intent: value_is_ours(). "Drift" means that another
+ * client has changed or deleted a mirrored key. It is a conflict, unless
+ * `drift: keep` keeps the change. The route's policy decides a conflict.
  *
- * Leases change this in two ways:
+ * The rest of this comment is about special cases. Leases add two:
  *   - A leased key that we put and the target lacks has expired. It is put as
  *     if it had never been there. A key on the wrong lease is put again.
  *   - A key at the target that is on another client's lease or session is
@@ -23,8 +28,8 @@
  * A directory that the application has at the target (store_pair.directory)
  * is not foreign, is never deleted, and gets a value without a conflict.
  *
- * A key that either store does not let be read is unknown. It is quarantined,
- * and keeps its row until it can be read.
+ * A key that either store does not let be read is quarantined, and keeps its
+ * row until it can be read.
  *
  * The way back, pairs and shared targets follow, each in a section of its own.
  * They decide the cases in which they differ, and leave the rest to the mirror.
@@ -46,7 +51,7 @@ static bool is_revived(const struct reconcile_in *in)
 	return in->row != NULL && in->row->kind == STATE_ROW_REVIVED;
 }
 
-static bool is_mirrored(const struct reconcile_in *in)
+static bool row_is_ours(const struct reconcile_in *in)
 {
 	return state_row_is_ours(in->row);
 }
@@ -72,6 +77,8 @@ static bool is_intended(const struct state_intent *intents, size_t n,
 	for (size_t i = 0; i < n; i++) {
 		const struct state_intent *it = &intents[i];
 
+		/* A delete cannot explain a key that exists, nor a put one that
+		 * is missing. */
 		if (it->is_delete == side->present) {
 			continue;
 		}
@@ -102,13 +109,13 @@ static bool was_leased(const struct reconcile_in *in)
 			return true;
 		}
 	}
-	return in->row != NULL && is_mirrored(in) && in->row->leased;
+	return in->row != NULL && row_is_ours(in) && in->row->leased;
 }
 
 /* Does the ledger's row show that we put the target's key on its lease? */
 static bool row_shows_our_lease(const struct reconcile_in *in)
 {
-	if (!is_mirrored(in) || !in->row->leased || !target_is_unchanged(in)) {
+	if (!row_is_ours(in) || !in->row->leased || !target_is_unchanged(in)) {
 		return false;
 	}
 	return !in->keep_leases || kv_hash_eq(&in->row->hash, &in->target.hash);
@@ -127,7 +134,7 @@ static bool belongs_to_client(const struct reconcile_in *in)
 		return false;
 	}
 	/* After a restore, the version proves it together with the value. */
-	if (is_mirrored(in) && in->row->leased &&
+	if (row_is_ours(in) && in->row->leased &&
 	    reconcile_has_new_target(in) &&
 	    store_version_eq(in->target.version, row_version(in->row)) &&
 	    kv_hash_eq(&in->row->hash, &in->target.hash)) {
@@ -160,13 +167,13 @@ static bool version_is_enough(const struct reconcile_in *in)
 /* Did we write the target's value, or a route from which we take the key? An
  * equal version alone does not prove it: a store that was restored from a
  * backup gives out the same versions again. */
-static bool is_ours(const struct reconcile_in *in)
+static bool value_is_ours(const struct reconcile_in *in)
 {
 	PRE(in->target.present);
 	if (belongs_to_client(in)) {
 		return false;
 	}
-	if (is_mirrored(in) &&
+	if (row_is_ours(in) &&
 	    ((target_is_unchanged(in) && version_is_enough(in)) ||
 	     kv_hash_eq(&in->row->hash, &in->target.hash))) {
 		return true;
@@ -182,8 +189,9 @@ static bool source_is_unchanged(const struct reconcile_in *in)
 	       in->source.present && in->source.index == in->row->source_index;
 }
 
-/* The same for `drift: keep`. A harmless stop can end in a doubt, which must
- * not cost the applications their changes. Only a proven restore counts. */
+/* Like source_is_unchanged(), but it trusts the index unless a restore of the
+ * source is proven. A restore may be suspected after a harmless stop, and that
+ * must not overwrite the target's changes that `drift: keep` has kept. */
 static bool source_seems_unchanged(const struct reconcile_in *in)
 {
 	PRE(in->row != NULL && in->source.present);
@@ -208,7 +216,7 @@ static bool is_equal(const struct reconcile_in *in)
 }
 
 /* Has the route had nothing to do with what either side has now? */
-static bool is_unknown(const struct reconcile_in *in)
+static bool is_new_to_route(const struct reconcile_in *in)
 {
 	return (row_kind(in) == STATE_ROW_NONE ||
 		row_kind(in) == STATE_ROW_GONE) &&
@@ -227,14 +235,15 @@ static bool is_there_already(const struct reconcile_in *in)
  * the target? */
 static bool fills_directory(const struct reconcile_in *in)
 {
-	return is_unknown(in) && in->target.directory &&
+	return is_new_to_route(in) && in->target.directory &&
 	       !in->source.directory && !is_equal(in);
 }
 
 /* Is it a directory or a hidden key that the application has at the target? */
 static bool is_targets_own(const struct reconcile_in *in)
 {
-	return is_unknown(in) && (in->target.directory || in->target.hidden);
+	return is_new_to_route(in) &&
+	       (in->target.directory || in->target.hidden);
 }
 
 /* Has a client registered itself at the target with the source's value? */
@@ -312,7 +321,7 @@ static struct reconcile_out wait_until_readable(const struct reconcile_in *in)
 {
 	struct reconcile_out out =
 	    verdict(RECONCILE_QUARANTINE,
-		    is_mirrored(in) ? STATE_ROW_STALE : row_kind(in));
+		    row_is_ours(in) ? STATE_ROW_STALE : row_kind(in));
 
 	out.keeps_row = true;
 	return out;
@@ -348,7 +357,7 @@ static struct reconcile_out by_policy(const struct reconcile_in *in,
 		out.decision = STATE_STOPPED;
 		break;
 	case CONF_SOURCE_WINS:
-	case CONF_NEWEST:
+	case CONF_NEWEST: /* not reached: route_check.c refuses this policy */
 	default:
 		if (write == RECONCILE_PUT && in->spares_clients &&
 		    belongs_to_client(in)) {
@@ -358,7 +367,7 @@ static struct reconcile_out by_policy(const struct reconcile_in *in,
 		}
 		out = write_verdict(in, write);
 		out.decision = STATE_SOURCE_WINS;
-		out.repair = is_mirrored(in);
+		out.repair = row_is_ours(in);
 		break;
 	}
 	out.conflict = true;
@@ -426,8 +435,10 @@ static struct reconcile_out decide_drift(const struct reconcile_in *in)
 	    source_seems_unchanged(in)) {
 		return verdict(RECONCILE_KEEP, STATE_ROW_YIELDED);
 	}
-	/* If the version is unchanged, the key only reads differently with the
-	 * new setting. */
+	/* A reconcile for a changed setting leaves a client's change at the
+	 * target alone. An unchanged version is no such change: the key only
+	 * reads differently with the new setting, and the policy decides
+	 * below. */
 	if (in->is_settings_pass && row_kind(in) == STATE_ROW_OWNED &&
 	    source_is_unchanged(in) &&
 	    !(in->target.present && target_is_unchanged(in))) {
@@ -442,7 +453,7 @@ static struct reconcile_out decide_missing(const struct reconcile_in *in)
 	if (row_kind(in) == STATE_ROW_YIELDED) {
 		return decide_yielded(in);
 	}
-	if (is_mirrored(in) && !intended_delete(in) && !was_leased(in)) {
+	if (row_is_ours(in) && !intended_delete(in) && !was_leased(in)) {
 		return decide_drift(in);
 	}
 	return write_verdict(in, RECONCILE_PUT);
@@ -451,13 +462,13 @@ static struct reconcile_out decide_missing(const struct reconcile_in *in)
 /* Both sides have the key, with different values. */
 static struct reconcile_out decide_differ(const struct reconcile_in *in)
 {
-	if (is_ours(in)) {
+	if (value_is_ours(in)) {
 		return write_verdict(in, RECONCILE_PUT);
 	}
 	if (row_kind(in) == STATE_ROW_YIELDED) {
 		return decide_yielded(in);
 	}
-	if (is_mirrored(in)) {
+	if (row_is_ours(in)) {
 		return decide_drift(in);
 	}
 	return by_policy(in, RECONCILE_PUT);
@@ -476,11 +487,11 @@ static struct reconcile_out decide_absent(const struct reconcile_in *in)
 /* The source lacks the key, the target has it. */
 static struct reconcile_out decide_extra(const struct reconcile_in *in)
 {
-	bool ours = is_ours(in);
+	bool ours = value_is_ours(in);
 
 	if (in->target.unreadable) {
-		/* No row says that it is ours: see is_target_unknown(). If only
-		 * its name was refused, it may not even exist. */
+		/* No row says that it is ours: see needs_unreadable_target().
+		 * If only its name was refused, it may not even exist. */
 		return in->is_read_by_name && in->target.index == 0
 			   ? decide_absent(in)
 			   : verdict(RECONCILE_FOREIGN, STATE_ROW_NONE);
@@ -538,13 +549,13 @@ static struct reconcile_out decide_unfit(const struct reconcile_in *in)
 	if (was_adopted && is_there_already(in)) {
 		return decide_equal(in);
 	}
-	if (in->target.present && is_ours(in)) {
+	if (in->target.present && value_is_ours(in)) {
 		kind = STATE_ROW_STALE;
 	} else if (!in->target.present &&
-		   (is_mirrored(in) || in->n_intents > 0)) {
+		   (row_is_ours(in) || in->n_intents > 0)) {
 		/* An older change that is reported again must not put it. */
 		kind = STATE_ROW_GONE;
-	} else if (is_mirrored(in)) {
+	} else if (row_is_ours(in)) {
 		kind = STATE_ROW_NONE; /* a client has replaced our value */
 	}
 	return verdict(RECONCILE_QUARANTINE, kind);
@@ -610,7 +621,7 @@ static struct reconcile_out decide_after_switch(const struct reconcile_in *in)
 		return verdict(RECONCILE_NOTHING, STATE_ROW_LEFT);
 	}
 	if (in->direction == RUNS_BACK_TO_ZOOKEEPER && !in->target.present &&
-	    is_mirrored(in)) {
+	    row_is_ours(in)) {
 		return write_verdict(in, RECONCILE_PUT);
 	}
 	return decide_mirror(in);
@@ -639,7 +650,7 @@ static struct reconcile_out decide_one_way(const struct reconcile_in *in)
 static bool has_changed(const struct reconcile_in *in,
 			const struct reconcile_side *side)
 {
-	if (!is_mirrored(in)) {
+	if (!row_is_ours(in)) {
 		return side->present;
 	}
 	return !side->present || !kv_hash_eq(&side->hash, &in->row->hash);
@@ -660,7 +671,7 @@ static struct reconcile_out keep_deleted(const struct reconcile_in *in)
 {
 	struct reconcile_out out = verdict(RECONCILE_KEEP, STATE_ROW_STALE);
 
-	out.keeps_row = is_mirrored(in) && !is_ours(in);
+	out.keeps_row = row_is_ours(in) && !value_is_ours(in);
 	return out;
 }
 
@@ -701,7 +712,7 @@ static bool is_undeletable(const struct reconcile_in *in)
 {
 	bool on_other_lease = in->source.other_lease || in->target.other_lease;
 
-	return is_mirrored(in) && in->delete_policy == CONF_DELETE_OWNED &&
+	return row_is_ours(in) && in->delete_policy == CONF_DELETE_OWNED &&
 	       in->source.present != in->target.present && on_other_lease;
 }
 
@@ -717,7 +728,7 @@ static struct reconcile_out decide_who_changed(const struct reconcile_in *in)
 	/* Both sides were equal once, and a restored store may have gone back
 	 * to an older state. */
 	bool doubt =
-	    reconcile_has_new_store(in) && (is_mirrored(in) || ours || theirs);
+	    reconcile_has_new_store(in) && (row_is_ours(in) || ours || theirs);
 
 	/* One route's intended write was carried out. The side that it came
 	 * from has changed since. */
@@ -769,7 +780,8 @@ static struct reconcile_out wait_for_person(const struct reconcile_in *in)
  * The other kind of store does not need it. */
 static bool is_left_behind(const struct reconcile_in *in)
 {
-	if (!is_unknown(in) || !in->source.directory || in->target.directory) {
+	if (!is_new_to_route(in) || !in->source.directory ||
+	    in->target.directory) {
 		return false;
 	}
 	return in->target.present || !in->same_kind;
@@ -799,7 +811,7 @@ static struct reconcile_out decide_pair(const struct reconcile_in *in)
 	if (is_left_behind(in)) {
 		return decide_absent(in);
 	}
-	if (in->may_be_revived && !in->target.present && !is_mirrored(in)) {
+	if (in->may_be_revived && !in->target.present && !row_is_ours(in)) {
 		return wait_for_person(in);
 	}
 	return decide_who_changed(in);
@@ -877,7 +889,7 @@ static struct reconcile_out decide_given_up(const struct reconcile_in *in)
 
 static struct reconcile_out decide_shared(const struct reconcile_in *in)
 {
-	bool may_have_written = is_mirrored(in) || in->n_intents > 0;
+	bool may_have_written = row_is_ours(in) || in->n_intents > 0;
 
 	if (in->share == SHARE_GIVEN_UP) {
 		return decide_given_up(in);
@@ -909,7 +921,7 @@ static void assert_input(const struct reconcile_in *in KV_UNUSED)
 	ERGO(in->pair == PAIR_NONE, in->n_reverse_intents == 0);
 	ERGO(in->may_be_revived, in->source.present);
 	ERGO(in->share == SHARE_THEIRS, in->target.present);
-	ERGO(share_was_other_routes(in->share), !is_mirrored(in));
+	ERGO(share_was_other_routes(in->share), !row_is_ours(in));
 }
 
 static struct reconcile_out decide(const struct reconcile_in *in)
@@ -925,7 +937,7 @@ static struct reconcile_out decide(const struct reconcile_in *in)
 }
 
 /* Does the decision depend on a key that the target does not let be read? */
-static bool is_target_unknown(const struct reconcile_in *in)
+static bool needs_unreadable_target(const struct reconcile_in *in)
 {
 	bool has_row =
 	    row_kind(in) != STATE_ROW_NONE && row_kind(in) != STATE_ROW_GONE;
@@ -943,7 +955,7 @@ struct reconcile_out reconcile(const struct reconcile_in *in)
 	struct reconcile_out out;
 	struct state_row row;
 
-	if (is_target_unknown(in)) {
+	if (needs_unreadable_target(in)) {
 		return wait_until_readable(in);
 	}
 	if (in->row == NULL || in->row->kind != STATE_ROW_CLAIM) {

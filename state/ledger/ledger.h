@@ -20,7 +20,9 @@ enum state_row_kind {
 
 	STATE_ROW_NONE = 0,  /* there is no row; a commit removes it */
 	STATE_ROW_OWNED = 1, /* we wrote the value, or found it equal */
-	STATE_ROW_GONE = 2,  /* the source deleted the key at source_index */
+	/* A tombstone: the source deleted the key at source_index. It keeps a
+	 * repeated older change from bringing the key back. */
+	STATE_ROW_GONE = 2,
 	/* The key is left alone: the target won a conflict, and both sides are
 	 * not equal yet. */
 	STATE_ROW_YIELDED = 3,
@@ -59,7 +61,9 @@ struct state_row {
 	/* The target's struct store_version; both are 0 if there is none. */
 	uint64_t version_a;
 	uint64_t version_b;
-	struct kv_hash hash;	/* of the value at the target */
+	/* Of the value at the target, except in LEFT, CLAIM and REVIVED rows:
+	 * see those kinds. */
+	struct kv_hash hash;
 	uint64_t revived_index; /* only for REVIVED */
 };
 
@@ -99,12 +103,15 @@ static inline bool state_row_is_ours(const struct state_row *row)
 	       state_row_is_stale(row);
 }
 
-/* These change a row, and keep its kind consistent with its other members. A
- * special case stays if its base kind does. But a stale row is a CLAIM exactly
- * while it has neither index nor version, and forgetting the version ends
- * REVIVED. */
+/* Use these three setters, because a change can affect the row's kind. A STALE
+ * row that is left with neither index nor version becomes a CLAIM. A CLAIM that
+ * gets an index becomes STALE. */
+
+/* Does nothing if the row has this base kind already. For example, an
+ * OVERRIDDEN row that is set to YIELDED stays OVERRIDDEN. */
 void state_row_set_base_kind(struct state_row *row, enum state_row_kind kind);
 void state_row_set_index(struct state_row *row, uint64_t source_index);
+/* Sets the version to 0. An OVERRIDDEN or REVIVED row gets its base kind. */
 void state_row_forget_version(struct state_row *row);
 
 /* Combines the hash of a value with its version. */
@@ -113,11 +120,11 @@ struct kv_hash state_claim_hash(struct kv_hash value, uint64_t version_a,
 
 /* ---- reading the ledger */
 
-/* Reads up to `limit` rows of all kinds behind the key `after` (empty: from the
- * start), in bytewise order of their keys. Rows and keys are in the arena. *n <
- * limit: there are no more. A walk from the start also counts the rows. When
- * some are missing, its last page returns KV_BROKEN. Commits between two pages
- * are allowed. */
+/* Reads up to `limit` rows of all kinds whose keys sort after `after` (empty:
+ * from the start), in bytewise order. Rows and keys are in the arena.
+ * *n < limit: there are no more. A walk from the start also counts the rows.
+ * When some are missing, its last page returns KV_BROKEN. Commits between two
+ * pages are allowed. */
 int state_ledger_page(struct state *st, int64_t route, struct slice after,
 		      size_t limit, struct arena *arena,
 		      struct state_row **rows, size_t *n,
@@ -137,10 +144,11 @@ int state_ledger_newest(struct state *st, int64_t route, size_t n,
 			struct arena *arena, struct state_row **rows,
 			size_t *found, struct kv_err *err) KV_MUSTCHECK;
 
-/* Reads OWNED rows of all ages, the newest first: about four for each doubling
- * of their distance from the source index `newest`. However many keys are
- * rewritten all the time, some of these rows are from just before them. This
- * passes over the whole ledger. */
+/* Reads a sample of old and new OWNED rows, to check that a store still has the
+ * same history. The newest rows alone may prove nothing, because their keys may
+ * be rewritten all the time. The sample has about four rows for each doubling
+ * of the distance from the source index `newest`, the newest first. This reads
+ * the whole ledger. */
 int state_ledger_ages(struct state *st, int64_t route, uint64_t newest,
 		      struct arena *arena, struct state_row **rows,
 		      size_t *found, struct kv_err *err) KV_MUSTCHECK;
@@ -189,6 +197,8 @@ struct state_intent {
 	const struct state_row *by_row;
 };
 
+/* Use this instead of reading `versioned`, which is not valid while `by_row` is
+ * set. The put is then versioned if that row is ours. */
 bool state_intent_is_versioned(const struct state_intent *intent);
 
 /* Begins a batch, in one transaction: reads the rows of `keys` like

@@ -6,10 +6,11 @@
  *                                                                |
  *                                               target <-- lane <'
  *
- * DRAIN is the mode while a reconcile scans both stores. LIVE is the mode after
- * it.
+ * LIVE is the usual mode. DRAIN is the mode while a reconcile scans both
+ * stores: it drains the watch into the backlog, from which backlog.h writes the
+ * changes. A pull is one call of store_watch_next().
  *
- * Each batch is written by a lane, an apply (agent/write/apply/apply.h). The
+ * A lane is a struct apply (apply.h), which writes one batch at a time. The
  * target shows the changes in the source's order. A near target gets one write
  * at a time: while the results of one batch are saved, the next one is looked
  * up in the ledger. A distant target gets larger batches, and several of them
@@ -144,13 +145,14 @@ void follow_renew(struct follow *f);
  * long time. `moved` is called when `position` gets there. The request ends
  * with follow_abort. */
 void follow_want(struct follow *f, uint64_t index);
-/* Pulls nothing more, except the rest of a transaction that is partly in a
- * batch. What was pulled goes on to the target. follow_go_live or follow_open
- * ends the pause. */
+/* Stops pulling because the route leaves its stage: a scan is over, or the
+ * route pauses or closes. The rest of a transaction that is partly in a batch
+ * is still pulled, and batches go on to the target. follow_go_live or
+ * follow_open ends the pause. */
 void follow_pause(struct follow *f);
-/* With `stop`, pulls nothing more except the rest of a transaction or re-list,
- * until the call with false. Use it to reach a state in which everything that
- * was pulled is saved: see follow_is_settled. */
+/* Stops pulling for a moment, so that held deletes can be counted (see
+ * follow_is_settled). Unlike follow_pause, it also lets a re-list finish. A
+ * call with false ends this stop, but not a pause. */
 void follow_stop_pulls(struct follow *f, bool stop);
 /* Lets the part of a transaction that is here go to the target without the
  * rest. Call it when the watch was lost: the next watch reports the whole
@@ -159,12 +161,15 @@ void follow_flush(struct follow *f);
 /* Changes from DRAIN to LIVE and ends a pause. The backlog must be empty. */
 void follow_go_live(struct follow *f);
 
-/* Is nothing between the watch and the state: no change, no batch? */
+/* Three ways to ask whether all that was pulled is saved. They differ in the
+ * parked keys, which wait for a write of unknown outcome (see `park`). */
+
+/* All is saved, and no key is parked. */
 bool follow_is_idle(const struct follow *f);
-/* The same, but parked keys may still wait for a write of unknown outcome. */
+/* Only parked keys are left, and they are just waiting for their time. */
 bool follow_only_waits(const struct follow *f);
-/* Is everything that was pulled saved, except for parked keys, and no
- * transaction or re-list incomplete? */
+/* All but parked keys are saved, whether or not there are any. In addition, no
+ * transaction or re-list is incomplete. */
 bool follow_is_settled(const struct follow *f);
 
 /* Does a lane work on this batch? */

@@ -1,28 +1,32 @@
 /* apply.h: an apply brings one batch to the target and saves the results. Each
- * key of the batch goes through these steps at its own pace:
+ * key of the batch goes through the steps at its own pace. The usual path is:
+ *
+ *   start --> LOOKUP --> WRITE --> (written) --> SAVE --> (saved)
  *
  *   LOOKUP   read its row of the ledger, and save an intent: what is about to
  *            be written, so that a start after a crash knows it
- *   CONFIRM  a list of the source lacks the key: read it there by name
+ *   WRITE    write it with a guard: the target refuses if somebody else has
+ *            changed the key
+ *   SAVE     the whole batch in one transaction: ledger, checkpoint, end of the
+ *            intents, and the lists (conflicts, quarantine and so on)
+ *
+ * If the row is not enough, the guard fails, or the answer is lost:
+ *
+ *   LOOKUP, CONFIRM or WRITE --> READ -+-> WRITE
+ *                                      +-> SAVE     (nothing to write)
+ *                                      `-> WAIT --> READ
+ *
+ *   READ     read both stores, and let reconcile() decide
+ *   WAIT     a write without an answer may still land: wait until it cannot
+ *
+ * Four more steps come before WRITE, and only when they are needed:
+ *
+ *   CONFIRM  a listing of the source lacks the key: read it there by name
  *   ENDS     source and target may be one tree: read both to tell them apart
  *   RESCUE   the write would destroy a value that is not superseded: save that
  *            value first
  *   MARKS    the primary marks were read too long ago, or somebody else has
  *            changed the key: check that the route has not been switched
- *   WRITE    write it with a guard: the target refuses if somebody else has
- *            changed the key
- *   READ     the guard failed, or the answer was lost: read both stores, and
- *            let reconcile() decide
- *   WAIT     a write without an answer may still land: wait, then READ
- *   SAVE     the whole batch in one transaction: ledger, lists, checkpoint, end
- *            of the intents
- *
- *   start --> LOOKUP --> CONFIRM --> WRITE --> (written) --> SAVE --> (saved)
- *               \           \         | ^ guard failed, answer lost
- *                \           \        v |
- *                 `-----------`----> READ <--> WAIT
- *
- * ENDS, RESCUE and MARKS come before WRITE, and only when they are needed.
  *
  * A key that has to WAIT does not hold up its batch: the park, another apply of
  * the route, takes the key over, and the rest of the batch is saved.
@@ -131,7 +135,9 @@ struct apply_ends {
 	uint64_t put_index; /* 0: a delete */
 	struct store_version expect;
 	unsigned repeats;
-	bool is_trial; /* the next write */
+	/* The next write is a trial: if it shows up at the source, both ends
+	 * are one tree. */
+	bool is_trial;
 };
 
 /* assert_state() in apply.c states which members depend on each other. */
@@ -145,14 +151,16 @@ struct apply {
 
 	/* ---- other applies of the route, set by the owner */
 	/* The apply of the batch before this one, or NULL. Its rows must be
-	 * saved before this one looks up or saves any. */
+	 * saved before this one saves any. Except with ROLE_BESIDE, they must
+	 * also be saved before this one looks any up. */
 	struct apply *before;
 	enum apply_role role;
 	/* The apply that takes over keys which have to wait, so that the others
 	 * go on. NULL: all wait here. The park's own `park` is itself. */
 	struct apply *park;
-	/* Of the park: the applies that fill it. Its save waits while one of
-	 * them saves, or has parked keys and is not saved yet. */
+	/* Only in the park: the applies that fill it, which are the first two
+	 * lanes (follow.h) and the apply of the stage RECOVER. Its save waits
+	 * while one of them saves, or has parked keys and is not saved yet. */
 	const struct apply *siblings[3];
 
 	/* ---- what the batch is doing */
@@ -182,9 +190,12 @@ struct apply {
 	size_t n_intents;
 	uint64_t lookup_wall_ms;
 	int64_t intent_id; /* under which they were saved */
-	bool counts;	   /* count the ledger's keys, too, for the fuse */
+	/* If `counts` is set, the job also counts the ledger's keys into
+	 * n_keys. The limit on deletes (max_delete) needs that number. */
+	bool counts;
 	uint64_t n_keys;
-	/* At a shared target, the stakes in each of lookup_keys; else NULL. */
+	/* At a shared target, all routes' rows and open intents for each
+	 * of lookup_keys; else NULL. */
 	struct state_stakes *stakes;
 	struct state_others others;
 

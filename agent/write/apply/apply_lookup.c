@@ -8,6 +8,12 @@
  *      |--> CONFIRM  an inferred delete
  *      |--> READ     the row does not decide
  *      `--> DONE     nothing to do at the target
+ *
+ * Start at decide_by_row(). Usually it calls apply_write_by_row(), directly or
+ * through delete_by_row(). Skip the section "special cases" at first.
+ *
+ * `it->row` begins as the ledger's row. Setting `it->has_row` tells SAVE to
+ * write it back.
  */
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/open_writes.h"
@@ -20,6 +26,12 @@
 
 /* So few keys are looked up without waking the worker's thread. */
 #define LOOKUP_FEW 16
+
+static bool decide_special_case(const struct route_env *env,
+				struct batch_item *it);
+static void delete_by_row(struct apply *a, struct batch_item *it);
+
+/* ---- the usual case: a write that the row guards ---- */
 
 /* Must the target's value be read, in order to save it? */
 static bool needs_old_value(const struct route_env *env,
@@ -53,22 +65,22 @@ void apply_write_by_row(const struct apply *a, struct batch_item *it)
 	}
 }
 
-/* The row gets the index of the change, except where the source does not let
- * the key be read. There the index may be that of the list which showed the key
- * as unreadable. The row keeps its older index, which the key may still have
- * when it can be read again. */
-void apply_quarantine_by_row(struct batch_item *it)
+/* Decides a change from the source's stream by the ledger's row. */
+static void decide_by_row(struct apply *a, struct batch_item *it)
 {
-	it->listed = LISTED_QUARANTINED;
-	if (state_row_is_ours(&it->row)) {
-		state_row_set_base_kind(&it->row, STATE_ROW_STALE);
-		if (!it->content.unreadable) {
-			state_row_set_index(&it->row, it->source_index);
-		}
-		it->has_row = true;
+	unreported_note_change(&a->env->unreported, it->source_key,
+			       it->source_index);
+	if (decide_special_case(a->env, it)) {
+		return;
 	}
-	batch_item_done(it);
+	if (it->is_delete) {
+		delete_by_row(a, it);
+	} else {
+		apply_write_by_row(a, it);
+	}
 }
+
+/* ---- deletes ---- */
 
 /* Has the watch read the key by name before it reported the delete, and is that
  * newer than anything the ledger knows? In a pair, the reverse route may have
@@ -119,8 +131,28 @@ static void delete_by_row(struct apply *a, struct batch_item *it)
 	} else if (delete_is_inferred(it->why)) {
 		it->step = ITEM_CONFIRM;
 	} else {
+		/* The usual case: the source has deleted a key of ours. */
 		apply_write_by_row(a, it);
 	}
+}
+
+/* ---- special cases ---- */
+
+/* The row gets the index of the change, except where the source does not let
+ * the key be read. There the index may be that of the list which showed the key
+ * as unreadable. The row keeps its older index, which the key may still have
+ * when it can be read again. */
+void apply_quarantine_by_row(struct batch_item *it)
+{
+	it->listed = LISTED_QUARANTINED;
+	if (state_row_is_ours(&it->row)) {
+		state_row_set_base_kind(&it->row, STATE_ROW_STALE);
+		if (!it->content.unreadable) {
+			state_row_set_index(&it->row, it->source_index);
+		}
+		it->has_row = true;
+	}
+	batch_item_done(it);
 }
 
 /* Does the ledger have this change, or a newer one?
@@ -134,7 +166,8 @@ static void delete_by_row(struct apply *a, struct batch_item *it)
  * as old as its entry in the list. */
 static bool is_too_old(const struct route_env *env, const struct batch_item *it)
 {
-	bool from_list = it->content.unreadable || it->why >= DELETE_SKIPPED;
+	bool from_list = it->content.unreadable ||
+			 (it->why != DELETE_NOT && it->why != DELETE_REPORTED);
 	uint64_t known = it->row.source_index;
 	bool row_is_as_new = it->source_index < known ||
 			     (it->source_index == known && !from_list);
@@ -156,7 +189,8 @@ static bool may_be_directory(const struct route_env *env,
 			     const struct batch_item *it)
 {
 	bool is_new = !it->is_delete && !state_row_is_ours(&it->row);
-	/* A file gets a directory's attrs, but does not need it as a key. */
+	/* If the other store is an `sqlite:` file that keeps attrs, even a mere
+	 * directory has some. Then only the value counts. */
 	size_t size = store_kept(env->source) == STORE_KEPT_NONE
 			  ? content_size(it->content)
 			  : it->content.value.n;
@@ -165,15 +199,17 @@ static bool may_be_directory(const struct route_env *env,
 	       store_capabilities(env->source)->hierarchical;
 }
 
-static bool may_repeat_values(const struct route_env *env)
+/* Does the put repeat the row's value, so that the target probably needs no
+ * write? In a two-way pair, a change can bring back the value that both sides
+ * had last. A source such as the `dir:` backend repeats a key when it becomes
+ * readable again. */
+static bool may_be_at_target(const struct route_env *env,
+			     const struct batch_item *it)
 {
-	return env->pair.reverse != NULL ||
-	       store_capabilities(env->source)->local_indexes;
-}
+	bool may_repeat = env->pair.reverse != NULL ||
+			  store_capabilities(env->source)->local_indexes;
 
-static bool repeats_value(const struct batch_item *it)
-{
-	return !it->is_delete && state_row_is_ours(&it->row) &&
+	return may_repeat && !it->is_delete && state_row_is_ours(&it->row) &&
 	       kv_hash_eq(&it->row.hash, &it->hash);
 }
 
@@ -185,8 +221,9 @@ static bool lacks_version(const struct state_row *row)
 	       row->version_b == 0;
 }
 
-/* A heartbeat may run at both stores. Its puts are left to the retries, which
- * read the newest value. */
+/* Is it a put of a key that is already contested, such as a heartbeat that
+ * clients write at both stores? The put is not sent. The key stays in
+ * quarantine, and its next retry reads the newest value. */
 static bool joins_contest(const struct route_env *env,
 			  const struct batch_item *it)
 {
@@ -194,9 +231,10 @@ static bool joins_contest(const struct route_env *env,
 	       contested_has(&env->contested, it->source_key);
 }
 
-/* In a pair: is it a put of the client that keeps the preferred store's change
- * from being written? Its guard would fail, at the cost of several round trips.
- * The key is handed to this route when the contest ends. */
+/* In a two-way pair whose target wins conflicts: is the key contested for the
+ * reverse route? Then this put comes from the client that makes that route's
+ * writes fail. It is dropped, because its guard would fail after several round
+ * trips. This route reads the key again when the contest ends. */
 static bool loses_contest(const struct route_env *env,
 			  const struct batch_item *it)
 {
@@ -204,51 +242,56 @@ static bool loses_contest(const struct route_env *env,
 	       !env->pair.prefer_source && reverse_has_contested(env, it->key);
 }
 
-/* Decides a change from the source's stream by the ledger's row. */
-static void decide_by_row(struct apply *a, struct batch_item *it)
+/* After a write without an answer, the target may have a newer value of ours
+ * than the row says. A put that is sent need not care: its guard fails then. */
+static bool depends_on_open_write(const struct batch_item *it)
 {
-	const struct route_env *env = a->env;
-	const struct state_row *row = &it->row;
+	return it->tries.n_intents > 0 &&
+	       (it->is_delete || it->refused != NULL);
+}
 
-	unreported_note_change(&a->env->unreported, it->source_key,
-			       it->source_index);
+/* Was the key left alone, or may a store have been restored or replaced? */
+static bool row_proves_nothing(const struct route_env *env,
+			       const struct state_row *row)
+{
+	return state_row_is_yielded(row) || row->kind == STATE_ROW_LEFT ||
+	       env_doubts_source(env) || env_has_new_target(env);
+}
+
+/* Decides the item by the first special case that applies. False: none does. */
+static bool decide_special_case(const struct route_env *env,
+				struct batch_item *it)
+{
 	if (is_too_old(env, it)) {
 		it->relevance = ITEM_REPEATED;
 		batch_item_done(it);
-	} else if (lacks_version(row) || unchecked_has(env, it->key)) {
-		it->step = ITEM_READ;
-	} else if (it->tries.n_intents > 0 &&
-		   (it->is_delete || it->refused != NULL)) {
-		/* A write of the key got no answer, so the target may have a
-		 * newer value of ours than the row says. A put need not care:
-		 * its guard fails then. */
+	} else if (lacks_version(&it->row) || unchecked_has(env, it->key) ||
+		   depends_on_open_write(it)) {
 		it->step = ITEM_READ;
 	} else if (it->refused != NULL) {
 		apply_quarantine_by_row(it);
 	} else if (joins_contest(env, it)) {
 		it->refused = CONTESTED_REASON;
+		/* Contested keys share this cause, so that older versions of
+		 * kvmirror retry them, too. */
 		it->cause = STATE_CAUSE_NO_ROOM;
 		apply_quarantine_by_row(it);
 	} else if (loses_contest(env, it)) {
 		batch_item_done(it);
-	} else if (state_row_is_yielded(row) || row->kind == STATE_ROW_LEFT ||
-		   env_doubts_source(env) || env_has_new_target(env)) {
+	} else if (row_proves_nothing(env, &it->row) ||
+		   may_be_at_target(env, it) || may_be_directory(env, it)) {
 		it->step = ITEM_READ;
-	} else if (may_repeat_values(env) && repeats_value(it)) {
-		/* In a pair, the change brings back the value that both sides
-		 * had last. A folder reports keys that can be read again. The
-		 * target probably has the value, and needs no write. */
-		it->step = ITEM_READ;
-	} else if (may_be_directory(env, it)) {
-		it->step = ITEM_READ;
-	} else if (it->is_delete) {
-		delete_by_row(a, it);
 	} else {
-		apply_write_by_row(a, it);
+		return false;
 	}
+	return true;
 }
 
-/* Has an intent to be saved for the item? */
+/* ---- the job that reads the rows and saves the intents ---- */
+
+/* Must an intent be saved for the item? This and wants_row() must give the same
+ * answers before and after the job, because take_lookup() matches intents and
+ * rows to the items by counting. */
 static bool wants_intent(const struct batch_item *it)
 {
 	if (it->refused != NULL ||
@@ -378,9 +421,9 @@ static void take_lookup(struct apply *a)
 		if (wants_row(it)) {
 			take_row(a, it, row++);
 		}
-		/* Only an item that is written at once keeps its intent. If it
-		 * is read first, and the target has its value, somebody else
-		 * has written it. */
+		/* An item remembers its intent only if WRITE comes next. If
+		 * READ comes first, we have sent nothing yet, and the intent
+		 * would make another client's equal value look like ours. */
 		if (in != NULL && it->step == ITEM_WRITE) {
 			in->versioned = state_intent_is_versioned(in);
 			in->by_row = NULL;

@@ -3,6 +3,11 @@
  * that wait) and the checkpoint, and ends the batch's intents. So the saved
  * checkpoint is never ahead of the saved rows.
  *
+ * The checkpoint advances to a batch's index when all changes up to that index
+ * are dealt with: every key of the batch is done, the batches before it are
+ * saved, and no key is parked or due to be read again (position.h). Only a
+ * batch with `move` set has such an index; those of a scan do not.
+ *
  *   loop     position_advance()   moves the checkpoint in memory (apply.c)
  *            apply_save_start()   fills a commit, and copies the checkpoint
  *   worker   save_work()          writes the commit to the state file
@@ -18,8 +23,9 @@
 
 /* ---- on the worker ---- */
 
-/* Takes the checkpoint's index from the state. Other saves may have moved it
- * since this one was prepared. */
+/* A save of part of a batch must not move the checkpoint. So it takes the index
+ * from the state, where other saves may have moved it meanwhile, and also
+ * `complete` (the last reconcile has finished). */
 static int keep_position(const struct apply *a, struct apply_save *s,
 			 struct kv_err *err)
 {
@@ -28,6 +34,9 @@ static int keep_position(const struct apply *a, struct apply_save *s,
 
 	s->cp.index = now.index;
 	s->cp.complete = now.complete;
+	/* `exact` promises that the state names every key that the source had
+	 * at the index. This save may leave out a key that existed until
+	 * `unnamed_to`, which breaks the promise for any earlier index. */
 	s->cp.exact = now.exact && s->unnamed_to <= now.index;
 	return rv;
 }
@@ -196,7 +205,8 @@ void apply_save_start(struct apply *a)
 	gather_intents(a, c);
 	apply_shared_save(a, &a->save->arena, c);
 	if (a->batch->move && !a->stopped && !a->save->keeps_tombstones) {
-		/* Changes up to the checkpoint are not reported again. */
+		/* The batch may have moved the checkpoint. Changes up to there
+		 * are not reported again, so their tombstones can go. */
 		c->purge_tombstones = a->env->pos.cp.index;
 	}
 	save_submit(a, REQUEST_SAVE, batch_saved, apply_job_start(a));
@@ -224,6 +234,8 @@ static void conflicts_saved(struct worker_job *job)
 		apply_trouble(a, &a->job_err);
 		return;
 	}
+	/* During an abort, a failed save gets here, too. That is harmless:
+	 * these items are then neither written nor saved. */
 	for (size_t i = 0; i < a->batch->n; i++) {
 		struct batch_item *it = &a->batch->items[i];
 
@@ -277,6 +289,8 @@ static bool has_rows_to_save(const struct apply *a)
 	return has_rows;
 }
 
+/* Ignores job_err, because the abort must end in any case. If the save has
+ * failed, the intents stay open, as after a crash. */
 static void undone_saved(struct worker_job *job)
 {
 	struct apply *a = save_returned(job);
@@ -300,9 +314,10 @@ static bool save_undone(struct apply *a)
 	return true;
 }
 
-/* A write that was answered has to be in the ledger. Otherwise the next start
- * would compare the target with an older value, and take our write for
- * somebody's change. */
+/* Saves what is known of a batch that is given up. Otherwise the ledger would
+ * lack writes that were answered, and the next start could take them for
+ * another client's changes. True: a save has begun, and calls apply_step() when
+ * it ends. False: there is nothing to save, or that was already tried. */
 bool apply_save_known(struct apply *a)
 {
 	if (a->halt == HALT_ABORTED) {
