@@ -17,9 +17,7 @@ static bool source_is_as_saved(const struct merge_item *item)
 
 static bool target_is_as_saved(const struct merge_item *item)
 {
-	return merge_is_mirrored(item) &&
-	       item->row->kind != STATE_ROW_REVIVED &&
-	       !is_others_at_target(item) &&
+	return merge_is_mirrored(item) && !is_others_at_target(item) &&
 	       item->target->version.a == item->row->version_a &&
 	       item->target->version.b == item->row->version_b;
 }

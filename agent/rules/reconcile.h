@@ -184,7 +184,7 @@ enum reconcile_verdict {
 	RECONCILE_PUT,	      /* write the source's value, guarded */
 	RECONCILE_DELETE,     /* delete the key at the target, guarded */
 	RECONCILE_ADOPT,      /* both are equal: save a row, write nothing */
-	RECONCILE_FORGET,     /* both lack it: drop the row, write nothing */
+	RECONCILE_FORGET,     /* both lack it: only the row changes */
 	RECONCILE_YIELD,      /* the target's value stays: row YIELDED */
 	RECONCILE_KEEP,	      /* a change at the target, or a deleted key, is
 				 kept by `drift` or `delete` */

@@ -58,7 +58,8 @@ struct state_row {
 	/* Index of the source's change that the target shows. More than 63 bits
 	 * are refused with KV_BAD_ARGUMENT. */
 	uint64_t source_index;
-	/* The target's struct store_version; both are 0 if there is none. */
+	/* The target's struct store_version; both are 0 if there is none. No
+	 * readable key has that version, so such a row matches none. */
 	uint64_t version_a;
 	uint64_t version_b;
 	/* Of the value at the target, except in LEFT, CLAIM and REVIVED rows:

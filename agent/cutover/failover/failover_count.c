@@ -81,8 +81,8 @@ static const struct store_pair *find_pair(struct comparison *x,
 
 static bool is_left_alone(const struct state_row *row)
 {
-	return !row->leased && row->kind != STATE_ROW_OVERRIDDEN &&
-	       (row->kind == STATE_ROW_LEFT || state_row_is_yielded(row));
+	return !row->leased &&
+	       (row->kind == STATE_ROW_LEFT || row->kind == STATE_ROW_YIELDED);
 }
 
 /* A key on a lease may have expired. */

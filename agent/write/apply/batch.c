@@ -174,14 +174,14 @@ void batch_item_set_row(struct batch_item *it, enum state_row_kind kind,
 {
 	it->has_row = true;
 	it->is_noted = false;
-	it->row = (struct state_row){
-	    .key = it->key, .kind = kind, .source_index = source_index};
+	it->row = (struct state_row){.key = it->key, .kind = kind};
 	if (target != NULL) {
 		it->row.version_a = target->version.a;
 		it->row.version_b = target->version.b;
 		it->row.hash = target->hash;
 		it->row.leased = target->leased;
 	}
+	state_row_set_index(&it->row, source_index);
 }
 
 void batch_item_set_stale(struct batch_item *it)

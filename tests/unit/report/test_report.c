@@ -197,6 +197,40 @@ static void test_key(void **state)
 	world_tear_down(&w);
 }
 
+static void row_is_shown_as(struct world *w, struct state_row row,
+			    const char *ledger, json_int_t version)
+{
+	struct report_key k = {
+	    .name = "main", .route = w->route, .key = slice_str("/a")};
+	json_t *known, *shown;
+
+	row.key = k.key;
+	world_put(w, &row, 1);
+	OK(w, report_key(w->st, &k, &known, &w->err));
+	shown = json_object_get(known, "row");
+	assert_string_equal(text(known, "ledger"), ledger);
+	assert_int_equal(json_integer_value(json_object_get(shown, "version")),
+			 version);
+	assert_null(json_object_get(shown, "version_b"));
+	json_decref(known);
+}
+
+/* Scripts know only the base kinds. */
+static void test_key_with_special_row(void **state KV_UNUSED)
+{
+	struct state_row overridden = {.kind = STATE_ROW_OVERRIDDEN};
+	struct state_row claim = {.kind = STATE_ROW_CLAIM};
+	struct state_row revived = {.kind = STATE_ROW_REVIVED,
+				    .revived_index = 9};
+	struct world w;
+
+	world_begin(&w);
+	row_is_shown_as(&w, overridden, "yielded", 0);
+	row_is_shown_as(&w, claim, "stale", 0);
+	row_is_shown_as(&w, revived, "stale", 9);
+	world_tear_down(&w);
+}
+
 /* ---- a file ---- */
 
 static void test_file(void **state)
@@ -286,6 +320,7 @@ int main(void)
 	    cmocka_unit_test(test_lists),
 	    cmocka_unit_test(test_wrong_cursor),
 	    cmocka_unit_test(test_key),
+	    cmocka_unit_test(test_key_with_special_row),
 	    cmocka_unit_test(test_file),
 	    cmocka_unit_test(test_running),
 	    cmocka_unit_test(test_dropped_meanwhile),

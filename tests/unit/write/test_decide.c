@@ -31,6 +31,7 @@ static void untouched_keys_need_no_check(void **state KV_UNUSED)
 	assert_false(needs_marks(STATE_ROW_NONE, 0, 0, 0));
 	assert_false(needs_marks(STATE_ROW_GONE, 0, 0, 0));
 	assert_false(needs_marks(STATE_ROW_LEFT, 0, 0, 0));
+	assert_false(needs_marks(STATE_ROW_YIELDED, 0, 0, 0));
 	assert_false(needs_marks(STATE_ROW_OWNED, 7, 7, 0));
 	assert_false(needs_marks(STATE_ROW_STALE, 7, 7, 1));
 }
@@ -47,6 +48,8 @@ static void deleted_keys_need_one(void **state KV_UNUSED)
 	assert_true(needs_marks(STATE_ROW_OWNED, 7, 0, 0));
 	assert_true(needs_marks(STATE_ROW_YIELDED, 7, 0, 0));
 	assert_true(needs_marks(STATE_ROW_LEFT, 7, 0, 0));
+	/* This row does not say whether the target had the key. */
+	assert_true(needs_marks(STATE_ROW_OVERRIDDEN, 0, 0, 0));
 	/* The put that got no answer may have created the key. */
 	assert_true(needs_marks(STATE_ROW_NONE, 0, 0, 1));
 }
