@@ -11,7 +11,8 @@ export CCACHE_BASEDIR=$ROOT CCACHE_NOHASHDIR=1
 # Without this, ccache preprocesses each new file before the compiler does.
 export CCACHE_DEPEND=1
 # Line numbers are enough for the sanitizers' reports, and quicker to compile and link.
-DEBUG_FLAGS=${DEBUG_FLAGS:--g1}
+# Light optimization saves more time in the tests than it costs once in the compiler.
+DEBUG_FLAGS=${DEBUG_FLAGS:--g1 -O1}
 
 say() { printf '=== %s\n' "$*"; }
 
