@@ -116,7 +116,7 @@ struct seed {
 	 * were deleted under `delete: never`:
 	 * "/a, /b". */
 	char unowned[SEED_UNOWNED_MAX];
-	uint64_t bare;		  /* scanned without a value that was needed */
+	uint64_t bare;		  /* keys that are read again; see bare.h */
 	uint64_t deletes;	  /* mirrored, missing at the source */
 	uint64_t foreign_deletes; /* not mirrored; `delete: all` takes them */
 	bool has_numbered_key;	  /* at the source: see store_name_number() */

@@ -40,7 +40,7 @@
  *
  *   IDLE to TURN         the route starts, and copies nothing yet
  *   AUDIT to FOLLOW      it has passed CHECK; from RECOVER on it writes
- *   PREPARE to COUNTERS  within that range: a reconcile, in this order
+ *   PREPARE to COUNTERS  within that range: a reconcile, except for its RECOVER
  *   HELD and DONE        it has stopped
  *
  * A one-shot is a route that ends after one reconcile. */

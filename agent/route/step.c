@@ -217,8 +217,9 @@ static void take_wants(struct route *r)
 	}
 }
 
-/* Is all that the watch has read written and saved? Keys that wait for an open
- * write do not count: their intents are saved, and LOAD settles them. */
+/* Is all that the watch has read written and saved, or is waiting for that
+ * useless, as after an error? Keys that wait for an open write do not count:
+ * their intents are saved, and LOAD settles them. */
 static bool is_drained(struct route *r)
 {
 	if (r->u.trouble || follow_only_waits(&r->follow) ||

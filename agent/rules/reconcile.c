@@ -1,5 +1,5 @@
-/* reconcile.c: decides what to do with one key. A plain mirror follows this
- * table, which is decide_mirror():
+/* reconcile.c: decides what to do with one key. A plain mirror with the
+ * default `delete` policy follows this table, which is decide_mirror():
  *
  *   source    target         result                          function
  *   lacks it  lacks it       a row becomes a tombstone       decide_absent
@@ -410,9 +410,9 @@ static struct reconcile_out decide_yielded(const struct reconcile_in *in)
 	return by_policy(in, RECONCILE_PUT);
 }
 
-/* Did the target once have the source's value? A stale row is of an older one,
- * unless the key was merely unreadable for a while. If it lost its version
- * meanwhile, it is of a target that has been replaced. */
+/* Did the target once have the source's value? A stale row describes an older
+ * value, unless the key was merely unreadable for a while. If the row has lost
+ * its version meanwhile, the target has been replaced. */
 static bool had_source_value(const struct reconcile_in *in)
 {
 	bool has_version = in->row->version_a != 0 || in->row->version_b != 0;
@@ -502,14 +502,16 @@ static struct reconcile_out decide_extra(const struct reconcile_in *in)
 	if (belongs_to_client(in) && in->delete_policy != CONF_DELETE_ALL) {
 		return leave_to_client(in);
 	}
-	if (ours || reconcile_row_is_at_both(in->row)) {
+	if (ours) {
+		return in->delete_policy == CONF_DELETE_NEVER
+			   ? verdict(RECONCILE_KEEP, STATE_ROW_STALE)
+			   : write_verdict(in, RECONCILE_DELETE);
+	}
+	if (reconcile_row_is_at_both(in->row)) {
+		/* Both sides had the key, but the target's value is not ours.
+		 */
 		if (in->delete_policy == CONF_DELETE_NEVER) {
-			return ours
-				   ? verdict(RECONCILE_KEEP, STATE_ROW_STALE)
-				   : verdict(RECONCILE_FOREIGN, STATE_ROW_NONE);
-		}
-		if (ours) {
-			return write_verdict(in, RECONCILE_DELETE);
+			return verdict(RECONCILE_FOREIGN, STATE_ROW_NONE);
 		}
 		if (in->obstacle == OBSTACLE_SKIPPED &&
 		    in->delete_policy != CONF_DELETE_ALL) {

@@ -39,9 +39,10 @@ enum state_row_kind {
 
 	/* Yielded to an earlier route that writes the same tree. */
 	STATE_ROW_OVERRIDDEN,
-	/* Stale, and taken from another ledger of the same route, so it has no
-	 * source_index. The key is ours only if `hash` is the
-	 * state_claim_hash() of what the target has now. */
+	/* Stale, and taken from another ledger of the same route, as when
+	 * agents with `ha` merge their state files. It has no source_index. The
+	 * key is ours only if `hash` is the state_claim_hash() of what the
+	 * target has now. */
 	STATE_ROW_CLAIM,
 	/* Stale in both routes of a two-way pair: a restore has brought a
 	 * deleted key back at one store, and it waits for a person.
@@ -112,7 +113,8 @@ static inline bool state_row_is_ours(const struct state_row *row)
  * OVERRIDDEN row that is set to YIELDED stays OVERRIDDEN. */
 void state_row_set_base_kind(struct state_row *row, enum state_row_kind kind);
 void state_row_set_index(struct state_row *row, uint64_t source_index);
-/* Sets the version to 0. An OVERRIDDEN or REVIVED row gets its base kind. */
+/* For a target that was replaced: sets the version to 0. An OVERRIDDEN or
+ * REVIVED row, which describes the old target, gets its base kind. */
 void state_row_forget_version(struct state_row *row);
 
 /* Combines the hash of a value with its version. */

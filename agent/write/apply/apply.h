@@ -95,7 +95,9 @@ enum apply_role {
 	/* It settles keys that already have open writes (RECOVER, the park), so
 	 * it does not wait until those are settled. */
 	ROLE_SETTLES,
-	ROLE_OPENS_WINDOW, /* the next batch may be written beside it */
+	/* The next batch's write may be sent before this one's is answered.
+	 * The batches that overlap in this way form a window. */
+	ROLE_OPENS_WINDOW,
 	/* The same, and it has no key in common with those before it. It is
 	 * looked up and written without waiting for them (apply_turn.c). For
 	 * all other steps it waits until it is the first. */

@@ -42,7 +42,7 @@ static bool needs_old_value(const struct route_env *env,
 		return false;
 	}
 	if (!it->is_delete && delete_came_with_loss(env, it->source_index)) {
-		return true;
+		return true; /* the source may have lost the old value */
 	}
 	return it->may_be_lost || snapshot_day_saves_all(env) ||
 	       !superseded_by_row(env_superseded(env), &it->row, it->is_delete);
@@ -158,12 +158,12 @@ void apply_quarantine_by_row(struct batch_item *it)
 /* Does the ledger have this change, or a newer one?
  *
  * Changes that the watch reported have an index of their own, so the same index
- * means the same change. Keys that a list lacks, that cannot be read, or that
- * are skipped, come with the index of the list. That may equal the row's index
- * although the change is new.
+ * means the same change. Keys that a listing of the source lacks, that cannot
+ * be read, or that are skipped, come with the index of the listing. That may
+ * equal the row's index although the change is new.
  *
  * A delete that has waited for a person is never too old, although its index is
- * as old as its entry in the list. */
+ * as old as its entry among the held deletes. */
 static bool is_too_old(const struct route_env *env, const struct batch_item *it)
 {
 	bool from_list = it->content.unreadable ||
@@ -361,7 +361,7 @@ bool apply_lookup_needed(const struct apply *a)
 	return false;
 }
 
-/* Runs on the worker: reads the stakes and the rows, and saves the intents. */
+/* The job: reads the stakes and the rows, and saves the intents. */
 static void lookup_work(struct worker_job *job)
 {
 	struct apply *a = kv_container_of(job, struct apply, lookup_job);
