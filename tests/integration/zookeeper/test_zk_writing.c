@@ -746,7 +746,7 @@ static void cuts_under_writes_tell_the_truth(void **state)
 		for (i = 0; i < N; i++) {
 			test_loop_until(&w.e.loop, &f[i].done);
 			for (k = 0; k < 2; k++) {
-				(void)snprintf(path, sizeof path, "/t%s",
+				(void)snprintf(path, sizeof path, "/t%.31s",
 					       keys[i][k]);
 				if (f[i].ops[k].status == KV_OK) {
 					CHECK(there(&w, path));

@@ -104,7 +104,7 @@ static void no_policy_minds(void **state)
 		w->conf.drift =
 		    i % 2 == 0 ? CONF_DRIFT_KEEP : CONF_DRIFT_REPAIR;
 		for (int k = 0; k < 40; k++) {
-			char key[16];
+			char key[24];
 
 			(void)snprintf(key, sizeof key, "/many%d", k);
 			put(&w->source, key, "x^", FAKE_OWNER);

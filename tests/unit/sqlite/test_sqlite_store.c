@@ -673,7 +673,7 @@ static void made_by_many(void **state)
 {
 	struct world w;
 	pid_t makers[MAKERS];
-	char key[8];
+	char key[16];
 
 	(void)state;
 	world_set_up(&w);

@@ -358,7 +358,7 @@ static void trimmed_log(void **state)
 	assert_next(&w, &p, "-/b -/c");
 	/* Whoever deletes: the file trims the log by itself. */
 	for (int i = 0; i < 20; i++) {
-		char sql[128];
+		char sql[192];
 
 		(void)snprintf(sql, sizeof sql,
 			       "INSERT INTO kv VALUES('/d%d', ''); "

@@ -21,7 +21,7 @@ struct scene {
 struct save {
 	struct worker_job job;
 	struct scene *scene;
-	char key[8];
+	char key[16];
 	struct state_row row;
 	struct state_commit commit;
 	int seen; /* saves that were in the file while this one worked */
