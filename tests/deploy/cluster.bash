@@ -37,6 +37,20 @@ cluster_lose() {
 	proc_kill "$1"
 }
 
+# box_remove BOX: its control groups are busy until the last process has gone. This
+# runs in the exit trap, where a failing `await` would skip the rest of the cleanup.
+box_remove() {
+	local end=$((SECONDS + 60))
+
+	until "$WORLD_DIR/box.sh" remove "$1"; do
+		if [ "$SECONDS" -ge "$end" ]; then
+			note "the control groups of $1 are left behind"
+			return
+		fi
+		sleep 0.25
+	done
+}
+
 cluster_end() {
 	local code=$? name
 
@@ -45,7 +59,7 @@ cluster_end() {
 		timeout 30 kubectl get pods,events -A -o wide | tail -n 60 | cut -c 1-250
 	for name in "${BOXES[@]}"; do proc_kill "$name"; done
 	for name in "${BOXES[@]}"; do
-		[ ! -e "$CLUSTER/$name/cgroups" ] || (await 15 "$WORLD_DIR/box.sh" remove "$name")
+		[ ! -e "$CLUSTER/$name/cgroups" ] || box_remove "$name"
 	done
 	return "$code"
 } 2>/dev/null

@@ -9,7 +9,7 @@ KVMIRROR=$KVMIRROR_RELEASE
 cd "$T" || exit 1
 put_in_file() { "$KVMIRROR" store put "sqlite:$1.db" "$2" "$3" >/dev/null || fail "put"; }
 del_in_file() { "$KVMIRROR" store delete "sqlite:$1.db" "$2" >/dev/null || fail "delete"; }
-file_keys() { file_sql "$1.db" "SELECT key || '=' || value FROM kv WHERE key NOT LIKE '/.kv%' ORDER BY key" | xargs; }
+file_keys() { sqlite3 "$1.db" "SELECT key || '=' || value FROM kv WHERE key NOT LIKE '/.kv%' ORDER BY key" | xargs; }
 file_keys_are() { [ "$(file_keys "$1")" = "$2" ]; }
 named_field() { kv_here status "$1" --json | jq -r ".routes[0] | .$2"; }
 named_field_is() { [ "$(named_field "$1" "$2")" = "$3" ]; }
