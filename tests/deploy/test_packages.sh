@@ -72,7 +72,7 @@ fi
 # ---- packages ----------------------------------------------------------------
 # Who answers for packages is to be set by those who publish them.
 lintian --allow-root --suppress-tags bogus-mail-host,bogus-mail-host-in-debian-changelog \
-	"$DEBS"/*.deb >"$T/lintian.log" 2>&1
+	"$DEBS"/*.deb >"$T/lintian.log" 2>&1 || fail "lintian ended with $?"
 equal "what older programs depend on" 'libkvstore0 (= 0.1.0)' \
 	"$(dpkg-deb -f "$DEBS"/libkvstore0_*.deb Provides)"
 equal "lintian's errors" '' "$(grep -E '^E:|cannot|error' "$T/lintian.log")"

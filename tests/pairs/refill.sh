@@ -101,7 +101,7 @@ zk)
 	equal "emptied directories" /app/jobs "$(zk_apply s1 <<<"acls /app" | grep -oE '/app/(jobs|user/bob)')"
 	equal "the next name" 4 "$(zk_apply s1 <<<"next /app/setting1")"
 	# The backup's copy of that znode has the open ACL.
-	check "the way 'refilled'" bash -ec "$(kv_here status backup | sed -n 's/^  If you have already.*): //p')"
+	run_printed "the way 'refilled'" "$(kv_here status backup | sed -n 's/^  If you have already.*): //p')"
 	;;
 consul) equal "an overwritten key keeps its flags" 7 "$(flags_of_setting)" ;;
 esac
@@ -126,7 +126,7 @@ esac
 equal "files of saved values" 1 "$(find . -name '*-refill-*.sqlite' | wc -l)"
 
 note "the printed command brings back what the first refill has replaced"
-check "undo" bash -ec "$(jq -r .undo result.json)"
+run_printed "undo" "$(jq -r .undo result.json)"
 equal "values that are still missing" "" "$(comm -23 <(echo "$RESTORED") <(source_keys))"
 stop_agent
 
@@ -140,7 +140,7 @@ lose_keys() {
 }
 sync_tree() { kvmirror sync "${SOURCE/\/app//app/$1}" "sqlite:$1.db" --state "$1.state"; }
 take_refill_way() {
-	check "the way out" bash -ec "$(sed -n '/refill it/,/^  If /p' "$T/check.out" | grep '^      ')"
+	run_printed "the way out" "$(sed -n '/refill it/,/^  If /p' "$T/check.out" | grep '^      ')"
 }
 
 note "the way out of a sync replaces the defaults, and revives no earlier delete"

@@ -50,11 +50,23 @@ expect_error "overlap" 2 "overlap" sync "$E/app" "$E/app/below"
 expect_error "overlap of endpoints" 2 "overlap" \
 	sync "$E/app" "etcd://localhost:1,$(etcd_endpoints e)/app/x"
 
-# diff beside a live mirror: keys that move are read a second time
+# diff beside a live mirror. The mirror may lag, so diff may report the keys that
+# move, but no others.
+only_moving_keys_differ() {
+	local code=0
+
+	"$KVMIRROR" diff "$E/app" "$E/mirror" >out 2>diff.log || code=$?
+	equal "other keys that differ" "" "$(grep -vxE '(missing|changed) /moving[0-6]' out)"
+	if [ -s out ]; then
+		equal "diff with differences" 1 "$code"
+	else
+		equal "diff without differences" 0 "$code"
+	fi
+}
 agent_start live sync "$E/app" "$E/mirror" --follow
 for i in $(seq 30); do
 	ectl e put "/app/moving$((i % 7))" "$i" >/dev/null || fail "put"
-	[ $((i % 10)) != 0 ] || "$KVMIRROR" diff "$E/app" "$E/mirror" >>moving.out
+	[ $((i % 10)) != 0 ] || only_moving_keys_differ
 done
 await 60 "$KVMIRROR" store exists "$E/mirror" /moving6
 await 30 "$KVMIRROR" diff "$E/app" "$E/mirror"

@@ -205,11 +205,11 @@ zk_do a m:mpw <<-END
 END
 export M_PW=m:mpw
 sync "$A/zz?digest=env:M_PW&acls=copy" "$B/zz?digest=env:M_PW&acls=copy"
-equal "null stays null" "$(zk_do a <<<'dump /zz/null')" \
-	"$(zk_do b <<<'dump /zz/null')"
+check "the znode with null data" test -n "$(zk_do b m:mpw <<<'stat /zz/null')"
 zk_do b m:mpw <<<'dump /zz' >zz.b
 zk_do a m:mpw <<<'dump /zz' >zz.a
 check "the same" cmp zz.a zz.b
+check "empty data is listed" grep -q '^/empty' zz.b
 ! grep -q null zz.b || fail "null became empty"
 ! zk_do b <<<'get /zz/mine' 2>/dev/null || fail "the ACL was not carried"
 run_expecting "diff" 0 diff "$A/zz?digest=env:M_PW" "$B/zz?digest=env:M_PW"

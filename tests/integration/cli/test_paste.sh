@@ -109,7 +109,7 @@ check "a key in the log" grep -F "\"/$TEXT\"" text.log
 check "pause" kv_pasted ctl pause "$TEXT"
 refuse "a name in an error" 1 kv_pasted cutover "$TEXT" --state "$TEXT/state.db"
 said "route $TEXT is paused"
-check "its advice" bash -c "$(sed -n 's/.* is paused: //p' check.out)"
+run_printed "its advice" "$(sed -n 's/.* is paused: //p' check.out)"
 proc_stop text
 
 note "the packaged service"
@@ -129,7 +129,7 @@ cat >service.sh <<-'END'
 	XDG_STATE_HOME=/var/lib kvmirror status app | grep 'app: FOLLOWING' # the image
 	kvmirror ctl pause
 	kill $!
-	wait
+	wait $!
 	kvmirror failover app --dry-run --force
 	chmod 0 /etc/kvmirror/kvmirror.yaml
 	setpriv --bounding-set -dac_override,-dac_read_search kvmirror ctl resume || echo "exit $?"

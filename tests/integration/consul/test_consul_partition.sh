@@ -87,6 +87,7 @@ agent_start get store get "$ALL/app" /k
 agent_start put store put "$ALL/other" /k v
 agent_start lock store lock "$ALL/other" /lock -- true
 await 20 recovers_without_advice
+check "status has answered" grep -q '^listed: ' statuses
 refuse "advice to fail over" 1 grep failover statuses
 for name in get put lock; do
 	proc_wait $name || fail "store $name ended with $?"

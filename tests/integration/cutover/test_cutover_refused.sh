@@ -181,6 +181,7 @@ check "under nohup, SIGHUP stays ignored" \
 	grep -Eq '^SigIgn:.*[13579bdf]$' "/proc/$(proc_pid typed)/status"
 check "cancel" kv_here ctl cancel app
 proc_wait typed
+equal "canceled under nohup" 1 "$?"
 
 note "without its command the agent goes on"
 : >typed.log

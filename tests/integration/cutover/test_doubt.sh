@@ -54,12 +54,12 @@ equal "the metric" 30 "$(held_keys)"
 check "--list held" kvmirror status --state "$STATE" --list held
 said "30 keys wait for your decision; kvmirror diff lists them"
 equal "nothing is written" "$newer" "$(target_dump)"
-check "release" bash -c "$(printed 'ctl release')"
+run_printed "release" "$(printed 'ctl release')"
 await 30 same
 await 30 state_json_is phase FOLLOWING
 equal "the metric afterwards" 0 "$(held_keys)"
 follow_stop
-check "bring the values back" bash -c "$(printed sync)"
+run_printed "bring the values back" "$(printed sync)"
 equal "the newer values" "$newer" "$(target_dump | grep -v fresh)"
 
 note "a single sync is allowed by the other setting"

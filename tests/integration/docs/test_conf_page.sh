@@ -106,6 +106,7 @@ proc_start agent "$KVMIRROR" run -c "$T/run.yaml"
 check "wait" "$KVMIRROR" wait -c "$T/run.yaml" --timeout 60
 fits_schema switch failover app -c "$T/run.yaml" --force --dry-run --timeout 60
 refuse "--all with a healthy source" 1 "$KVMIRROR" failover --all -c "$T/run.yaml" --json --timeout 60
+said '"routes":'
 equal "--all: fields that differ from the schema" "" "$(schema_faults failovers <"$T/check.out")"
 fits_schema switch cutover app -c "$T/run.yaml" --quiet 200ms
 fits_schema status status -c "$T/run.yaml"

@@ -213,7 +213,7 @@ check "the failover admits it" conf_shows app '.advice.ways[0].overwrites == "ta
 paste_refill app app.yaml
 equal "the source" "db=host=db1 heartbeat=3" "$(keys src)"
 put_app src /db host=db2
-PATH=$(dirname "$KVMIRROR"):$PATH check "a second paste" bash -c "$(grep -e -replaced.sqlite refill.sh)"
+PATH=$(dirname "$KVMIRROR"):$PATH run_printed "a second paste" "$(grep -e -replaced.sqlite refill.sh)"
 equal "the source" "db=host=db2 heartbeat=3" "$(keys src)"
 
 echo PASS

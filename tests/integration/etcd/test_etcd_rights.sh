@@ -111,4 +111,5 @@ grep -q "ETCDCTL_USER is not read.*user=NAME&password=env:" once.log ||
 	fail "no hint: $(cat once.log)"
 ! grep hush once.log || fail "the password is printed"
 sync_a_to_b
+equal "no login" 3 $?
 ! grep ETCDCTL_USER once.log || fail "a hint without the variable"

@@ -30,7 +30,7 @@ copy_backup_over() {
 	cp backup.db "$1.db"
 }
 paste_printed_refill() {
-	check "the refill" bash -ec "$(sed -n '/refill it/,/^  If /p' "$T/check.out" | grep '^      ')"
+	run_printed "the refill" "$(sed -n '/refill it/,/^  If /p' "$T/check.out" | grep '^      ')"
 }
 
 note "a single sync: a default in the wiped source, and then a restore"
@@ -94,7 +94,7 @@ begin late
 copy_backup_over late
 agent_start late run -c c.yaml
 await 30 conf_shows c '.advice.reason == "deletes_held"'
-check "release" bash -ec "$(kvmirror status -c c.yaml | grep -o 'kvmirror ctl release.*')"
+run_printed "release" "$(kvmirror status -c c.yaml | grep -o 'kvmirror ctl release.*')"
 await 30 conf_shows c '[.replaced.bring_back[] | select(.of_loss).file_values] == [10, 10]'
 proc_stop late
 
@@ -107,7 +107,7 @@ source_put /k20 default
 await 30 target_is /k20 default
 check "failover" kvmirror failover sync -c c.yaml
 said "the route has replaced values that the old store had lost"
-check "bring them back" bash -ec "$(kvmirror status -c c.yaml | grep -o 'kvmirror sync sqlite.*')"
+run_printed "bring them back" "$(kvmirror status -c c.yaml | grep -o 'kvmirror sync sqlite.*')"
 equal "the new primary" "$NEWEST" "$(target_dump)"
 proc_stop over
 

@@ -24,7 +24,7 @@ saved_in_file() { sqlite3 -cmd '.timeout 10000' "$1" "SELECT key || ' ' || value
 state_field() { "$KVMIRROR_RELEASE" status --state "$STATE" --json | jq -r ".routes[0].$1"; }
 field_is() { [ "$(state_field "$1")" = "$2" ]; }
 # paste_command COMMAND: as a user would, in another directory.
-paste_command() { check "paste: $1" env -C "$T/elsewhere" bash -c "$1"; }
+paste_command() { (cd "$T/elsewhere" && run_printed "paste" "$1") || exit; }
 # printed_for STORE [OPTION...]: the commands in the status that overwrite it.
 printed_for() { kvmirror status --state "$STATE" "${@:2}" | sed -n "s/^  .* (overwrites the $1): //p"; }
 last_line() { tail -n 1 "$T/check.out"; }

@@ -71,7 +71,7 @@ for uri in "$(etcd_uri e /leases)" "$(zk_uri z /leases)" "$(consul_uri c /leases
 	proc_start "leases-${uri%%:*}" "$T/leases" "$uri"
 done
 for kind in etcd zk consul; do
-	proc_wait "leases-$kind" 60
+	proc_wait "leases-$kind" 60 || fail "leases in $kind: exit code $?"
 	equal "leases in $kind" '/short is there
 /short went
 /left went

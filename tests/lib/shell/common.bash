@@ -36,6 +36,13 @@ expect_error() {
 		fail "$what: no '$text' in: $(cat err)"
 }
 
+# run_printed WHAT COMMANDS: runs commands that were taken from kvmirror's output.
+# There must be at least one, and each must succeed.
+run_printed() {
+	[ -n "$2" ] || fail "$1: no command was printed"
+	check "$1" bash -ec "$2"
+}
+
 # ---- an agent with run.yaml in the current folder ----------------------------
 
 # start_here [POINTS]
