@@ -99,7 +99,7 @@ equal "failover" '"counters_lost 2 /ids; dropped 1 /a/secret; leases 1 /live/1"'
 check "failover" "$KVMIRROR" failover etcd -c c.yaml --dry-run --json
 equal "a source without leases" '"revision 1 null"' "$(inspect_findings)"
 not_said kubelets
-proc_stop agent
+stop_agent
 check "put" ectl b put /two/registry/pods/a v
 check "failover without an agent" "$KVMIRROR" failover etcd -c c.yaml --dry-run
 said "clients that remember a revision, such as Kubernetes' controllers and kubelets"

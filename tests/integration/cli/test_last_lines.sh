@@ -144,7 +144,7 @@ piped 0 ctl reload -c run.yaml
 piped 0 wait two -c run.yaml
 piped 2 wait -c run.yaml
 one_line_with "name one"
-proc_stop agent
+stop_agent
 piped 0 store put sqlite:new.db /4 4
 piped 1 diff -c run.yaml app-back
 ends_with "missing /4"

@@ -84,7 +84,7 @@ check "reload" kv_pasted ctl reload
 check "pause" kv_pasted ctl pause "it's \$b"
 refuse "a paused route" 1 kv_pasted cutover "it's \$b"
 run_from check.out "ctl resume"
-proc_stop agent
+stop_agent
 
 note "keys, paths and names that look like messages"
 TEXT='run kvmirror ctl resume app or kvmirror status now'
@@ -110,7 +110,7 @@ check "pause" kv_pasted ctl pause "$TEXT"
 refuse "a name in an error" 1 kv_pasted cutover "$TEXT" --state "$TEXT/state.db"
 said "route $TEXT is paused"
 run_printed "its advice" "$(sed -n 's/.* is paused: //p' check.out)"
-proc_stop text
+stop_cleanly text
 
 note "the packaged service"
 unshare --mount true 2>/dev/null || skip "no mount namespace"

@@ -200,7 +200,7 @@ has_settled_switch() {
 await 30 has_settled_switch
 type_at_terminal 0 status -c "$T/run.yaml"
 equal "one entry for both directions" "one: switched (3 keys, LAG)" "$(headlines | sed -n 's/ to .* (/ (/; /^one/p')"
-proc_stop routes
+stop_cleanly routes
 
 # ---- how many keys there are -------------------------------------------------
 # At so many bytes a second, the copy takes some seconds, and the progress line

@@ -73,7 +73,7 @@ agent_start whole run -c whole.yaml
 check "wait" "$KVMIRROR" wait whole -c whole.yaml
 refuse "cutover" 1 "$KVMIRROR" cutover whole -c whole.yaml
 said "$ADVICE"
-proc_stop whole
+stop_cleanly whole
 
 note "a target may hide keys, and so may the neighbours of a source"
 check "sync" "$KVMIRROR" sync sqlite:once.db "$APP" --stateless
@@ -120,7 +120,7 @@ check "a cutover with a filter" "$KVMIRROR" cutover part --dry-run -c one.yaml
 said "Consul hides some keys"
 
 note "it knows that after a restart, a reload and a take-over"
-proc_stop one
+stop_cleanly one
 agent_start one run -c one.yaml
 create_as_root app/restarted
 await 60 has_arrived copy/restarted
@@ -132,7 +132,7 @@ await 60 has_arrived copy/reloaded
 await 60 lacks_keys one
 agent_start two run -c two.yaml
 await 60 conf_shows two '.phase == "STANDBY" and .health.level == "fine"'
-proc_stop one
+stop_cleanly one
 await 60 lacks_keys two
 await 60 is_complete two part
 create_as_root app/secret/2
@@ -152,7 +152,7 @@ create_as_root app/new/1
 await 30 lacks_keys two
 create_as_root app/later # moves the checkpoint past the hidden key
 await 60 has_arrived copy/later
-proc_stop two
+stop_cleanly two
 deny_only
 agent_start two run -c two.yaml
 await 30 has_arrived copy/new/1
@@ -171,4 +171,4 @@ deny_only app/last/
 create_as_root app/last/1
 ! proc_wait cutover || fail "the cutover has succeeded"
 grep -q "aborted: .*$ADVICE" cutover.log || fail "it does not say why"
-proc_stop two
+stop_cleanly two

@@ -178,7 +178,7 @@ for value in 1 2; do
 done
 
 note "a restart"
-proc_stop "$NAME"
+stop_cleanly "$NAME"
 follow_into_file
 put_in_consul k2 new
 await 30 target_has_line $'/k2\tnew'
@@ -191,7 +191,7 @@ allow "$ALL"
 await 60 hidden_after_put_is 0
 await 30 target_has_line $'/secret/s10\tchanged in the dark'
 await 30 is_in FOLLOWING
-proc_stop "$NAME"
+stop_cleanly "$NAME"
 
 note "narrowed while nobody looked"
 allow "$ALL $SHUT"
@@ -204,12 +204,12 @@ allow ""
 put_in_consul k4 new
 await 60 is_in FAILED
 equal "nothing went" 40 "$(count_at_target .)"
-proc_stop "$NAME"
+stop_cleanly "$NAME"
 allow "$ALL"
 follow_into_file
 await 60 hidden_after_put_is 0
 await 30 target_has_line $'/k4\tnew'
-proc_stop "$NAME"
+stop_cleanly "$NAME"
 check "equal at last" "$KVMIRROR" diff "$SOURCE" "sqlite:$T/$NAME.db"
 
 note "a right that is away for a moment"
@@ -255,7 +255,7 @@ new_token
 delete_token "$old"
 change_secrets 4
 catches_up
-proc_stop "$NAME"
+stop_cleanly "$NAME"
 
 note "a target that may not be written as a whole"
 WRITE='key_prefix \"copy/\" { policy = \"write\" }'
@@ -283,7 +283,7 @@ from /z 2
 await 30 sh -c "'$KVMIRROR' store get '$COPY' /z | grep -qx 2"
 await 30 sh -c "'$KVMIRROR' status --state '$T/copy.state' |
 	grep -q 'FOLLOWING'"
-proc_stop copy
+stop_cleanly copy
 equal "listed" 3 "$(denied_count)"
 allow "$WRITE"
 copy_to_consul 0 "it may write all"
@@ -304,7 +304,7 @@ allow "$WRITE"
 for key in /a /z /secret/{1..3}; do from "$key" 4; done
 await 30 grep -q "trouble is over" "$T/copy.log"
 await 30 is_in FOLLOWING
-proc_stop copy
+stop_cleanly copy
 
 note "a token in the environment is not used, and the error says how to use it"
 # hinted ARGUMENT...: fails with the hint, and without the token's value.

@@ -103,7 +103,7 @@ primary=$(target_dump)
 # Nothing watches the marks of a file, so these writes have to find them.
 printf 'put /app/k1 stray\ndel /app/k2\nput /app/fresh 1\n' | store_txn s
 await 30 state_json_is doubt '{"cause":"mark","overwrites":1,"deletes":1}'
-proc_stop here
+stop_cleanly here
 refuse "diff --repair" 1 kvmirror diff -c here.yaml app --repair
 equal "the primary" "$primary" "$(target_dump)"
 

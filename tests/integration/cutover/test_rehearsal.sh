@@ -35,7 +35,7 @@ for policy in stop target-wins; do
 	store_del west "/$policy/k3"
 	on_route cutover --forget
 	await 30 same
-	proc_stop agent
+	stop_agent
 done
 
 note "with ha, drift: keep does not keep the rehearsal's values"
@@ -44,26 +44,26 @@ on_route failover --force
 store_put west /ha/k1 rehearsal
 on_route cutover --forget
 await 30 same
-proc_stop agent
+stop_agent
 
 note "without an agent, the other route of a shared target is repaired too"
 store_put east /defaults/own default
 route east /defaults west /shared
 begin_with_setting /shared 'drift: repair' "- {name: defaults, source: \"$SOURCE\", target: \"$TARGET\"}"
 check "the defaults" "$KVMIRROR" wait defaults -c app.yaml
-proc_stop agent
+stop_agent
 on_route failover --force
 store_put west /shared/own rehearsal
 on_route cutover --forget
 agent_start agent run -c app.yaml
 await 30 target_has /own default
-proc_stop agent
+stop_agent
 
 note "kvmirror's own keys are not the data of a whole store"
 check "wipe" ectl east del --prefix /
 check "wipe" ectl west del --prefix /
 begin_with_setting '' 'drift: repair' 'ha: {ttl: 5s}'
-proc_stop agent
+stop_agent
 store_put west /revived 1
 on_route failover --force
 said "it has 11 keys"
@@ -73,4 +73,4 @@ await 30 "$KVMIRROR" health --ready -c app.yaml
 check "delete the data" ectl west del /a /z
 refuse "an empty primary" 1 "$KVMIRROR" cutover app --finish -c app.yaml
 said "the primary has 0 keys"
-proc_stop agent
+stop_agent

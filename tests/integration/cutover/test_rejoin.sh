@@ -55,4 +55,4 @@ command_for_app failover --rejoin
 said_like "parent's ACL"
 ! grep everybody check.out || fail "the prefix is protected"
 equal "the ACL" "/app/secret/a digest:31" "$(at_old_store "acls /app/secret/a")"
-proc_stop agent
+stop_agent

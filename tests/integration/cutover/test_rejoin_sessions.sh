@@ -36,7 +36,7 @@ equal "destroy" true "$(consul_call old PUT "/v1/session/destroy/$session")"
 await 30 reverse_shows '.yielded == 0 and .left_alone == 0'
 
 note "only a real write counts, also after a restart"
-proc_stop agent
+stop_agent
 put old stray 1
 agent_start agent run -c app.yaml
 await 30 conf_shows app '.old_store.changed > 0'
@@ -44,4 +44,4 @@ equal "the changed keys" 1 "$(conf_shows app .old_store.changed)"
 equal "delete" true "$(consul_call old DELETE /v1/kv/app/stray)"
 command_for_app cutover --back --quiet 100ms
 equal "the primary's value" node2 "$(consul_call old GET '/v1/kv/app/different?raw')"
-proc_stop agent
+stop_agent

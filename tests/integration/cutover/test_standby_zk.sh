@@ -101,7 +101,7 @@ kv wait app
 note "a failover of all routes, without an agent"
 at old "$(job 200)"
 kv wait app
-proc_stop agent
+stop_agent
 proc_kill old
 kv failover --all
 not_said "ACL"

@@ -43,7 +43,7 @@ start_conf
 check "the first copy" kv_conf wait app
 check "no switch yet" status_matches 'has("primary") and .primary == null'
 scrape_socket 0 0
-proc_stop agent
+stop_agent
 
 note "the source is gone, and no agent runs"
 mv "$T/old" "$T/away"
@@ -101,7 +101,7 @@ grep -q "needs attention" "$T/check.out" && fail "$(cat "$T/check.out")"
 scrape_socket 0 0
 
 note "the new store dies: what is known of the other one does not count for it"
-proc_stop agent
+stop_agent
 mv "$T/new" "$T/away"
 start_conf
 await 20 status_matches '.primary.old_store_answers'

@@ -60,7 +60,7 @@ equal "an unchanged file" "$before" "$(key_revision /git/db/k31)"
 equal "what git sees" "" "$(repo_git status --porcelain --ignored)"
 refuse "cutover" 2 "$KVMIRROR" cutover app -c git.yaml
 said "has a folder at one end"
-proc_stop git
+stop_cleanly git
 refuse "failover" 2 "$KVMIRROR" failover app -c git.yaml
 said "has a folder at one end"
 
@@ -84,7 +84,7 @@ equal "a file that was only copied" "$before" "$(key_revision /sync/k3)"
 no_warnings sync
 
 note "a restart writes only what has changed meanwhile"
-proc_stop sync
+stop_cleanly sync
 before=$(ectl e get / -w json | jq .header.revision)
 start_reconciled sync
 proc_kill sync
@@ -120,7 +120,7 @@ mkdir -p sync/.worktrees/empty/config
 swap sync/current .worktrees/empty
 await 10 conf_shows sync '.held'
 equal "keys" 60 "$(count_below /sync)"
-proc_stop sync
+stop_cleanly sync
 refuse "a single pass" 1 "$KVMIRROR" sync "dir:$T/sync/current/config" "$(etcd_uri e /sync)" --delete all
 equal "keys" 60 "$(count_below /sync)"
 
@@ -150,7 +150,7 @@ await 10 etcd_has /map/k3 new
 await 10 etcd_has /map/k2 ""
 check "a changed key" etcd_has /map/k1 new
 equal "keys" 2 "$(count_below /map)"
-proc_stop map
+stop_cleanly map
 equal "kvmirror's own keys" 0 "$(count_below /.kvmirror)"
 
 note "ha: each agent has its own checkout"
@@ -169,7 +169,7 @@ await 30 conf_shows b '.phase == "STANDBY"'
 printf leader >a/config/k3
 await 10 etcd_has /ha/k3 leader
 before=$(key_revision /ha/k4)
-proc_stop a
+stop_cleanly a
 await 30 etcd_has /ha/k1 newer
 await 10 etcd_has /ha/k2 ""
 await 10 etcd_has /ha/k3 v
@@ -178,7 +178,7 @@ await 10 etcd_has /ha/k3 next
 equal "an equal file" "$before" "$(key_revision /ha/k4)"
 check "no conflicts" conf_shows b '.conflicts == 0'
 no_warnings b
-proc_stop b
+stop_cleanly b
 
 note "what is refused"
 check "init" "$KVMIRROR" init dir:repo/ "$(etcd_uri e /x)"

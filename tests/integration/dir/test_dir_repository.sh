@@ -81,7 +81,7 @@ repo_git -c filter.slow.smudge='sleep 1.2; cat' merge -q next
 await 30 t_has /name two
 await 30 t_has /old ""
 equal "transactions" 1 $(($(etcd_revision) - before))
-proc_stop agent
+stop_agent
 
 note "a file that is broken at the start can still lose keys"
 write_app 4 "last: 1"
@@ -93,7 +93,7 @@ check "the key stays" t_has /app/last 1
 write_app 4
 await 30 t_has /app/last ""
 await 30 quarantined_files_are 0
-proc_stop again
+stop_cleanly again
 
 note "a new file that may have included keys shows in the status"
 says_may_hide() { "$KVMIRROR_RELEASE" status --state i.db --json | jq -e "tostring | contains(\"may hide\") == $1"; }
@@ -103,4 +103,4 @@ echo '{' >repo/new.yml
 await 30 says_may_hide true
 rm repo/new.yml
 await 30 says_may_hide false
-proc_stop some
+stop_cleanly some

@@ -110,10 +110,10 @@ said '"routes":'
 equal "--all: fields that differ from the schema" "" "$(schema_faults failovers <"$T/check.out")"
 fits_schema switch cutover app -c "$T/run.yaml" --quiet 200ms
 fits_schema status status -c "$T/run.yaml"
-proc_stop agent
+stop_agent
 rm "$T"/c.db*
 check "a wiped store" "$KVMIRROR" store put "sqlite:$T/c.db" /other value
 proc_start agent "$KVMIRROR" run -c "$T/run.yaml"
 await 60 run_phase_is app-back HELD
 fits_schema refill refill app-back -c "$T/run.yaml"
-proc_stop agent
+stop_agent

@@ -300,7 +300,7 @@ old_agent_logs() {
 	rm -f app.db* run.log
 	serve run -c app.yaml
 	await 30 grep -q "$1" run.log
-	proc_stop follower
+	stop_cleanly follower
 	at_etcd | same_as_expected "etcd"
 }
 check "etcd records the switch" own_keys_at_etcd

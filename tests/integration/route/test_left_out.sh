@@ -75,7 +75,7 @@ grep -q "/x becomes //x" "$T/renaming.log" || fail "no warning: $(cat "$T/renami
 refuse "a cutover to other names" 1 "$KVMIRROR" cutover raw -c "$T/raw.yaml"
 grep -q "1 key is renamed with a second slash, such as //app/x" "$T/check.out" ||
 	fail "no finding: $(cat "$T/check.out")"
-proc_stop renaming
+stop_cleanly renaming
 ectl other del "" --prefix >/dev/null
 exits_saying "a prefix that has keys" 0 "" sync "$E/app" "sqlite:$T/app.db"
 cat >"$T/two.yaml" <<END

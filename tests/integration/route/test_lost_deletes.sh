@@ -26,11 +26,11 @@ sql_at_source "INSERT INTO kv(key, value) VALUES('/app/lock1', 1), ('/app/lock2'
 await 30 copy_db_lists "/b /lock1 /lock2"
 sql_at_source "DELETE FROM kv WHERE key LIKE '/app/lock%'"
 await 30 copy_db_lists /b
-proc_stop first
+stop_cleanly first
 
 note "without a restore, the route resumes"
 start_and_catch_up second
-proc_stop second
+stop_cleanly second
 equal "full comparisons" 0 "$(grep -c '"msg":"reconcile"' second.log)"
 
 note "after a restore, other writes overtake the checkpoint"

@@ -74,7 +74,7 @@ for round in 1 2; do
 	equal "the source" "$NEWEST" "$(store_dump held /app)"
 	await 30 conf_shows c '.phase == "FOLLOWING"'
 done
-proc_stop held
+stop_cleanly held
 
 note "a refill that was shown before a default returned"
 begin early
@@ -87,7 +87,7 @@ await 30 target_is /k20 default
 check "the earlier screen" cat screen
 paste_printed_refill
 equal "the source" "$NEWEST" "$(store_dump early /app)"
-proc_stop early
+stop_cleanly early
 
 note "deletes that follow a rollback later belong to it"
 begin late
@@ -96,7 +96,7 @@ agent_start late run -c c.yaml
 await 30 conf_shows c '.advice.reason == "deletes_held"'
 run_printed "release" "$(kvmirror status -c c.yaml | grep -o 'kvmirror ctl release.*')"
 await 30 conf_shows c '[.replaced.bring_back[] | select(.of_loss).file_values] == [10, 10]'
-proc_stop late
+stop_cleanly late
 
 note "a failover points to the values, and status still has them afterwards"
 begin over
@@ -109,6 +109,6 @@ check "failover" kvmirror failover sync -c c.yaml
 said "the route has replaced values that the old store had lost"
 run_printed "bring them back" "$(kvmirror status -c c.yaml | grep -o 'kvmirror sync sqlite.*')"
 equal "the new primary" "$NEWEST" "$(target_dump)"
-proc_stop over
+stop_cleanly over
 
 echo PASS

@@ -189,7 +189,7 @@ for agent in one two; do
 	STATE=$T/$agent.db
 	await 30 field_is replaced.values 1
 done
-proc_stop one
+stop_cleanly one
 check "status" kvmirror status -c one.yaml
 said "no agent is running on this host"
 await 30 field_is phase FOLLOWING
@@ -205,8 +205,8 @@ for agent in one two; do
 	said "  1 value saved before"
 	said "(overwrites the source): kvmirror sync sqlite:$(saved_paths) "
 done
-proc_stop one
-proc_stop two
+stop_cleanly one
+stop_cleanly two
 
 note "held deletes: a key that returns, and a release"
 store_start w sqlite
@@ -311,7 +311,7 @@ paste_command "$(printed_for source r-back)"
 await 30 same
 equal "the reverse route's value" stray "$(target_get /k2)"
 equal "nothing is advised for the old store" "" "$(printed_for source r | grep 'kvmirror sync')"
-proc_stop forgot
+stop_cleanly forgot
 
 note "a folder's changes supersede, also after a restart"
 mkdir folder

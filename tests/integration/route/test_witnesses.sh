@@ -32,7 +32,7 @@ zk_do z <<<'leave /acl-copy/key rwca'
 agent_start acl sync "$SOURCE" "$TARGET" --follow --state "$STATE" --rollback hold
 await 30 grep -qE '"(resume|reconcile)"' acl.log
 check "it resumes" grep -q '"resume"' acl.log
-proc_stop acl
+stop_cleanly acl
 
 note "a restore of ZooKeeper brings back a deleted key, which no watch reports"
 store_fill z /app 1 20 old

@@ -31,7 +31,7 @@ for reader in fast general; do
 		put /app/$reader 1
 	END
 	await 30 tree_has_line "$reader" "/$reader"$'\t1'
-	proc_stop "$reader"
+	stop_cleanly "$reader"
 	! grep -q '"trouble"' "$reader.log" || fail "$reader: it was stopped"
 done
 tree_has_line fast $'/shut/fast/deep\t1' || fail "an open znode was told, and not carried"

@@ -90,7 +90,7 @@ hidden_while_following() {
 	file_has_line "$name" $'/sec\ttop' || fail "the old value went: $(file_tree "$name")"
 	zk_do z joe:pw <<<"openup /$name/sec"
 	# It is looked at again now and then; the next pass settles it.
-	proc_stop "$name"
+	stop_cleanly "$name"
 	check "opened again" "$KVMIRROR" sync "$uri" "sqlite:$T/$name.db" \
 		--state "$T/$name.state"
 	file_has_line "$name" $'/sec\ttop2' || fail "not carried: $(file_tree "$name")"
@@ -106,7 +106,7 @@ restart_following() {
 	local name=$1
 
 	shift
-	! proc_alive "$name" || proc_stop "$name"
+	! proc_alive "$name" || stop_cleanly "$name"
 	agent_start "$name" sync --follow "$@" "sqlite:$T/$name.db" --state "$T/$name.state"
 	check "it catches up" "$KVMIRROR_RELEASE" wait --state "$T/$name.state" --timeout 60
 }
@@ -126,7 +126,7 @@ hidden_above_included() {
 	zk_do z joe:pw <<<"openup /i1/sec"
 	await 40 health_is i1 fine
 	equal "after the grant" $'/sec/x\tvx\n/sec/y\tvy' "$(file_tree i1)"
-	proc_stop i1
+	stop_cleanly i1
 }
 
 file_lacks() { ! file_tree "$1" | grep -q "^$2[[:space:]]"; }
@@ -148,7 +148,7 @@ parent_granted_late() {
 	file_has_line "$name" $'/sec/x\tvx' || fail "the route is fine without /sec/x"
 	zk_do z <<<"del /$name/sec/y"
 	await 30 file_lacks "$name" /sec/y
-	proc_stop "$name"
+	stop_cleanly "$name"
 }
 
 # Nothing is written after the grant, so the watch has nothing to report.
@@ -170,7 +170,7 @@ granted_on_a_quiet_tree() {
 	END
 	await 40 health_is "$name" fine
 	file_has_line "$name" $'/sec/x\tvx2' || fail "the route is fine with an old /sec/x"
-	proc_stop "$name"
+	stop_cleanly "$name"
 }
 
 hidden_in_passes p1 fast

@@ -63,7 +63,7 @@ for reader in fast general; do
 
 	note "... but not during a gap"
 	if [ $reader = fast ]; then
-		proc_stop a
+		stop_cleanly a
 		import_again unseen
 		agent_start a run -c a.yaml
 	else
@@ -73,7 +73,7 @@ for reader in fast general; do
 	fi
 	await 20 conf_shows a '.doubt.cause == "rollback"'
 	equal "the copy" later "$(target_get /a)"
-	proc_stop a
+	stop_cleanly a
 done
 
 note "an import during the first copy"
@@ -91,7 +91,7 @@ check "reload" ask_agent a ctl reload
 await 20 same
 check "wait" ask_agent a wait app
 restart_and_follow
-proc_stop a
+stop_cleanly a
 
 note "the other route of a pair keeps its target"
 route z /pair e /pair
@@ -107,7 +107,7 @@ store_put e /pair/a restored
 await 30 store_has z /pair/a restored
 check "wait" ask_agent a wait app
 restart_and_follow
-proc_stop a
+stop_cleanly a
 
 note "a standby that was connected all the time takes over"
 route z /ha e /ha
@@ -121,8 +121,8 @@ check "wait at the standby" ask_agent b wait app
 import_again watched
 await 30 has_imported watched
 check "wait at the standby" ask_agent b wait app --timeout 20
-proc_stop a
+stop_cleanly a
 source_put /a later
 await 20 target_is /a later
 expect_no_comparison b
-proc_stop b
+stop_cleanly b

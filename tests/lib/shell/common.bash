@@ -64,6 +64,9 @@ run_phase_is() { [ "$(kv_run status "$1" --json | jq -r '.routes[0].phase')" = "
 
 # ---- other agents ------------------------------------------------------------
 
+# stop_cleanly NAME: the agent must end with 0 on SIGTERM.
+stop_cleanly() { proc_stop "$1" || fail "$1: exit code $? after SIGTERM"; }
+
 # conf_shows NAME FILTER: the filter is true of the first route of NAME.yaml.
 conf_shows() { "$KVMIRROR_RELEASE" status -c "$1.yaml" --json | jq -e ".routes[0] | $2"; }
 
@@ -73,9 +76,7 @@ command_for_app() { check "$*" "$KVMIRROR" "$@" app -c app.yaml; }
 # These use the current route: AGENT, SOURCE, TARGET and STATE.
 sync_route() { kvmirror sync "$SOURCE" "$TARGET" --state "$STATE" "$@"; }
 agent_logged() { grep -q "$1" "$T/$AGENT.log"; }
-stop_current() {
-	proc_stop "$AGENT" || fail "$AGENT: exit code $? after SIGTERM"
-}
+stop_current() { stop_cleanly "$AGENT"; }
 
 # ---- stores ------------------------------------------------------------------
 
