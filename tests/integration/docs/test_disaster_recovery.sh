@@ -136,6 +136,11 @@ etcd_restart src
 shop() { check "$*" ectl src "$@"; }
 file_has() { "$KVMIRROR" store exists sqlite:backup.db "$1"; }
 items_at_target() { [ "$(ectl dst get --prefix /shop/item/ | wc -l)" = $((2 * $1)) ]; }
+# The keys after the restore: the old items, and what was written since.
+shop_is_restored() {
+	diff <({ seq 20 | sed 's|.*|item/&=&|' && printf '%s\n' db=host=db2 order/17=paid; } | sort) \
+		<(ectl "$1" get --prefix /shop/ | paste -d = - - | cut -c 7- | sort)
+}
 shop txn < <(echo && seq 20 | sed 's|.*|put /shop/item/& &|' && printf '\n\n')
 shop put /shop/db host=db1
 block "$PAGE" "Keep a history" 1 yaml | sed "s/:2379/:$HERE/; s/:22379/:$THERE/" >shop.yaml
@@ -150,6 +155,8 @@ play "$PAGE" "Find the moment" 1 console
 play "$PAGE" "Compare and restore" 1 console
 play "$PAGE" "Compare and restore" 2 console
 await 30 items_at_target 20
+check "the source" shop_is_restored src
+check "the target" shop_is_restored dst
 
 note "the source is wiped, and the backup route is held"
 await 30 file_has /item/9
@@ -158,7 +165,7 @@ backup_is() { "$KVMIRROR" status backup -c shop.yaml | grep "^backup: $1" >/dev/
 await 30 backup_is HELD
 paste_refill backup shop.yaml
 await 30 backup_is FOLLOWING
-equal "restored keys" 44 "$(ectl src get --prefix /shop/ | wc -l)"
+check "the refilled source" shop_is_restored src
 
 note "a runbook that pauses, copies and resumes, while an application keeps up its heartbeat"
 proc_kill follower

@@ -46,19 +46,21 @@ zkServer.sh() {
 
 note "a running etcd"
 put_many e /shop/item 20
+shop_items() { ectl e get --prefix /shop/item/; }
+ITEMS=$(shop_items) || fail "the items cannot be read"
 check "put" ectl e put /shop/db old-host
 check "save" ectl e snapshot save snapshot.db
 check "the mistake" ectl e del --prefix /shop/item/
 check "put" ectl e put /shop/db new-host
 play page.md "A running etcd" 1 console
 play page.md "A running etcd" 2 console
-equal "the items" 20 "$(count_at_etcd e /shop/item/)"
+equal "the items" "$ITEMS" "$(shop_items)"
 shows_as_server "the snapshot has the history" 'file:now.db?prefix=/shop&at=r3' e /shop 3
 
 note "its files"
 check "the same mistake" ectl e del --prefix /shop/item/
 play page.md "An etcd snapshot" 1 console
-equal "the items" 20 "$(count_at_etcd e /shop/item/)"
+equal "the items" "$ITEMS" "$(shop_items)"
 etcd_stop e
 cp -r data-e default.etcd
 etcd_restart e
@@ -106,4 +108,4 @@ for file in backup/version-2/{snapshot,log}.*; do
 	err_has "a pointer" "Getting keys back"
 done
 play page.md "Consul and ZooKeeper" 2 console
-check "the key" key_is "$(zk_uri z /shop)" /db old-host
+equal "the key" old-host "$(zk_do z <<<'get /shop/db')"

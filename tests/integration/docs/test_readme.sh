@@ -8,6 +8,9 @@ need_etcd
 need_zk
 need script
 
+# etcd_pairs SERVER PREFIX: a line KEY=VALUE for each key below the prefix.
+etcd_pairs() { ectl "$1" get --prefix "$2/" | paste -d = - - | sed "s|^$2||"; }
+
 # ---- what needs no server ----------------------------------------------------
 
 FIRST=deploy/docs/first-mirror.md
@@ -45,6 +48,12 @@ rm -rf "$T/data-a"
 etcd_launch a
 etcd_healthy a
 play "$FIRST" "When the source loses its data" 1
+equal "the copy" "/own/1=theirs
+/setting/1=changed
+/setting/2=value-2
+/setting/3=value-3
+/setting/5=value-5" "$(etcd_pairs b /copy/app | grep -v ^/more/)"
+equal "its other keys" 95 "$(etcd_pairs b /copy/app/more | grep -c '=v$')"
 
 note "from ZooKeeper to etcd"
 zk_start z
@@ -83,3 +92,10 @@ play "$MIGRATE" "5. Switch back or finish" 1
 play "$MIGRATE" "5. Switch back or finish" 2
 play "$MIGRATE" "5. Switch back or finish" 3
 exec 8>&-
+equal "the migrated keys" '/config/cache=
+/config/db=host=db3
+/config/late=x
+/locks=
+/services/web={"port":80}
+/services/web/instances/i-1=10.0.0.1
+/services/web/instances/i-2=10.0.0.2' "$(etcd_pairs c /app)"

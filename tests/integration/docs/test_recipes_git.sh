@@ -45,6 +45,8 @@ check "clone" git clone --recurse-submodules origin repo
 check "load" load
 OWN=$(echo http/routers/web/{entryPoints/0,priority,rule,service,tls} http/services/web/loadBalancer/servers/0/url)
 equal "the keys" "http/middlewares/again/retry/attempts $OWN" "$(names_below traefik/)"
+equal "their values" '2,websecure,10,Host(`example.org`),web,true,http://web1:8080' \
+	"$(ectl e get --prefix --print-value-only traefik/ | paste -sd ,)"
 check "no final newline" has_text traefik/http/routers/web/priority 10
 
 note "an ignored file, and a missing submodule"
