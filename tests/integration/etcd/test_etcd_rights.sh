@@ -65,7 +65,7 @@ quarantine_list | grep -q "/zoo	.*no right to write it.*user part has no role" |
 	fail "the reason: $(quarantine_list | tail -n 1)"
 
 # ---- a route that follows loses a right, and gets all -------------------------
-agent_start live sync "$A" "$B" --follow
+agent_start live sync "$A" "$B" --follow --log-level debug
 put_in_batches 2 open/1 secret/1 top/1
 await 30 b_has /copy/top/1 2
 b_has /copy/open/1 2 || fail "open/1 is missing"
@@ -79,6 +79,7 @@ b_has /copy/top/1 2 && b_has /copy/top/2 1 || fail "a denied key has changed"
 admin role grant-permission more write /copy/ --from-key
 await 120 quarantined_keys_are 0
 await 30 "$KVMIRROR" diff "$A" "$B"
+check "the log shows the phases" grep -q '"to":"FOLLOWING"' live.log
 ! grep -q FAILED live.log || fail "the route stopped"
 proc_stop live || fail "SIGTERM ended with $?"
 

@@ -34,7 +34,7 @@ make_room() {
 }
 
 for i in $(seq 10); do put_app_at_a "k$i" "v$i"; done
-agent_start live sync "$A" "$B" --follow
+agent_start live sync "$A" "$B" --follow --log-level debug
 await 30 copy_at_b_is k10 v10
 
 # ---- full: by the mirror itself ----------------------------------------------
@@ -67,6 +67,7 @@ await 30 copy_at_b_is k2 newer
 await 30 route_field_equals quarantine 0
 await 30 "$KVMIRROR" diff "$A" "$B"
 await 30 grep -q '"trouble is over".*"side":"target"' live.log
+check "the log shows the phases" grep -q '"to":"FOLLOWING"' live.log
 ! grep -q BACKOFF live.log || fail "the route stopped"
 proc_stop live || fail "SIGTERM ended with $?"
 

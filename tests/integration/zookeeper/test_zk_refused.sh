@@ -22,7 +22,7 @@ zk_do a <<-END
 	put /app/b/1 x
 	put /app/c/1 x
 END
-agent_start live sync "$A" "$B" --follow
+agent_start live sync "$A" "$B" --follow --log-level debug
 await 30 joe_reads_copy /c/1 x
 
 note "a quota on /copy/a"
@@ -61,6 +61,7 @@ zk_do b <<<"delall /zookeeper/quota/copy"
 await 90 joe_reads_copy /a/2 y
 await 90 joe_reads_copy /a/24 y
 await 30 none_is_refused
+check "the log shows the phases" grep -q '"to":"FOLLOWING"' live.log
 ! grep -q BACKOFF\\\|FAILED live.log || fail "the route stopped"
 proc_stop live || fail "SIGTERM ended with $?"
 
