@@ -49,8 +49,7 @@ start_ensemble() {
 	cp certs/ca.pem .
 	{ openssl pkcs8 -topk8 -nocrypt -in certs/server.key && cat certs/server.pem; } \
 		>server.pem || fail "no certificate for Java"
-	ZK_JAVA="-Xmx512m -XX:TieredStopAtLevel=1"
-	ZK_JAVA+=" -Djava.security.auth.login.config=$T/jaas.conf"
+	ZK_JAVA="$ZK_JAVA_CHEAP -Djava.security.auth.login.config=$T/jaas.conf"
 	zk_plan z "z1 z2 z3" sessionRequireClientSASLAuth=true \
 		authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider \
 		serverCnxnFactory=org.apache.zookeeper.server.NettyServerCnxnFactory \

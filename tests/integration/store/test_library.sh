@@ -173,7 +173,8 @@ unset LD_LIBRARY_PATH
 cmake_block 2
 check "FetchContent" cmake -G Ninja -S "$T/app" -B "$T/b2" \
 	-DCMAKE_C_COMPILER_LAUNCHER="$(command -v ccache)"
-check "build the subproject" cmake --build "$T/b2"
+# With paths relative to $T, ccache finds the objects of earlier runs.
+CCACHE_BASEDIR=$T check "build the subproject" cmake --build "$T/b2"
 equal "built as a subproject" "$want" "$("$T/b2/hello" "sqlite:$T/b2.db")"
 [ -z "$(find "$T/b2" -name 'libkv_agent*' -o -name kvmirror -type f)" ] ||
 	fail "the subproject builds more than the library"
