@@ -77,7 +77,8 @@ kv_test(simulation/replay simulation sim --seeds 1..40 --repeat)
 # The search for a rare bug starts at a seed that has found it. If a change to the
 # agent alters that seed's run, the search goes on and only takes longer.
 set(FIRST_SEED_overtakes 212)
-set(FIRST_SEED_no-fence 526)
+set(FIRST_SEED_no-fence 696)
+set(FIRST_SEED_note-apart 201)
 
 # search_options(OUT PLANT LAST_SEED)
 function(search_options out plant last)
