@@ -7,7 +7,7 @@ need jq sqlite3 script
 export XDG_STATE_HOME="$T/it's state"
 cd "$T" || exit
 
-keys_in_file() { file_sql "$1" 'SELECT key FROM kv ORDER BY key' | paste -sd ' '; }
+keys_in_file() { sqlite3 "$1" 'SELECT key FROM kv ORDER BY key' | paste -sd ' '; }
 has_only_keys() { [ "$(keys_in_file "$1")" = "$2" ]; }
 advised_command() { jq -r "select(.advice and .route == \"$1\").command" agent.log; }
 append_route() { echo "- {name: $1, source: 'sqlite:$2.db', target: 'sqlite:$1.db'}" >>run.yaml; }

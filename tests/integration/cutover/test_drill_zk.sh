@@ -13,7 +13,7 @@ zk_lines() { printf '%s\n' "$@" | zk_do z || fail "zkhand: $*"; }
 zk_contents() { zk_lines "all ${1:-/app}" | sed "s|^${1:-/app}||" | sort; }
 acl_of() { zk_lines "acls $1" | sed -n "s|^$1 ||p"; }
 digest_uri() { zk_uri z "$1?digest=env:ZK"; }
-exists() { [ -n "$(zk_lines "stat $1")" ]; }
+exists() { [ -n "$(zk_do z <<<"stat $1")" ]; }
 # connect PATH...: a client holds these ephemeral znodes.
 connect() {
 	printf 'ephemeral %s x\n' "$@" >client.in

@@ -53,7 +53,7 @@ six_follow() {
 # sum FIELD: over all routes.
 sum() {
 	"$KVMIRROR_RELEASE" status -c conf.yaml --json | tr '{' '\n' |
-		sed -n "s/.*\"$1\":\([0-9]*\).*/\1/p" | paste -sd+ | bc
+		sed -n "s/.*\"$1\":\([0-9]*\).*/\1/p" | awk '{ n += $1 } END { print n }'
 }
 
 zk_do z <<<"null /t"
