@@ -37,6 +37,8 @@ jobs:
       options: --privileged --init
     env:
       KVTEST_LONG: ${{ inputs.long && '1' || '' }}
+      # Without optimization, the sanitizers also check code whose result is unused.
+      DEBUG_FLAGS: ${{ inputs.long && '-g1' || '' }}
       CCACHE_MAXSIZE: 500M
       CACHES: |
         ~/.cache/ccache

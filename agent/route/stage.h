@@ -38,7 +38,7 @@
 /* Code compares stages with < and >, so a new stage must go into the right
  * range:
  *
- *   IDLE to TURN         the route starts, and copies nothing yet
+ *   IDLE to TURN         the route starts, waits or is paused
  *   AUDIT to FOLLOW      it has passed CHECK; from RECOVER on it writes
  *   PREPARE to COUNTERS  within that range: a reconcile, except for its RECOVER
  *   HELD and DONE        it has stopped
