@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # test_fail.sh: `fail` fails a shell test from wherever it is called. This test does
 # not source lib.sh itself, so that a fault there cannot make it pass.
+# shellcheck disable=SC2016 # the inner shell expands the scripts
 set -u
 LIB=$(dirname "$0")/../fixtures/lib.sh
 
