@@ -190,11 +190,12 @@ static int judge_flapping(struct server_check *c, int side,
 	const struct uri *uri =
 	    store_uri(side == SOURCE ? env->source : env->target);
 	struct flapping *f = &c->ends[side].flapping;
+	uint64_t *former = position_edit_former(
+	    env, side == SOURCE ? MARK_SOURCE : MARK_TARGET);
 	char wait[DURATION_TEXT_MAX];
 
 	if (uri->n_endpoints == 0 ||
-	    flapping_allows(f, position_edit_former(env, side),
-			    hash_of(known_identity(env, side)),
+	    flapping_allows(f, former, hash_of(known_identity(env, side)),
 			    hash_of(found->identity), sched_now(env->sched))) {
 		return KV_OK;
 	}
