@@ -59,7 +59,7 @@ static int read_known(struct state *st, struct known *k, struct kv_err *err)
 		status = state_difference_get(st, route, key, &k->difference,
 					      &k->differs, err);
 	}
-	if (status == KV_OK) {
+	if (status == KV_OK && route != 0) {
 		status = state_checkpoint_load(st, route, &k->checkpoint, err);
 	}
 	if (status == KV_OK) {

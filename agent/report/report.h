@@ -126,7 +126,7 @@ enum report_filter report_filter_key(const struct conf_route *conf,
 
 struct report_key {
 	const char *name; /* of the route */
-	int64_t route;	  /* its number in the state */
+	int64_t route;	  /* its number in the state; 0: it has never run */
 	struct slice key;
 	enum report_filter filter;
 };
