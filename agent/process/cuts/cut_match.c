@@ -162,18 +162,31 @@ static void find_former(struct agent_marks *at, const struct conf_route *conf)
 
 /* ---- the best cut row of each route ---- */
 
-/* Is the cut row `m` of `cut` to be preferred to `best`? Cut rows of schema 8
- * all have generation 0. */
+/* Is `cut` to be preferred to `best`, which may be NULL? Rows of one generation
+ * record the same switch. The route's own must win then, or its keeper would
+ * follow that switch again and again. But rows of schema 8 all have generation
+ * 0, and only their time tells them apart. */
 static bool is_better(const struct agent_marks *at, const struct agent_cut *cut,
-		      const struct mark *m, const struct mark *best)
+		      const struct agent_cut *best)
 {
-	if (m->generation != best->generation) {
-		return m->generation > best->generation;
+	bool is_own = strcmp(cut->name, at->marks.route) == 0;
+	struct mark m = agent_cut_mark(cut), other;
+
+	if (best == NULL) {
+		return true;
 	}
-	if (m->time_ms != best->time_ms) {
-		return m->time_ms > best->time_ms;
+	other = agent_cut_mark(best);
+	if (m.generation != other.generation) {
+		return m.generation > other.generation;
 	}
-	return strcmp(cut->name, at->marks.route) == 0;
+	if (m.generation != 0 &&
+	    (is_own || strcmp(best->name, at->marks.route) == 0)) {
+		return is_own;
+	}
+	if (m.time_ms != other.time_ms) {
+		return m.time_ms > other.time_ms;
+	}
+	return is_own;
 }
 
 void agent_marks_update(struct agent_marks *at, const struct conf_route *conf)
@@ -186,13 +199,12 @@ void agent_marks_update(struct agent_marks *at, const struct conf_route *conf)
 	PRE(at->agent != NULL);
 	for (struct agent_cut *cut = NULL;
 	     (cut = agent_next_cut(at->agent, cut)) != NULL;) {
-		struct mark m = agent_cut_mark(cut);
 		enum cut_row_fit fit = fit_of(cut, conf, &at->marks, &side);
 
 		needs_proof = needs_proof || fit == FIT_IF_MOVED;
-		if (fit != FIT_NONE && is_better(at, cut, &m, &newest)) {
+		if (fit != FIT_NONE && is_better(at, cut, best)) {
 			best = cut;
-			newest = m;
+			newest = agent_cut_mark(cut);
 			primary = side;
 		}
 	}

@@ -344,6 +344,40 @@ static void a_cut_route_explains_only_the_past(void **state KV_UNUSED)
 	run(host_a, "status app --key /b -c", 0, "copies nothing");
 }
 
+/* The swapped route leaves a second cut row of the same switch behind. */
+static void a_swap_after_finish_can_be_undone(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	run(host_a, "cutover app", 0, "");
+	run(host_a, "cutover app --finish", 0, "");
+	reload(host_a, HA "routes:\n- {name: app, source: 'fake://west:1/app', "
+			  "target: 'fake://east:1/app'}\n");
+	put(west, "/app/a", "2");
+	AWAIT(has(east, "/app/a", "2"));
+	pass_time(30 * SECONDS);
+
+	reload(host_a, HA APP);
+	put(east, "/app/b", "stray");
+	pass_time(30 * SECONDS);
+	assert_true(has(west, "/app/b", "1"));
+	run(host_a, "cutover app --forget", 0, "forgotten");
+	mirrors_from(host_a, "app", east);
+}
+
+/* Under its new name, the route has never run, and so has no ledger. */
+static void a_route_without_ledger_explains_a_key(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	run(host_a, "cutover app", 0, "");
+	reload(host_a, HA "routes:\n- {name: new, source: 'fake://east:1/app', "
+			  "target: 'fake://west:1/app'}\n");
+	pass_time(30 * SECONDS);
+	run(host_a, "status new --key /a", 0,
+	    "name the reverse route new-back");
+	run(host_a, "status new --list quarantine", 0, "");
+	run(host_a, "status new --list conflicts", 0, "");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -373,6 +407,8 @@ int main(int argc, char **argv)
 	    STORY(no_route_is_finished_unless_all_can_be),
 	    STORY(a_cut_route_takes_no_limit),
 	    STORY(a_cut_route_explains_only_the_past),
+	    STORY(a_swap_after_finish_can_be_undone),
+	    STORY(a_route_without_ledger_explains_a_key),
 	};
 
 	story_take_arguments(argc, argv);
