@@ -371,7 +371,7 @@ static int reload(struct run *run, struct kv_err *err)
 	struct step *steps = NULL;
 	struct endpoint_change *listeners = NULL;
 	struct kv_hash file = run_hash_file(run->args->conf);
-	json_t *warnings = json_array();
+	json_t *warnings;
 	struct cli_log log;
 	int status;
 
@@ -380,6 +380,7 @@ static int reload(struct run *run, struct kv_err *err)
 		return KV_OK;
 	}
 	notify_reloading();
+	warnings = json_array();
 	status = cli_load_conf(run->cli, run->args->conf, &conf, err);
 	if (status == KV_OK) {
 		status = check_state(run, conf, err);

@@ -1,4 +1,6 @@
 /* test_address.c: a store is known by what it is, not by its address. */
+#include <signal.h>
+
 #include "story.h"
 
 #include "state/orders.h"
@@ -424,6 +426,27 @@ static void a_rejoin_never_reverses_what_status_shows(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", east);
 }
 
+/* The second reload has to wait until the first has closed the route. The site
+ * fails a process that exits with memory left. */
+static void two_edits_in_quick_succession(void **state KV_UNUSED)
+{
+	struct process *agent;
+
+	begin_mirror(APP);
+	agent = agent_on(host_a);
+	stall(west, FAKE_WRITES, "/app");
+	put(east, "/app/a", "2");
+	AWAIT(refusals(west) > 0);
+	reload(host_a, APP_WITH("delete: never"));
+	pass_time(100);
+	reload(host_a, APP_AND_CFG);
+	pass_time(100);
+	repair(west);
+	mirrors_from(host_a, "cfg", east);
+	process_signal(agent, SIGTERM);
+	ends(agent, 0, "");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -453,6 +476,7 @@ int main(int argc, char **argv)
 	    STORY(a_possible_backup_causes_no_doubt),
 	    STORY(a_moved_source_is_compared_in_full),
 	    STORY(the_past_shows_that_it_is_none),
+	    STORY(two_edits_in_quick_succession),
 	};
 
 	story_take_arguments(argc, argv);
