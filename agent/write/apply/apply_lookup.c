@@ -183,6 +183,18 @@ static bool is_too_old(const struct route_env *env, const struct batch_item *it)
 				it->is_delete);
 }
 
+/* In a two-way pair: may the put be newer than its tombstone says? Consul and
+ * ZooKeeper do not tell the index of a delete, so the reverse route reads one
+ * afterwards. A client may have created the key again by then. */
+static bool may_follow_delete(const struct route_env *env,
+			      const struct batch_item *it)
+{
+	return env->pair.active &&
+	       !store_capabilities(env->source)->told_deletes &&
+	       !it->is_delete && it->row.kind == STATE_ROW_GONE &&
+	       it->source_index <= it->row.source_index;
+}
+
 /* In a pair, a new empty key may be a directory whose last child the reverse
  * route has deleted. Only a read shows that. */
 static bool may_be_directory(const struct route_env *env,
@@ -262,7 +274,9 @@ static bool row_proves_nothing(const struct route_env *env,
 static bool decide_special_case(const struct route_env *env,
 				struct batch_item *it)
 {
-	if (is_too_old(env, it)) {
+	if (may_follow_delete(env, it)) {
+		it->step = ITEM_READ;
+	} else if (is_too_old(env, it)) {
 		it->relevance = ITEM_REPEATED;
 		batch_item_done(it);
 	} else if (lacks_version(&it->row) || unchecked_has(env, it->key) ||
