@@ -260,21 +260,23 @@ for ha in false true; do
 done
 equal "replicas without that value" 1 "$(rendered "$AGENT.spec.replicas" --set replicas=null)"
 
-# The values of 0.7 give what they gave then, apart from the version, the alerts, two more
-# ports, and the check's podLabels. $T/reused has the old defaults, as with --reuse-values.
-RELEASED=$FIXTURES/../released/cb7039bf/chart.tar.gz
-cp -r "$CHART" "$T/reused"
-tar -xOf "$RELEASED" kvmirror/values.yaml >"$T/reused/values.yaml" || fail "no values of 0.7"
+# A release's values give what they gave then, apart from the version, the alerts, and 0.8's two
+# more ports and podLabels for the check. $T/reused has the old defaults, as with --reuse-values.
 KEPT='del((.. | .labels? // empty | .["app.kubernetes.io/version", "helm.sh/chart"]), .spec.groups,
 	(.spec.egress[]?.ports[] | select(.port == (2281, 5353))), select(.kind == "Pod").metadata.labels.c)'
-for size in small large two; do
-	old=$(CHART=$RELEASED rendered "$KEPT" -f "$T/$size.values" --set image.tag=same)
-	[ -n "$old" ] || fail "the chart of 0.7 renders nothing"
-	for chart in "$CHART" "$T/reused"; do
-		equal "$size values in $chart" "$old" "$(CHART=$chart rendered "$KEPT" -f "$T/$size.values" --set image.tag=same)"
+for released in "$FIXTURES"/../released/*/chart.tar.gz; do
+	rm -rf "$T/reused"
+	cp -r "$CHART" "$T/reused"
+	tar -xOf "$released" kvmirror/values.yaml >"$T/reused/values.yaml" || fail "no values in $released"
+	for size in small large two; do
+		old=$(CHART=$released rendered "$KEPT" -f "$T/$size.values" --set image.tag=same)
+		[ -n "$old" ] || fail "the chart $released renders nothing"
+		for chart in "$CHART" "$T/reused"; do
+			equal "$size values in $chart" "$old" "$(CHART=$chart rendered "$KEPT" -f "$T/$size.values" --set image.tag=same)"
+		done
 	done
+	equal "newer values on top of reused ones" "$(rendered . "${NEWER[@]}")" "$(CHART=$T/reused rendered . "${NEWER[@]}")"
 done
-equal "newer values on top of reused ones" "$(rendered . "${NEWER[@]}")" "$(CHART=$T/reused rendered . "${NEWER[@]}")"
 
 # What holds for the pod of kustomize in test_cluster.sh holds for that of the chart.
 check "chart and kustomize make the same pod" manifests alike "$T/small.yaml" "$T/production.yaml"

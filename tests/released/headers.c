@@ -9,5 +9,6 @@
 
 #include "tests/released/30940098/headers.inc"
 #include "tests/released/397507f1/headers.inc"
+#include "tests/released/79a29900/headers.inc"
 #include "tests/released/cb7039bf/headers.inc"
 #include "tests/released/d5fd5efc/headers.inc"
