@@ -6,7 +6,8 @@
  * revision that it shows. A read of a view fails with KV_BAD_ARGUMENT if the
  * history does not have that moment, and with KV_HISTORY_LOST if it had it at
  * the first read and has lost it since (etcd: KV_BROKEN). A snapshot is a view
- * even without `at`.
+ * even without `at`. In SQLite, `at=MOMENT..` shows the revision that is the
+ * newest at the first read, without the deletes after MOMENT.
  *
  * Times are milliseconds since 1970, and say when a change arrived in the
  * store. A later revision never has an earlier time. etcd keeps no times: they
@@ -27,8 +28,8 @@ struct store_moment {
 bool store_is_past(const struct store *st);
 
 /* The moment that a view shows: its revision, and the time that `at` names or,
- * for `at=rN`, the time of that revision. All zero until a scan or a watch has
- * had an answer, and for other stores. */
+ * for `at=rN` and `at=MOMENT..`, the time of that revision. All zero until a
+ * scan or a watch has had an answer, and for other stores. */
 struct store_moment store_past(const struct store *st);
 
 /* One change of a key. */

@@ -35,7 +35,8 @@ static const struct cli_command commands[] = {
 	 "\n"
 	 "To restore an earlier state, give a SOURCE such as 'sqlite:backup.db?at=10m',\n"
 	 "'etcd://host/app?at=r4711' or 'file:snapshot.db?prefix=/app'. Newer keys stay,\n"
-	 "unless --delete is all.\n",
+	 "unless --delete is all. 'sqlite:backup.db?at=10m..' is the backup's present\n"
+	 "state without the deletes of the last ten minutes.\n",
 	 .exit_codes =
 	 "  0  all keys were copied\n"
 	 "  1  keys or routes were left out, or deletes or a conflict need your decision\n"

@@ -80,7 +80,8 @@ struct restore_result {
 	bool is_backup;
 	/* Wall times, or 0: see store_manifest and store_peek. */
 	uint64_t followed_ms, written_ms, asked_ms, revision_ms;
-	bool is_by_revision; /* at=rN */
+	bool is_by_revision;   /* at=rN */
+	uint64_t undoes_after; /* the revision of at=MOMENT.., or 0 */
 	uint64_t uncopied;
 	bool is_partial;    /* its first copy has not ended */
 	bool has_foreign;   /* keys that its source lacked */

@@ -497,6 +497,12 @@ static int fail_unknown(const struct option_row *rows, const char *name,
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "this kind of store has no option raw_prefix");
 	}
+	if (strcmp(name, "at") == 0) {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "this kind of store keeps no history, so it has no option "
+		    "at; use that option on an SQLite backup with a history");
+	}
 	if (closest != NULL) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "unknown option; did you mean %s?", closest);

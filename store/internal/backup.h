@@ -108,17 +108,15 @@ struct store_peek {
 	/* [in] or NULL: is called with each key of the tree, in order. `acl` is
 	 * like store_parent.attrs. */
 	void (*see_key)(void *ctx, struct slice key, struct slice acl);
-	/* [in] or NULL: is called with the stored name of each directory that
-	 * is gone, in the order of the times at which a backup noticed that. */
-	void (*see_gone)(void *ctx, struct slice stored, uint64_t time_ms);
 	void *ctx;
 	bool accepts_attrs; /* it has them, or may get them */
 	bool has_attrs;
 	bool has_history;
-	bool asks_for_now;    /* at=0s */
-	uint64_t asked_ms;    /* the time that `at` names, or 0 */
-	uint64_t revision_ms; /* when a view's revision was written, or 0 */
-	uint64_t written_ms;  /* its last write; 0: not known */
+	bool asks_for_now;     /* at=0s */
+	uint64_t asked_ms;     /* the time that `at` names, or 0 */
+	uint64_t revision_ms;  /* when a view's revision was written, or 0 */
+	uint64_t undoes_after; /* the revision of at=MOMENT.., or 0 */
+	uint64_t written_ms;   /* its last write; 0: not known */
 	/* The last one of each route to the nearest tree that contains the
 	 * store's, or to a tree in it. Those of one tree are in the order in
 	 * which they began. */

@@ -27,7 +27,14 @@ int past_read_option(const struct store *st, uint64_t *revision,
 			     &text, err);
 
 	*revision = text == NULL ? 0 : parse_revision(text);
-	if (text != NULL && *revision == 0) {
+	if (text != NULL && strstr(text, "..") != NULL) {
+		rv = kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "%s: at=MOMENT.. needs an SQLite backup with a history; "
+		    "for etcd and its snapshots, name the revision before the "
+		    "first delete, without the dots, such as at=r4711",
+		    st->ops->name);
+	} else if (text != NULL && *revision == 0) {
 		rv = kv_fail(err, KV_BAD_ARGUMENT,
 			     "%s: option at must be a revision, such as "
 			     "at=r4711, because etcd keeps no times; kvmirror "

@@ -99,9 +99,10 @@
 	X(SPAN, "SELECT floor, (SELECT ms FROM kv_times ORDER BY first), "     \
 		"(SELECT ms FROM kv_times ORDER BY first DESC), keep_ms FROM " \
 		"kv_history")                                                  \
-	/* Always returns one row. */                                          \
+	/* Ignores deletes after ?3. Always returns one row. */                \
 	X(WAS, "SELECT ?1, max(revision), value FROM kv_past INDEXED BY "      \
-	       "kv_past_keys WHERE key = ?1 AND revision <= ?2")               \
+	       "kv_past_keys WHERE key = ?1 AND revision <= ?2 "               \
+	       "AND (value IS NOT NULL OR revision <= ?3)")                    \
 	X(SCAN_PAST,                                                           \
 	  "SELECT " KVFILE_BYTES ", coalesce(l.revision, 0), "                 \
 	  "iif(l.revision > ?3 OR NOT ?4, '', k.value) "                       \
@@ -110,6 +111,19 @@
 	  "UNION ALL SELECT key, revision, NULL FROM kv_past INDEXED BY "      \
 	  "kv_past_gone "                                                      \
 	  "WHERE value IS NULL AND key >= ?1 AND key < ?2 ORDER BY 1")         \
+	/* Is the key ?1 empty at revision ?4, and does the view of WAS have   \
+	 * a key below it? */                                                  \
+	X(IS_PARENT,                                                           \
+	  "SELECT length(CAST(ifnull("                                         \
+	  "(SELECT value FROM kv_past WHERE revision = ?4), "                  \
+	  "(SELECT value FROM kv k WHERE " KVFILE_BYTES " = ?1)) "             \
+	  "AS BLOB)) = 0 AND EXISTS("                                          \
+	  "SELECT 1 FROM kv_log WHERE " KVFILE_BELOW                           \
+	  " AND revision <= ?2 AND NOT gone "                                  \
+	  "UNION ALL SELECT 1 FROM kv_past p INDEXED BY kv_past_keys "         \
+	  "WHERE " KVFILE_BELOW " AND revision <= ?2 AND NOT EXISTS("          \
+	  "SELECT 1 FROM kv_past INDEXED BY kv_past_gone WHERE key = p.key "   \
+	  "AND value IS NULL AND revision BETWEEN p.revision AND ?3))")        \
 	X(EVENTS, KVFILE_EVENTS_OF(""))                                        \
 	X(KEY_EVENTS, KVFILE_EVENTS_OF("l.key = ?1 AND "))
 
@@ -119,6 +133,10 @@ enum { COLUMN_KEY, COLUMN_REVISION, COLUMN_VALUE };
 /* The columns of TIME, and of SPAN. */
 enum { TIME_FIRST_REVISION, TIME_MS };
 enum { SPAN_FLOOR, SPAN_OLDEST_MS, SPAN_NEWEST_MS, SPAN_KEEP_MS };
+
+/* The keys below ?1. */
+#define KVFILE_BELOW \
+	"key >= CAST(?1 || '/' AS BLOB) AND key < CAST(?1 || '0' AS BLOB)"
 
 /* The row of kv_attrs for the key ?1 at revision ?2. */
 #define KVFILE_ATTRS_AT                                           \
@@ -149,13 +167,16 @@ enum kvfile_stmt {
 struct kvfile_view {
 	bool on;
 	bool by_revision;
+	/* at=MOMENT..: it shows the present, without the deletes after `at`. */
+	bool undoes_deletes;
 	struct store_moment at; /* the first read fills in the other half */
 	uint64_t opened_ms;
 	bool pins;	/* see STORE_AS_SOURCE */
 	bool is_pinned; /* its transaction stays open */
 	/* Set by the first read, to recognize the same history later. */
 	bool fixed;
-	uint64_t written_ms; /* the time of the revision */
+	struct store_moment shown; /* `at`, or the present */
+	uint64_t written_ms;	   /* the time of that revision */
 	char identity[STORE_IDENTITY_MAX];
 };
 

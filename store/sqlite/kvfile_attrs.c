@@ -67,6 +67,18 @@ int kvfile_get_acl(struct kvfile *f, sqlite3_stmt *row, struct arena *a,
 	return read_attrs(f, row, STORE_KEPT_ACLS, true, a, out);
 }
 
+int kvfile_was_null(struct kvfile *f, sqlite3_stmt *row, bool *was_null)
+{
+	struct arena scratch = {0};
+	struct slice attrs = {0};
+	int rc = read_attrs(f, row, STORE_KEPT_ZNODES, false, &scratch, &attrs);
+
+	*was_null = attrs.n >= ZNODE_HEAD &&
+		    (attrs.p[ZNODE_HEAD - 1] & ZNODE_NULL) != 0;
+	arena_free(&scratch);
+	return rc;
+}
+
 static int change_attrs(struct kvfile *f, enum kvfile_stmt which,
 			struct slice key, const struct store_op *op)
 {

@@ -5,6 +5,9 @@
  * the history still has it. The source of a restore keeps its transaction open,
  * so that it does not see what is pruned meanwhile.
  *
+ * With at=MOMENT.., that revision is the newest, and deletes after MOMENT are
+ * ignored. A key that was deleted since then has its last value.
+ *
  * The statements that merge two tables return rows that are skipped here. If
  * they left those out, each page could search one table to its end.
  */
@@ -71,18 +74,20 @@ static int read_span(struct kvfile *f, struct span *span, struct kv_err *err)
 static int fail_too_old(const struct kvfile *f, const struct span *span,
 			int status, struct kv_err *err)
 {
+	const char *dots = f->view.undoes_deletes ? MOMENT_ONWARD : "";
 	char time[TIME_TEXT_MAX];
 
-	return kv_fail(
-	    err, status, "%s: %s; the oldest moment is at=%s (r%" PRIu64 ")",
-	    f->path,
-	    status == KV_HISTORY_LOST
-		? "the history was pruned while it was read"
-		: "its history does not go back that far",
-	    time_text_ms(span->oldest.time_ms, time), span->oldest.revision);
+	return kv_fail(err, status,
+		       "%s: %s; the oldest moment is at=%s%s (r%" PRIu64 "%s)",
+		       f->path,
+		       status == KV_HISTORY_LOST
+			   ? "the history was pruned while it was read"
+			   : "its history does not go back that far",
+		       time_text_ms(span->oldest.time_ms, time), dots,
+		       span->oldest.revision, dots);
 }
 
-/* Chooses the revision of the view, at its first read. */
+/* Finds the revision that `at` names, at the view's first read. */
 static int fix_view(struct kvfile *f, const struct span *span, uint64_t newest,
 		    struct kv_err *err)
 {
@@ -149,6 +154,8 @@ static int enter_view(struct kvfile *f, struct kvfile_head *head,
 
 	if (rv == KV_OK && !v->fixed) {
 		rv = fix_view(f, &span, head->index, err);
+		v->shown.revision =
+		    v->undoes_deletes ? head->index : v->at.revision;
 	}
 	if (rv != KV_OK) {
 		return rv;
@@ -156,26 +163,28 @@ static int enter_view(struct kvfile *f, struct kvfile_head *head,
 	if (v->at.revision < span.oldest.revision) {
 		return fail_too_old(f, &span, KV_HISTORY_LOST, err);
 	}
-	e.revision = v->at.revision;
+	e.revision = v->shown.revision;
 	rc = find_time(f, &e);
 	if (rc != SQLITE_OK) {
 		return kvfile_fail(f, rc, "reading its history", err);
 	}
 	if (!v->fixed) {
+		bool shows_a_time = !v->by_revision && !v->undoes_deletes;
+
 		v->fixed = true;
 		v->is_pinned = v->pins && is_in_wal_mode(f);
 		v->written_ms = e.time_ms;
-		v->at.time_ms = v->by_revision ? e.time_ms : v->at.time_ms;
+		v->shown.time_ms = shows_a_time ? v->at.time_ms : e.time_ms;
 		memcpy(v->identity, f->identity, sizeof v->identity);
 	}
-	if (v->at.revision > head->index || v->written_ms != e.time_ms ||
+	if (v->shown.revision > head->index || v->written_ms != e.time_ms ||
 	    strcmp(v->identity, f->identity) != 0) {
 		return kv_fail(err, KV_HISTORY_LOST,
 			       "%s: the file or its history was replaced while "
 			       "it was read",
 			       f->path);
 	}
-	head->index = head->floor = v->at.revision;
+	head->index = head->floor = v->shown.revision;
 	return KV_OK;
 }
 
@@ -197,14 +206,15 @@ int kvfile_begin_read(struct kvfile *f, enum kvfile_mode mode,
 
 /* ---- rows ---------------------------------------------------------------- */
 
-/* Finds the key in kv_past, as it was at the view's revision. */
+/* Finds the key in kv_past, as the view shows it. */
 static int find_past(struct kvfile *f, struct slice key, sqlite3_stmt **row)
 {
 	sqlite3_stmt *s = *row = f->stmts[KVFILE_WAS];
 	int rc;
 
 	(void)sqlite3_reset(s);
-	(void)sqlite3_bind_int64(s, 2, (int64_t)f->view.at.revision);
+	(void)sqlite3_bind_int64(s, 2, (int64_t)f->view.shown.revision);
+	(void)sqlite3_bind_int64(s, 3, (int64_t)f->view.at.revision);
 	rc = sqlite3_bind_blob64(s, 1, key.n == 0 ? "" : (const void *)key.p,
 				 key.n, SQLITE_TRANSIENT);
 	if (rc == SQLITE_OK) {
@@ -216,7 +226,7 @@ static int find_past(struct kvfile *f, struct slice key, sqlite3_stmt **row)
 		   : rc;
 }
 
-int kvfile_find(struct kvfile *f, struct slice key, sqlite3_stmt **row)
+static int find_row(struct kvfile *f, struct slice key, sqlite3_stmt **row)
 {
 	sqlite3_stmt *s = *row = f->stmts[KVFILE_GET];
 	int rc;
@@ -229,10 +239,43 @@ int kvfile_find(struct kvfile *f, struct slice key, sqlite3_stmt **row)
 	if (f->view.on &&
 	    (rc == SQLITE_DONE ||
 	     (rc == SQLITE_ROW &&
-	      column_uint(s, COLUMN_REVISION) > f->view.at.revision))) {
+	      column_uint(s, COLUMN_REVISION) > f->view.shown.revision))) {
 		return find_past(f, key, row);
 	}
 	return rc;
+}
+
+/* A znode with null data is a key only while it has no children, as at the end
+ * of a recursive delete. If they come back, it is a directory again: as a key,
+ * it would be restored with empty data. SQLITE_DONE: the row is such a znode.
+ */
+static int skip_directory(struct kvfile *f, sqlite3_stmt *row)
+{
+	struct query q = query_of(f, KVFILE_IS_PARENT);
+	bool was_null = false, is_parent;
+	int rc;
+
+	if (!f->view.undoes_deletes) {
+		return SQLITE_ROW;
+	}
+	q.rc = kvfile_was_null(f, row, &was_null);
+	query_bind_bytes(&q, 1, stmt_column(row, COLUMN_KEY));
+	query_bind_uint(&q, 2, f->view.shown.revision);
+	query_bind_uint(&q, 3, f->view.at.revision);
+	query_bind_uint(&q, 4, column_uint(row, COLUMN_REVISION));
+	is_parent = was_null && query_step(&q) && query_uint(&q, 0) != 0;
+	rc = query_close(&q);
+	if (rc != SQLITE_OK) {
+		return rc;
+	}
+	return is_parent ? SQLITE_DONE : SQLITE_ROW;
+}
+
+int kvfile_find(struct kvfile *f, struct slice key, sqlite3_stmt **row)
+{
+	int rc = find_row(f, key, row);
+
+	return rc == SQLITE_ROW ? skip_directory(f, *row) : rc;
 }
 
 int kvfile_rows(struct kvfile *f, const struct kvfile_range *r, bool values)
@@ -248,38 +291,56 @@ int kvfile_rows(struct kvfile *f, const struct kvfile_range *r, bool values)
 	if (f->view.on) {
 		(void)sqlite3_reset(f->stmts[KVFILE_WAS]);
 		(void)sqlite3_bind_int64(f->rows, 3,
-					 (int64_t)f->view.at.revision);
+					 (int64_t)f->view.shown.revision);
 		(void)sqlite3_bind_int(f->rows, 4, values);
 	}
 	rc = stmt_bind_bytes(f->rows, 1, r->low);
 	return rc == SQLITE_OK ? stmt_bind_bytes(f->rows, 2, r->high) : rc;
 }
 
+/* Finds the key of a row that the view ignores. SQLITE_DONE: the view lacks the
+ * key, or the scan gets it from another row. */
+static int find_instead(struct kvfile *f, struct slice key, sqlite3_stmt **row)
+{
+	sqlite3_stmt *was = f->stmts[KVFILE_WAS];
+	int rc;
+
+	if (sqlite3_data_count(was) > 0 &&
+	    slice_eq(key, stmt_column(was, COLUMN_KEY))) {
+		return SQLITE_DONE;
+	}
+	if (!f->view.undoes_deletes) {
+		return find_past(f, key, row);
+	}
+	/* A key that was created again has a row of its own. */
+	rc = find_row(f, key, row);
+	return rc == SQLITE_ROW && *row != was ? SQLITE_DONE : rc;
+}
+
 /* In a view, a key has a row if it exists now, and one for each of its deletes.
- * If any of them is newer than the view, kv_past says what the key was. */
+ * If the view ignores any of them, kv_past says what the key was. */
 int kvfile_next_row(struct kvfile *f, sqlite3_stmt **row)
 {
-	sqlite3_stmt *s = f->rows, *was = f->stmts[KVFILE_WAS];
+	sqlite3_stmt *s = f->rows;
 	int rc;
 
 	*row = s;
 	while ((rc = sqlite3_step(s)) == SQLITE_ROW && f->view.on) {
-		struct slice key;
+		bool is_delete =
+		    sqlite3_column_type(s, COLUMN_VALUE) == SQLITE_NULL;
+		uint64_t revision = column_uint(s, COLUMN_REVISION);
 
-		if (column_uint(s, COLUMN_REVISION) <= f->view.at.revision) {
-			if (sqlite3_column_type(s, COLUMN_VALUE) ==
-			    SQLITE_NULL) {
-				continue;
-			}
-			*row = s;
-			break;
-		}
-		key = stmt_column(s, COLUMN_KEY);
-		if (sqlite3_data_count(was) > 0 &&
-		    slice_eq(key, stmt_column(was, COLUMN_KEY))) {
+		if (is_delete && revision <= f->view.at.revision) {
 			continue;
 		}
-		rc = find_past(f, key, row);
+		if (!is_delete && revision <= f->view.shown.revision) {
+			*row = s;
+		} else {
+			rc = find_instead(f, stmt_column(s, COLUMN_KEY), row);
+		}
+		if (rc == SQLITE_ROW) {
+			rc = skip_directory(f, *row);
+		}
 		if (rc != SQLITE_DONE) {
 			break;
 		}

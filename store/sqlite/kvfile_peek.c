@@ -10,6 +10,7 @@ struct peeking {
 	struct store_peek *peek;
 	struct slice prefix;
 	uint64_t revision;
+	uint64_t earliest; /* the same, or the MOMENT of at=MOMENT.. */
 };
 
 static bool is_within(struct slice key, struct slice tree)
@@ -50,13 +51,22 @@ static void add_manifest(const struct peeking *p, struct query *q)
 	peek->manifests[peek->n_manifests++] = copy_manifest(q, &peek->arena);
 }
 
+/* The least that the route of manifest b has kept since revision ?2. A key that
+ * was deleted before the route began to keep ACLs must not look open. */
+#define LEAST_KEPT                                                        \
+	"(SELECT min(kept) FROM kv_backups WHERE tree = b.tree "          \
+	"AND route = b.route AND id <= b.id AND id >= "                   \
+	"(SELECT ifnull(max(id), 0) FROM kv_backups WHERE tree = b.tree " \
+	"AND route = b.route AND since <= ?2))"
+
 /* A view from before a tree's first manifest gets only its settings: they are
  * the best guess at what the file has left out. */
 static int read_manifests(const struct peeking *p)
 {
 	struct query q = query_open(
 	    p->f,
-	    "SELECT tree, settings, iif(since <= ?1, kept, 0), uncopied, "
+	    "SELECT tree, settings, iif(since <= ?1, " LEAST_KEPT
+	    ", 0), uncopied, "
 	    "(SELECT followed_ms FROM kv_backups "
 	    "WHERE tree = b.tree AND route = b.route AND since <= ?1 "
 	    "AND followed_ms > 0 ORDER BY id DESC) "
@@ -66,6 +76,7 @@ static int read_manifests(const struct peeking *p)
 	    "HAVING min(since) > ?1) ORDER BY tree, id");
 
 	query_bind_uint(&q, 1, p->revision);
+	query_bind_uint(&q, 2, p->earliest);
 	while (query_step(&q)) {
 		add_manifest(p, &q);
 	}
@@ -97,12 +108,32 @@ static int read_former_manifests(const struct peeking *p)
 	"NOT EXISTS (SELECT 1 FROM kv_parents WHERE until IS NULL AND tree = " \
 	"p.tree AND key = p.key)"
 
-/* Of the rows of one key, the first counts. */
+/* An application, or an interrupted restore, may have created a deleted parent
+ * again, with the open ACL and a new counter. So a parent gets its highest
+ * counter, and its last ACL that was not open. False: memory is out. */
+static bool merge_parent(struct store_parent *into,
+			 const struct store_parent *later, struct arena *arena)
+{
+	into->counter = KV_MAX(into->counter, later->counter);
+	into->is_directory = into->is_directory || later->is_directory;
+	into->is_optional = into->is_optional && later->is_optional;
+	if (later->attrs.n == 0) {
+		return true;
+	}
+	into->attrs = slice_dup(arena, later->attrs);
+	return into->attrs.p != NULL;
+}
+
+/* Of the rows of one key, the first counts. With at=MOMENT.., all are merged,
+ * in the order in which they were saved. */
 static void add_parent(const struct peeking *p, struct query *q)
 {
 	struct store_parents *list = &p->peek->parents;
 	struct store_parent parent = query_parent(q);
 	struct slice stored = stmt_column(q->s, 5);
+	uint64_t since = query_uint(q, 6);
+	struct store_parent *first;
+	bool has_memory = true;
 
 	if (!is_within(stored, p->prefix)) {
 		return;
@@ -113,12 +144,17 @@ static void add_parent(const struct peeking *p, struct query *q)
 		    slice_of(stored.p + p->prefix.n, stored.n - p->prefix.n);
 	}
 	/* Parents are listed some time after their keys were written. */
-	if (query_uint(q, 6) > p->revision) {
+	if (since > p->revision) {
 		parent.is_optional = true;
 	}
 	parent.is_gone = query_uint(q, 7) != 0;
-	if (store_parents_find(list, parent.key) == NULL &&
-	    !store_parents_add(list, parent)) {
+	first = store_parents_find(list, parent.key);
+	if (first == NULL) {
+		has_memory = store_parents_add(list, parent);
+	} else if (p->f->view.undoes_deletes) {
+		has_memory = merge_parent(first, &parent, &list->arena);
+	}
+	if (!has_memory) {
 		q->rc = SQLITE_NOMEM;
 	}
 }
@@ -136,29 +172,16 @@ static int read_parents(const struct peeking *p)
 	    "WHERE until IS NULL OR until > ?1 "
 	    "OR until = ?1 AND iif(?2 > 0, until_ms > ?2 AND until_ms <= ?4, "
 	    "?3 AND since = ?1) "
-	    "ORDER BY stored, since > ?1, iif(?2 = 0 AND since = ?1, -id, id)");
+	    "ORDER BY stored, "
+	    "iif(?5, id, since > ?1), iif(?2 = 0 AND since = ?1, -id, id)");
 
-	query_bind_uint(&q, 1, p->revision);
+	query_bind_uint(&q, 1, p->earliest);
 	query_bind_uint(&q, 2, p->peek->asked_ms);
 	query_bind_uint(&q, 3, p->f->view.on);
 	query_bind_uint(&q, 4, p->f->view.opened_ms);
+	query_bind_uint(&q, 5, p->f->view.undoes_deletes);
 	while (query_step(&q)) {
 		add_parent(p, &q);
-	}
-	return query_close(&q);
-}
-
-static int show_gone(const struct peeking *p)
-{
-	struct query q = query_open(
-	    p->f,
-	    "SELECT CAST(tree || key AS BLOB), max(until_ms) FROM kv_parents p "
-	    "WHERE until > 0 AND directory AND NOT optional AND length(key) > "
-	    "1 AND " IS_GONE " GROUP BY 1 ORDER BY 2");
-
-	while (query_step(&q)) {
-		p->peek->see_gone(p->peek->ctx, stmt_column(q.s, 0),
-				  query_uint(&q, 1));
 	}
 	return query_close(&q);
 }
@@ -244,9 +267,6 @@ static int read_all(const struct peeking *p)
 	if (rc == SQLITE_OK && has[SCHEMA_ATTRS] && p->peek->with_parents) {
 		rc = read_parents(p);
 	}
-	if (rc == SQLITE_OK && has[SCHEMA_ATTRS] && p->peek->see_gone != NULL) {
-		rc = show_gone(p);
-	}
 	if (rc == SQLITE_OK && p->peek->see_key != NULL) {
 		rc = show_keys(p);
 	}
@@ -273,7 +293,10 @@ int kvfile_peek(struct kvfile *f, const struct store *st,
 		/* KV_KEY_NOT_FOUND: it has no tables yet. */
 		return rv == KV_KEY_NOT_FOUND ? KV_OK : rv;
 	}
-	p.revision = head.index;
+	p.revision = p.earliest = head.index;
+	if (f->view.undoes_deletes) {
+		p.earliest = peek->undoes_after = f->view.at.revision;
+	}
 	peek->revision_ms = f->view.written_ms;
 	if (f->view.on && !f->view.by_revision) {
 		peek->asked_ms = f->view.at.time_ms;

@@ -70,6 +70,9 @@ int kvfile_get_attrs(struct kvfile *f, sqlite3_stmt *row, struct arena *a,
 /* The same with only the ACL of a znode. The row needs no value. */
 int kvfile_get_acl(struct kvfile *f, sqlite3_stmt *row, struct arena *a,
 		   struct slice *out) KV_MUSTCHECK;
+/* Was the row saved from a znode with null data? It needs no value. */
+int kvfile_was_null(struct kvfile *f, sqlite3_stmt *row,
+		    bool *was_null) KV_MUSTCHECK;
 /* Saves the attrs of a put that was just done. */
 int kvfile_put_attrs(struct kvfile *f, struct slice key,
 		     const struct store_op *op) KV_MUSTCHECK;

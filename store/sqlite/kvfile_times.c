@@ -84,9 +84,10 @@ static int refuse_time(struct kvfile *f, struct doubt doubt, uint64_t newest,
 		       "showed %s and later %s; "
 		       "use a revision from r%" PRIu64 " to r%" PRIu64
 		       " instead, probably at=r%" PRIu64
-		       " (`store history` lists them)",
+		       "%s (`store history` lists them)",
 		       f->path, time_text_ms(doubt.high_ms, from),
-		       time_text_ms(doubt.low_ms, to), low, high, likely);
+		       time_text_ms(doubt.low_ms, to), low, high, likely,
+		       f->view.undoes_deletes ? MOMENT_ONWARD : "");
 }
 
 int kvfile_check_time(struct kvfile *f, uint64_t newest, struct kv_err *err)

@@ -76,6 +76,17 @@ static bool parse_time(const char *p, uint64_t *out)
 	return tm.tm_mon == month - 1;
 }
 
+bool moment_cut_onward(char *text)
+{
+	char *dots = strstr(text, MOMENT_ONWARD);
+
+	if (dots == NULL || strcmp(dots, MOMENT_ONWARD) != 0) {
+		return false;
+	}
+	*dots = '\0';
+	return true;
+}
+
 int moment_parse(const char *text, uint64_t now_ms, struct store_moment *out,
 		 bool *by_revision, struct kv_err *err)
 {
@@ -88,10 +99,12 @@ int moment_parse(const char *text, uint64_t now_ms, struct store_moment *out,
 	} else if (parse_duration(text, 0, &ago)) {
 		out->time_ms = now_ms - KV_MIN(ago, now_ms);
 	} else if (!parse_time(text, &out->time_ms)) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "sqlite: option at must be a time with its zone "
-			       "(2026-03-01T12:00:00Z), a duration before now "
-			       "(10m), or a revision (r1234)");
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "sqlite: option at must be a time with its zone "
+		    "(2026-03-01T12:00:00Z), a duration before now "
+		    "(10m), or a revision (r1234); to undo the deletes after "
+		    "it, end it with two dots (r1234..)");
 	}
 	return KV_OK;
 }

@@ -103,7 +103,7 @@ static void work_manifest(struct worker_job *work)
 
 void sqlite_publish_view(struct backend *b)
 {
-	b->store->past = b->file.view.at;
+	b->store->past = b->file.view.shown;
 }
 
 static void finish_job(struct job *job)

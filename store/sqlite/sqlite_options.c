@@ -25,7 +25,8 @@ const struct option_row sqlite_options[] = {
      "deletes them (default: as the file says; a new file keeps none)"},
     {"at", OPTION_STR, NULL, NULL, false,
      "read the keys as they were at a time (2026-03-01T12:00:00Z), a duration "
-     "ago (10m) or a revision (r1234)"},
+     "ago (10m) or a revision (r1234); MOMENT.. reads the present without the "
+     "deletes after MOMENT"},
     {"attributes", OPTION_ENUM, NULL, "keep|drop", false,
      "whether a mirror copies the attributes of Consul or ZooKeeper to or from "
      "the file; keep converts it to version 3 (default: as the file says; a "
@@ -75,6 +76,7 @@ static int read_history(struct backend *b, const struct uri *u,
 	}
 	if (rv == KV_OK && at != NULL) {
 		f->view.on = true;
+		f->view.undoes_deletes = moment_cut_onward(at);
 		f->keep_given = f->history_given = false;
 		rv = f->create
 			 ? kv_fail(err, KV_BAD_ARGUMENT,

@@ -147,13 +147,18 @@ static void tell_revision(const struct restore_report *r)
 {
 	const struct route_status *st = r->status;
 	bool has_time = st->restored.has_file;
-	char when[TIME_TEXT_MAX];
+	char when[TIME_TEXT_MAX], undone[64] = "";
 
+	if (st->restored.undoes_after != 0) {
+		(void)snprintf(undone, sizeof undone,
+			       ", without the deletes after revision %" PRIu64,
+			       st->restored.undoes_after);
+	}
 	(void)cli_complain(
-	    CLI_OK, "%s: %s revision %" PRIu64 "%s%s", r->command,
+	    CLI_OK, "%s: %s revision %" PRIu64 "%s%s%s", r->command,
 	    r->args->dry_run ? "would restore" : "restored", st->past.revision,
 	    has_time ? ", as of " : "",
-	    has_time ? time_text_ms(restored_moment(st), when) : "");
+	    has_time ? time_text_ms(restored_moment(st), when) : "", undone);
 }
 
 static void tell_outcome(const struct restore_report *r)

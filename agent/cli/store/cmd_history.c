@@ -357,11 +357,24 @@ static void note_compaction(const struct history *h)
 	}
 }
 
+/* A backup may have the lost keys without listing their deletes: it may hold
+ * those, be stopped, or never delete. */
+static bool wants_template(const struct history *h)
+{
+	bool lists_backup = h->advice.peek.n_manifests > 0 && h->req.key.n == 0;
+
+	if (h->args->json) {
+		return false;
+	}
+	return h->lines.undo.lacks_command ||
+	       (lists_backup && (h->found || h->has_keys));
+}
+
 static void print_notes(const struct history *h)
 {
 	struct uri *u = NULL;
 
-	if (h->lines.undo.lacks_command) {
+	if (wants_template(h)) {
 		history_note_restore(&h->advice);
 	}
 	note_compaction(h);

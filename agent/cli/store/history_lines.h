@@ -6,9 +6,8 @@
  *
  *   page --> history_lines_add --> queue of lines --> output
  *
- * Without times, nothing shows which deletes belong together. A run of them
- * over several revisions then only shortens the list, and has no restore
- * command.
+ * Only a revision of etcd shows which deletes belong together. Any other run of
+ * deletes just shortens the list, and has no moment or restore command.
  */
 #ifndef KV_HISTORY_LINES_H
 #define KV_HISTORY_LINES_H

@@ -5,7 +5,8 @@
 
 #include "agent/cli/copy/history_advice.h"
 
-/* How to undo deletes in etcd that have no command of their own. */
+/* The template that undoes deletes. The user names the tree and the moment,
+ * because a history does not show which deletes were a mistake. */
 void history_note_restore(const struct history_advice *advice);
 /* How to list names without a leading slash. `key` may be NULL. `exist`: the
  * store has some, or all its keys were meant. Prints nothing if the URI has a

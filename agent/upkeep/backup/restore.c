@@ -43,6 +43,7 @@ struct key_check {
 	struct restore_dirs dirs;
 	struct coverage former;
 	enum store_kept kept;
+	bool has_match;
 	char unknown[SLICE_PRINT_MAX]; /* see has_unknown_attrs(); "": no key */
 };
 
@@ -64,6 +65,7 @@ static void see_key(void *ctx, struct slice key, struct slice acl)
 	if (!filter_pass(c->conf, key)) {
 		return;
 	}
+	c->has_match = true;
 	restore_dirs_add_key(&c->dirs, key, acl);
 	if (!coverage_has(&c->restore->coverage, key)) {
 		c->restore->result.uncovered++;
@@ -93,6 +95,8 @@ static int check_keys(struct restore *r, const struct conf_route *conf,
 	int rv = store_peek(source, &peek, err);
 
 	store_peek_free(&peek);
+	r->misses_tree = r->file.undoes_after != 0 && conf->n_include > 0 &&
+			 !check.has_match;
 	restore_dirs_finish(&check.dirs, conf, &r->result);
 	if (rv != KV_OK || check.unknown[0] == '\0') {
 		return rv;
@@ -156,7 +160,9 @@ static void describe_file(struct restore *r, const struct store *target)
 	    .written_ms = file->written_ms,
 	    .asked_ms = file->asked_ms,
 	    .revision_ms = file->revision_ms,
-	    .is_by_revision = file->revision_ms != 0 && file->asked_ms == 0};
+	    .is_by_revision = file->revision_ms != 0 && file->asked_ms == 0 &&
+			      file->undoes_after == 0,
+	    .undoes_after = file->undoes_after};
 	if (store_has_counters(target, target)) {
 		r->result.lacks_acls = store_leaves_attrs(target);
 		r->result.lacks_counters =
@@ -225,7 +231,9 @@ struct restore_result restore_result(const struct restore *r)
 {
 	struct restore_result result = r->result;
 
-	result.matches += seed_source_count(r->seed);
+	if (!r->misses_tree) {
+		result.matches += seed_source_count(r->seed);
+	}
 	return result;
 }
 

@@ -28,6 +28,9 @@ struct restore {
 	struct store_peek file;
 	struct coverage coverage;
 	struct restore_result result;
+	/* at=MOMENT.. has an --include that selects no key. The prefix's value
+	 * passes every filter, and must not hide a mistyped tree. */
+	bool misses_tree;
 	struct restore_job job;
 	struct store_backup req;
 	struct store_counters counters;

@@ -75,12 +75,10 @@ expect_sql b.db "DELETE FROM kv WHERE key GLOB '/item/1*';
 fill_series b.db /item/ 10
 expect_sql b.db "DELETE FROM kv WHERE key GLOB '/item/*'"
 equal "runs" "r6-r3005 put /item/** 3000 keys; before: at=r5
-r3006-r6006 delete /item/** 3000 keys; before: at=r3005
-  kvmirror sync 'sqlite:b.db?at=r3005' TARGET --include '/item/**' --include /item --conflict target-wins
+r3006-r6006 delete /item/** 3000 keys
 r4117 put /c
 r6007-r6016 put /item/** 10 keys; before: at=r6006
-r6017-r6026 delete /item/** 10 keys; before: at=r6016
-  kvmirror sync 'sqlite:b.db?at=r6016' TARGET --include '/item/**' --include /item --conflict target-wins" "$(history_lines sqlite:b.db | tail -n +5)"
+r6017-r6026 delete /item/** 10 keys" "$(history_lines sqlite:b.db | tail -n +5)"
 restore_view r3005
 equal "all are back" 3001 "$(sqlite3 live.db 'SELECT count(*) FROM kv')"
 
@@ -96,15 +94,25 @@ for begin in '/a*[b]?\c' "/50% it''s" '/東京' $'/tab\t'; do
 	equal "keys of $begin" 12 "$(sqlite3 back.db 'SELECT count(*) FROM kv')"
 done
 
-note "the command for a deleted tree leaves out keys that only begin like it"
+note "a file that no route has written gets a template without a target"
 check "put" "$KVMIRROR" store put 'sqlite:tree.db?history=1h' /s 1
 fill_series tree.db /s/ 10
 expect_sql tree.db "DELETE FROM kv"
 check "history" "$KVMIRROR" store history sqlite:tree.db
-said_like "TARGET --include '/s/\*\*' --include /s --conflict"
+said_like "TARGET --include '/TREE/\*\*' --include /TREE --conflict"
+check "JSON" "$KVMIRROR" store history sqlite:tree.db --json
+not_said TREE
+
+note "each backup in a file gets its template, even if it lists no delete"
+for name in odd back; do
+	check "backup" "$KVMIRROR" sync sqlite:$name.db "sqlite:two.db?history=1h&prefix=/$name"
+done
+check "history" "$KVMIRROR" store history sqlite:two.db
+said_like "prefix=/odd&at=MOMENT..' .*odd.db"
+said_like "prefix=/back&at=MOMENT..' .*back.db"
 
 # Each word is one write, which deletes the listed keys. A key takes 50 ms.
-note "with a prefix, a finished job does not hide the start of a delete that goes key by key"
+note "finished jobs do not affect the template for a delete that goes key by key"
 for writes in '/k/1 /k/2 /q/1' '/k/1 /k/2,/q/1' '/q/1 /k/1 /q/2 /k/2' '/a/1,/k/1 /a/2 /k/2'; do
 	rm -f busy.db* back.db*
 	check "put" "$KVMIRROR" store put 'sqlite:busy.db?history=1h' /other 1
@@ -115,8 +123,9 @@ for writes in '/k/1 /k/2 /q/1' '/k/1 /k/2,/q/1' '/q/1 /k/1 /q/2 /k/2' '/a/1,/k/1
 		expect_sql busy.db "DELETE FROM kv WHERE instr(',$keys,', ',' || key || ',')"
 	done
 	expect_sql busy.db "UPDATE kv_times SET ms = $((EPOCHSECONDS - 60))000 + 50 * first"
-	command=$("$KVMIRROR" store history 'sqlite:busy.db?prefix=/k' | grep '^  kvmirror')
-	PATH=${KVMIRROR%/*}:$PATH run_printed "the restore" "${command//TARGET/sqlite:back.db?prefix=/k}"
+	check "history" "$KVMIRROR" store history sqlite:busy.db
+	sed -i s/TARGET/sqlite:back.db/ check.out
+	paste_template /k r38
 	equal "keys after $writes" 12 "$(sqlite3 back.db "SELECT count(*) FROM kv WHERE key GLOB '/k/*'")"
 done
 

@@ -45,7 +45,7 @@ said '"ends_too_early":true'
 
 note "the command of the history brings back the last values, and nothing else"
 check "history" "$KVMIRROR" store history sqlite:etcd.db
-eval "check restore \"\$KVMIRROR\" $(sed -n 's/^  kvmirror //p' check.out)"
+paste_template /billing "$confirmed"
 equal "values" "top new 2" "$(app_value /billing) $(app_value /billing/eu/7) $(app_value /billing-other)"
 backed_up
 stop_backup
@@ -108,7 +108,11 @@ note "the command of the history names the prefix of the backup"
 check "backup" "$KVMIRROR" sync "$APP" 'sqlite:below.db?history=1d&prefix=/p'
 sqlite3 below.db "DELETE FROM kv WHERE key GLOB '/p/billing/*'"
 check "history" "$KVMIRROR" store history sqlite:below.db
-said "?prefix=/p&at=r16' $APP --include '/billing/eu/**'"
+said "?prefix=/p&at=MOMENT..' $APP --include '/TREE/**'"
+said "listed below /p; leave that out of /TREE"
+check "a part" "$KVMIRROR" store history 'sqlite:below.db?prefix=/p/billing'
+said "?prefix=/p&at=MOMENT..' $APP "
+said "/TREE is /billing, or begins with it"
 
 note "keys that the backup no longer updates"
 etcd del /app/billing-other

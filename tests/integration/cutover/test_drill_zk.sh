@@ -217,12 +217,20 @@ proc_kill client
 connect /kafka/b/ids/1
 back_up_kafka() { check "backup" "$KVMIRROR" sync "$(digest_uri /kafka)" 'sqlite:kafka.db?history=1d' --leases skip; }
 back_up_kafka
-whole=$(zk_contents /kafka/b)
+whole=$(zk_contents /kafka/b) moment=$(newest kafka.db)
 zk_lines "delall /kafka/b"
 back_up_kafka
 check "history" "$KVMIRROR" store history sqlite:kafka.db
-eval "check restore \"\$KVMIRROR\" $(sed -n 's/^  kvmirror //p' check.out)"
+paste_template /b "$moment"
 equal "everything" "$whole" "$(zk_contents /kafka/b)"
+
+note "keys that were deleted before the backup kept ACLs do not come back open"
+moment=$(newest kafka.db)
+zk_lines "closeoff /kafka" "del /kafka/other"
+back_up_kafka
+check "backup" backup_of kafka
+check "restore" "$KVMIRROR" sync "sqlite:kafka.db?at=$moment.." "$(digest_uri /kafka)" --include /other
+equal "its ACL" digest:31 "$(acl_of /kafka/other)"
 
 note "a later backup without ACLs opens nothing, even if it is interrupted"
 zk_lines "put /less/in/a 1" "closeoff /less/in/a"

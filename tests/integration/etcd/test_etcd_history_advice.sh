@@ -107,6 +107,9 @@ status_names_the_history() {
 		check "also to the backup" kv_here wait backup
 		await 30 eval "kv_here status $route >$route.txt; grep 'store history' $route.txt"
 		paste_listing $route.txt "store history"
+		if [ $route = saved ]; then
+			sed 's#/TREE#/app#g; s/MOMENT/r21/' err >out
+		fi
 		paste_restore 1
 		equal "keys" 20 "$(count_at_etcd e /$route/app/)"
 	done
@@ -162,7 +165,7 @@ a_run_is_found_in_a_busy_folder() {
 	done
 	list_on_terminal "$(etcd_uri e /busy)"
 	out_has "the run" "/app/k000**	12 keys, in separate deletes"
-	equal "only the earlier delete has a command" 1 "$(grep -c '^  [k#]' out)"
+	equal "only the earlier delete has a command" 1 "$(grep -v MOMENT out | grep -c '^  [k#]')"
 	put_often /busy/app/count 1000
 	list_on_terminal "$(etcd_uri e /busy)"
 	out_has "the hidden run" "to begin with it, add --index $before"

@@ -136,7 +136,7 @@ single_deletes_are_joined_on_a_busy_store() {
 	out_has "the run" "delete	/k000**	12 keys, in separate deletes"
 	equal "notes" 1 "$(grep -c 'kvmirror sync' err)"
 	first=$(sed -n 's#^-\tr\(.*\)\tdelete\t/k00000$#\1#p' out)
-	sed "s/.*run: /  /; s/at=rN/at=r$((first - 1))/; s#PATTERN#/k*#" err >out
+	sed "s/MOMENT/r$((first - 1))/; s#--include.*TREE#--exclude '/queue/**'#" err >out
 	paste_restore 1
 	equal "keys" 15 "$(count_at_etcd e /busy/k)"
 }

@@ -43,6 +43,16 @@ run_printed() {
 	check "$1" bash -ec "$2"
 }
 
+# paste_template TREE MOMENT [OPTION...]: fills in and runs the one template that
+# the last check of `store history` has printed.
+paste_template() {
+	local words
+
+	equal "templates" 1 "$(grep -c '^  kvmirror sync ' "$T/check.out")"
+	words=$(sed -n "s#/TREE#$1#g; s/MOMENT/$2/; s/^  kvmirror //p" "$T/check.out")
+	eval "check 'the template' \"\$KVMIRROR\" $words \"\${@:3}\""
+}
+
 # ---- an agent with run.yaml in the current folder ----------------------------
 
 # start_here [POINTS]

@@ -89,6 +89,34 @@ static void a_restore_outlasts_pruning(void **state KV_UNUSED)
 	world_tear_down(&w);
 }
 
+static void undone_deletes_ignore_later_writes(void **state KV_UNUSED)
+{
+	struct store_op del = op_delete("/a");
+	struct store *other;
+	struct world w;
+
+	begin(&w, "?history=1h");
+	put_at(&w, 1, "1");
+	put_at(&w, 2, "2");
+	assert_int_equal(world_op(&w, &del), KV_OK);
+	assert_view(&w, "?at=0s..", "");
+	assert_refused(&w, "?at=36500d..", KV_BAD_ARGUMENT, "Z.. (r1..)");
+	assert_refused(&w, "?at=r5..", KV_BAD_ARGUMENT, "future");
+	other = w.st;
+	assert_int_equal(world_try_open(&w, "?at=..", 0), KV_BAD_ARGUMENT);
+	assert_int_equal(world_try_open(&w, "?at=r2..r3", 0), KV_BAD_ARGUMENT);
+	assert_int_equal(world_try_open(&w, "?at=2020-01-01T00:01:30Z..", 0),
+			 KV_OK);
+	assert_tree(&w, "/a=2");
+	swap(&w, &other);
+	put_at(&w, 3, "3");
+	(void)world_put(&w, "/b", "1");
+	swap(&w, &other);
+	assert_tree(&w, "/a=2");
+	leave(&w, other);
+	world_tear_down(&w);
+}
+
 static void or_fail_hides_no_change(void **state KV_UNUSED)
 {
 	struct puller p;
@@ -204,6 +232,8 @@ static void parents_have_a_history(void **state KV_UNUSED)
 	assert_int_equal(saved_counter(&w, "?at=r3"), 2);
 	assert_int_equal(saved_counter(&w, "?at=2020-01-01T00:03:30Z"), 2);
 	assert_int_equal(saved_counter(&w, ""), 0);
+	assert_int_equal(saved_counter(&w, "?at=r2.."), 9);
+	assert_int_equal(saved_counter(&w, "?at=0s.."), 0);
 
 	for (int64_t minute = 4; minute < 40; minute++) {
 		put_at(&w, minute, "later");
@@ -236,6 +266,7 @@ int main(void)
 	    cmocka_unit_test(times_around_a_jump_are_refused),
 	    cmocka_unit_test(a_write_with_a_slow_clock_is_in_doubt),
 	    cmocka_unit_test(a_restore_outlasts_pruning),
+	    cmocka_unit_test(undone_deletes_ignore_later_writes),
 	    cmocka_unit_test(or_fail_hides_no_change),
 	    cmocka_unit_test(old_attributes_are_pruned),
 	    cmocka_unit_test(parents_have_a_history),

@@ -178,11 +178,10 @@ static void take_page(struct store_page *page, int64_t revision,
 	store_page_free(page);
 }
 
-static void compare_view(struct world *w, const struct model *m, const char *at,
+static void compare_view(struct world *w, const struct state *s, const char *at,
 			 int64_t revision)
 {
 	static const char names[] = "/k0/k1/k2/k3/k4/k5/k6/k7";
-	const struct state *s = &m->at[revision];
 	struct state paged = {0}, named = {0};
 	struct store_scan req = {.limit = 3, .count = true};
 	struct store *other = open_source(w, at);
@@ -220,6 +219,27 @@ static void compare_view(struct world *w, const struct model *m, const char *at,
 	leave(w, other);
 }
 
+/* Compares both at=MOMENT and at=MOMENT.. */
+static void compare_moment(struct world *w, const struct model *m,
+			   const char *at, int64_t revision)
+{
+	struct state undone = m->at[revision];
+	char onward[80];
+
+	compare_view(w, &m->at[revision], at, revision);
+	for (int64_t r = revision + 1; r <= m->newest; r++) {
+		const struct state *s = &m->at[r];
+
+		if (s->value[s->key] != 0) {
+			undone.value[s->key] = s->value[s->key];
+			undone.changed[s->key] = r;
+		}
+		undone.ms = s->ms;
+	}
+	(void)snprintf(onward, sizeof onward, "%s..", at);
+	compare_view(w, &undone, onward, m->newest);
+}
+
 /* `key`: "" for all. */
 static void compare_events(struct world *w, const struct model *m,
 			   int64_t oldest, const char *key)
@@ -251,12 +271,12 @@ static void compare_all(struct world *w, const struct model *m)
 		    m->at[oldest].ms + KEEP_MS < m->highest_clock);
 	for (int64_t r = oldest; r <= m->newest; r++) {
 		(void)snprintf(at, sizeof at, "?at=r%" PRId64, r);
-		compare_view(w, m, at, r);
+		compare_moment(w, m, at, r);
 		if (r == m->newest || m->at[r + 1].ms > m->at[r].ms) {
 			(void)snprintf(
 			    at, sizeof at, "?at=%s",
 			    time_text_ms((uint64_t)m->at[r].ms, time));
-			compare_view(w, m, at, r);
+			compare_moment(w, m, at, r);
 		}
 	}
 	(void)snprintf(at, sizeof at, "?at=r%" PRId64, oldest - 1);
