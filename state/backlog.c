@@ -28,7 +28,7 @@ static int ready(struct state *st, struct kv_err *err)
 	    " route INTEGER NOT NULL, key BLOB NOT NULL,"
 	    " position INTEGER NOT NULL, flags INTEGER NOT NULL,"
 	    " source_key BLOB NOT NULL, value BLOB NOT NULL,"
-	    " attrs BLOB NOT NULL,"
+	    " attrs BLOB NOT NULL, created INTEGER NOT NULL DEFAULT 0,"
 	    " UNIQUE(route, key));"
 	    "CREATE INDEX IF NOT EXISTS temp.backlog_order"
 	    " ON backlog(route, position, key);"
@@ -52,6 +52,25 @@ static int note_reported(struct state *st, int64_t route,
 
 	for (size_t i = 0; i < n; i++) {
 		if (d[i].is_delete && !d[i].inferred) {
+			sql_int(&q, route);
+			sql_blob(&q, d[i].key);
+			(void)sql_run(&q);
+			sql_again(&q);
+		}
+	}
+	return sql_close(&q, err);
+}
+
+/* This also counts a change that arrives after a newer one. */
+static int note_created(struct state *st, int64_t route,
+			const struct state_backlog *d, size_t n,
+			struct kv_err *err)
+{
+	struct sql q = sql_open(st, SQL_BACKLOG_CREATED);
+
+	for (size_t i = 0; i < n; i++) {
+		if (d[i].created != 0) {
+			sql_u64(&q, d[i].created);
 			sql_int(&q, route);
 			sql_blob(&q, d[i].key);
 			(void)sql_run(&q);
@@ -99,6 +118,9 @@ int state_backlog_put(struct state *st, int64_t route,
 	if (status == KV_OK) {
 		status = note_reported(st, route, d, n, err);
 	}
+	if (status == KV_OK) {
+		status = note_created(st, route, d, n, err);
+	}
 	return tx_end(st, status, err);
 }
 
@@ -118,6 +140,7 @@ static void row_copy(struct sql *q, struct arena *arena,
 	d->source_key = slice_dup(arena, sql_get_blob(q));
 	d->value = slice_dup(arena, sql_get_blob(q));
 	d->attrs = slice_dup(arena, sql_get_blob(q));
+	d->created = sql_get_u64(q);
 }
 
 /* Reads the rows of the query, and closes it. */

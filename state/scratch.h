@@ -16,7 +16,12 @@ struct state_backlog {
 	struct slice value;
 	struct slice attrs; /* what the backend keeps beside the value */
 	uint64_t index;
+	/* Shows that the key was created again: see batch_item.created. The
+	 * table keeps the greatest of all changes of the key. */
+	uint64_t created;
 	bool is_delete;
+	/* No watch has reported it. Such a put has no value: its key is to be
+	 * read again. */
 	bool inferred;
 	bool unreadable; /* the source does not tell the value */
 	/* The source's key is leased (lease.h): put it with a lease; for a
@@ -57,6 +62,7 @@ struct state_sorted {
 	struct slice value;
 	struct slice attrs;
 	uint64_t index;
+	uint64_t created;
 	struct slice rest; /* whatever else the caller knows of the pair */
 };
 

@@ -345,12 +345,14 @@
 	  " WHERE excluded.position >= position")                              \
 	X(BACKLOG_REPORTED, "UPDATE temp.backlog SET flags = flags & ~2"       \
 			    " WHERE route = ? AND key = ? AND flags & 3 = 3")  \
+	X(BACKLOG_CREATED, "UPDATE temp.backlog SET created = max(created, ?)" \
+			   " WHERE route = ? AND key = ?")                     \
 	X(BACKLOG_PAGE,                                                        \
-	  "SELECT key, position, flags, source_key, value, attrs"              \
+	  "SELECT key, position, flags, source_key, value, attrs, created"     \
 	  " FROM temp.backlog"                                                 \
 	  " WHERE route = ? ORDER BY position, key LIMIT ?")                   \
 	X(BACKLOG_PASSED,                                                      \
-	  "SELECT key, position, flags, source_key, value, attrs"              \
+	  "SELECT key, position, flags, source_key, value, attrs, created"     \
 	  " FROM temp.backlog INDEXED BY backlog_reported"                     \
 	  " WHERE route = ? AND key > x'2F' AND key < ? AND flags & 2 = 0"     \
 	  " ORDER BY position, key LIMIT ?")                                   \
@@ -358,10 +360,11 @@
 			" AND position <= ?")                                  \
 	X(SORT_PUT,                                                            \
 	  "INSERT OR REPLACE INTO temp.sorted(route, key, source_key, value,"  \
-	  " attrs, rest, position) VALUES(?, ?, ?, ?, ?, ?, ?)")               \
-	X(SORT_PAGE, "SELECT key, source_key, value, attrs, rest, position"    \
-		     " FROM temp.sorted"                                       \
-		     " WHERE route = ? AND key > ? ORDER BY key LIMIT ?")      \
+	  " attrs, rest, created, position) VALUES(?, ?, ?, ?, ?, ?, ?, ?)")   \
+	X(SORT_PAGE,                                                           \
+	  "SELECT key, source_key, value, attrs, rest, created, position"      \
+	  " FROM temp.sorted"                                                  \
+	  " WHERE route = ? AND key > ? ORDER BY key LIMIT ?")                 \
 	X(SORT_CLEAR, "DELETE FROM temp.sorted WHERE route = ?")               \
 	X(BACKLOG_CLEAR, "DELETE FROM temp.backlog WHERE route = ?")
 

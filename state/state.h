@@ -216,7 +216,8 @@ struct state_replaced {
 	/* When values were last saved because the source had gone back. */
 	uint64_t rollback_ms;
 	uint64_t rollback_from_ms; /* state_hold.began_ms at that time */
-	/* The ledger may have rows of an earlier history of the source. */
+	/* The ledger may have rows of an earlier history of the source. Only
+	 * versions before 0.9 read this, after a downgrade or with `ha`. */
 	uint64_t earlier_history;
 };
 

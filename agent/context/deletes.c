@@ -186,6 +186,12 @@ bool delete_would_wait(const struct route_env *env, uint64_t missing)
 		   STATE_HOLD_NONE;
 }
 
+bool delete_can_hold_partial_loss(const struct route_env *env)
+{
+	return env->lists.keys > 0 &&
+	       delete_would_wait(env, env->lists.keys - 1);
+}
+
 void delete_note_loss(struct route_env *env, uint64_t index, bool is_total)
 {
 	env->fuse.loss_index = index;

@@ -97,10 +97,12 @@ void delete_judge_list(struct route_env *env, uint64_t missing);
 
 /* Would the deletes wait if a reconcile found so many keys missing? */
 bool delete_would_wait(const struct route_env *env, uint64_t missing);
+/* Would they wait if all keys were lost, and one was created again? */
+bool delete_can_hold_partial_loss(const struct route_env *env);
 /* A list with changes up to `index` lacks too many keys. */
 void delete_note_loss(struct route_env *env, uint64_t index, bool is_total);
-/* Was the put at this index found together with such a loss? Then the key may
- * have been lost too, and the new value may be an application's default. */
+/* Was the put at this index found together with such a loss? If its key was
+ * lost too, the ways out of the hold offer the old value back. */
 bool delete_came_with_loss(const struct route_env *env, uint64_t index);
 
 /* An audit has found so many keys missing. Returns the reason for their

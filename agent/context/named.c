@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "agent/rules/content.h"
-#include "store/internal/page_nodes.h"
+#include "store/internal/creation.h"
 
 /* The keys of one scan if the store sets no limit. */
 #define SCAN_KEYS 1024
@@ -151,13 +151,18 @@ bool named_is_released(const struct named *n, struct slice key)
 	return node_of(n, key).is_released;
 }
 
-bool named_is_created_after(const struct named *n, struct slice key,
-			    uint64_t index)
+uint64_t named_created(const struct named *n, struct slice key)
 {
 	const struct store_pair *pair = named_find(n, key);
-	uint64_t czxid = pair != NULL ? pair->version.b : 0;
+	uint64_t created = 0;
 
-	return czxid > index || node_of(n, key).created > index;
+	for (size_t i = 0; pair != NULL && created == 0 && i < n->n_scans;
+	     i++) {
+		const struct store_node *cursor = n->scans[i].page->nodes;
+
+		created = store_pair_created(pair, &cursor);
+	}
+	return created;
 }
 
 bool named_stands_in(const struct named *n, struct slice key,

@@ -65,10 +65,8 @@ enum row_finding named_compare(const struct named *n, struct slice key,
 			       enum row_side side, const struct state_row *row);
 /* Has the key outlived a session of Consul? Only a read of values can tell. */
 bool named_is_released(const struct named *n, struct slice key);
-/* Was the key created after this index? False if the store cannot tell. Only a
- * read of values can. */
-bool named_is_created_after(const struct named *n, struct slice key,
-			    uint64_t index);
+/* The index at which the key was created; 0: not known (see creation.h). */
+uint64_t named_created(const struct named *n, struct slice key);
 /* Is the key a znode with children whose empty data stands in for the content
  * with this hash? See content_may_stand_in(). */
 bool named_stands_in(const struct named *n, struct slice key,

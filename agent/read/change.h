@@ -5,6 +5,7 @@
 #include "agent/read/excluded_files.h"
 #include "agent/rules/content.h"
 #include "agent/rules/filter.h"
+#include "store/internal/creation.h"
 
 /* Is it a change of a key that the route copies? */
 static inline bool change_passes(const struct conf_route *conf,
@@ -33,6 +34,26 @@ static inline struct content change_content(const struct conf_route *conf,
 	content.unreadable = c->unreadable;
 	content.leased = c->leased;
 	return content;
+}
+
+/* What the change adds to batch_item.created. `gap_end`: the watch has seen the
+ * deletes of keys that were created after this index. Those deletes supersede
+ * the copy, unless `delete: never` keeps it. */
+static inline uint64_t change_created(const struct conf_route *conf,
+				      const struct store_change *c,
+				      uint64_t gap_end)
+{
+	bool is_delete = c->action == STORE_DELETE;
+	/* If a deleted key exists again, it was created later. */
+	uint64_t created = is_delete ? c->index + 1 : store_put_created(c);
+
+	if (conf->delete_policy == CONF_DELETE_NEVER) {
+		return created;
+	}
+	if (is_delete) {
+		return c->inferred && c->index <= gap_end ? created : 0;
+	}
+	return created <= gap_end ? created : 0;
 }
 
 #endif /* KV_CHANGE_H */

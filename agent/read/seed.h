@@ -12,7 +12,7 @@
  * Only differences are written. Deletes are only collected: nobody reported
  * them, the keys are merely missing at the source. When the pass has ended, its
  * owner decides whether so many may be deleted (agent/rules/fuse.h), and then
- * empties the backlog.
+ * empties the backlog. Keys that the source has created again wait there, too.
  *
  * A dry run makes the same decisions and reports them through `decision`; it
  * writes nothing.
@@ -116,8 +116,9 @@ struct seed {
 	 * were deleted under `delete: never`:
 	 * "/a, /b". */
 	char unowned[SEED_UNOWNED_MAX];
-	uint64_t bare;		  /* keys that are read again; see bare.h */
-	uint64_t deletes;	  /* mirrored, missing at the source */
+	uint64_t bare;	  /* keys that are read again; see bare.h */
+	uint64_t deletes; /* mirrored, missing at the source */
+	uint64_t lost;	  /* of these, neither leased nor held already */
 	uint64_t foreign_deletes; /* not mirrored; `delete: all` takes them */
 	bool has_numbered_key;	  /* at the source: see store_name_number() */
 	struct made_persistent made_persistent;
@@ -176,6 +177,8 @@ void seed_abort(struct seed *s);
  * alone while `is_borrowed` says so. Call seed_given_back() after the write. */
 bool seed_lend(struct seed *s, struct slice key);
 void seed_given_back(struct seed *s);
+/* Was the key lent before the merge came to it? */
+bool seed_has_lent(const struct seed *s, struct slice key);
 /* Shows where the owner can stop asking: seed_lend() refuses all keys after
  * this one, because too many are lent. Valid until the next event. */
 struct slice seed_lends_below(const struct seed *s);

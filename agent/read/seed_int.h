@@ -21,8 +21,6 @@ void seed_seal_late(struct seed *s);
 /* Is there room for another key? If not, the merge must pause. */
 bool seed_has_room(struct seed *s);
 
-/* Was the key lent before the merge came to it? */
-bool seed_has_lent(const struct seed *s, struct slice key);
 /* Is the owner writing a key that this batch is to read? */
 bool seed_waits_for_lent(struct seed *s, const struct batch *b);
 

@@ -42,6 +42,7 @@ static void fill_input(const struct seed *s, const struct merge_item *item,
 				   .row = item->row};
 
 	decide_input(s->env, &read, in);
+	in->source_created = item->source_created;
 	if (item->source != NULL && item->refused != NULL) {
 		in->obstacle = OBSTACLE_UNFIT;
 	} else if (item->source == NULL && item->skipped) {
@@ -207,18 +208,22 @@ static void count_delete(struct seed *s, const struct merge_item *mi)
 	if (!is_skipped_copy(mi)) {
 		s->deletes += ours ? 1 : 0;
 		s->foreign_deletes += ours ? 0 : 1;
+		s->lost +=
+		    merge_has_row(mi, STATE_ROW_OWNED) && !mi->row->leased;
 	}
 }
 
 static void add_delete(struct seed *s, const struct merge_item *mi,
 		       const struct reconcile_in *in)
 {
-	struct state_backlog row = {.key = mi->key,
-				    .source_key = mi->source_key,
-				    .index = in->source.index,
-				    .is_delete = true,
-				    .inferred = !is_skipped_copy(mi),
-				    .leased = is_skipped_copy(mi)};
+	struct state_backlog row = {
+	    .key = mi->key,
+	    .source_key = mi->source_key,
+	    .index = in->source.index,
+	    .created = is_skipped_copy(mi) ? 0 : in->source.index + 1,
+	    .is_delete = true,
+	    .inferred = !is_skipped_copy(mi),
+	    .leased = is_skipped_copy(mi)};
 
 	count_delete(s, mi);
 	backlog_put_add(&s->put, &row);
@@ -231,6 +236,29 @@ static void add_delete(struct seed *s, const struct merge_item *mi,
 		it->has_row = true;
 		state_row_set_index(&it->row, 0);
 	}
+}
+
+/* Was the key created again, perhaps after a loss of many? Its old value is
+ * then offered back with the held deletes. Only the end of the scan shows that.
+ */
+static bool waits_for_fuse(const struct route_env *env,
+			   const struct reconcile_in *in)
+{
+	return in->target.present && env_has_witnesses(env) &&
+	       replaced_is_on(env->disk.replaced) &&
+	       superseded_is_recreated(env_superseded(env), in) &&
+	       delete_can_hold_partial_loss(env);
+}
+
+static void add_read_after_scan(struct seed *s, const struct merge_item *mi)
+{
+	struct state_backlog row = {.key = mi->key,
+				    .source_key = mi->source_key,
+				    .index = mi->source->index,
+				    .created = mi->source_created,
+				    .inferred = true};
+
+	backlog_put_add(&s->put, &row);
 }
 
 static void explain_conflict(struct seed *s, const struct merge_item *mi)
@@ -329,7 +357,11 @@ static void apply_verdict(struct seed *s, const struct merge_item *mi,
 		}
 		break;
 	case RECONCILE_PUT:
-		add_write(s, mi, in, out);
+		if (waits_for_fuse(s->env, in)) {
+			add_read_after_scan(s, mi);
+		} else {
+			add_write(s, mi, in, out);
+		}
 		break;
 	case RECONCILE_DELETE:
 		add_delete(s, mi, in);
@@ -438,7 +470,11 @@ static void add_read_for_value(struct seed *s, const struct merge_item *mi,
 	if (s->bare > BARE_FEW && s->bare > s->scanned / BARE_SHARE) {
 		merge_want_values(s->merge);
 	}
-	add_read(s, mi);
+	if (waits_for_fuse(s->env, in)) {
+		add_read_after_scan(s, mi);
+	} else {
+		add_read(s, mi);
+	}
 }
 
 /* Does the verdict need a value that the scan did not read: the source's to
@@ -452,16 +488,6 @@ static bool lacks_value(const struct seed *s, const struct merge_item *mi,
 	}
 	return out->verdict == RECONCILE_PUT && mi->target_is_bare &&
 	       decide_save_need(s->env, in, out, false) != SAVE_NOT;
-}
-
-/* Would a put replace a value that the source may have lost? Only a read by
- * name shows whether the key was created anew. */
-static bool may_be_recreated(const struct route_env *env,
-			     const struct reconcile_in *in,
-			     const struct reconcile_out *out)
-{
-	return out->verdict == RECONCILE_PUT && in->target.present &&
-	       delete_came_with_loss(env, in->source.index);
 }
 
 /* Does the verdict rest on a listing that lacks a key of the ledger, perhaps
@@ -600,8 +626,7 @@ bool seed_item(void *ctx, const struct merge_item *item)
 			apply_verdict(s, item, &in, &out);
 		} else if (lacks_value(s, item, &in, &out)) {
 			add_read_for_value(s, item, &in);
-		} else if (may_be_hidden(s->env, item, &out) ||
-			   may_be_recreated(s->env, &in, &out)) {
+		} else if (may_be_hidden(s->env, item, &out)) {
 			add_read(s, item);
 		} else {
 			apply_verdict(s, item, &in, &out);

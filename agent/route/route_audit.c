@@ -12,8 +12,8 @@
  *   all keys have changed at once      see may_be_snapshot()
  *   none of these                      the route continues
  *
- * Before a reconcile, it also shows whether too many keys are missing. The scan
- * knows that only at its end, when it has already replaced the other values.
+ * Before a reconcile, it also shows whether too many keys are missing, which
+ * the scan knows only at its end.
  *
  * A following route is audited, too, for changes that ZooKeeper has withheld
  * (agent/upkeep/rights/audit.h). A clean result here saves that second listing.
@@ -23,6 +23,7 @@
 #include "agent/write/history.h"
 #include "agent/write/snapshot_day.h"
 #include "store/base/log.h"
+#include "store/internal/creation.h"
 #include "store/internal/unreadable.h"
 
 /* Fewer keys may well all be deleted during a gap. */
@@ -57,16 +58,17 @@ static bool suspects_wipe(const struct route *r)
 	       !has_its_prefix && store_why_hiding(r->env.source) == NULL;
 }
 
-/* May the source have lost enough keys for a hold? A single pass never sees its
- * deletes, so any change since the last one may have been such a loss. */
+/* May the source have lost enough keys for a hold? Without creation indexes,
+ * nothing else shows that a changed key may have been created again. A single
+ * pass never sees deletes, so any change since the last one may be such a loss.
+ */
 static bool may_have_lost_keys(const struct route *r)
 {
-	uint64_t keys = r->env.lists.keys;
 	bool has_unseen_changes =
 	    !r->p.follow && r->check.source.index > r->env.pos.cp.index;
 
-	/* Unless at least one key is back, no value is replaced. */
-	if (keys == 0 || !delete_would_wait(&r->env, keys - 1)) {
+	if (store_records_creation(r->env.source) ||
+	    !delete_can_hold_partial_loss(&r->env)) {
 		return false;
 	}
 	return r->check.all_newest_differ || has_unseen_changes;

@@ -4,6 +4,7 @@
 
 #include "agent/upkeep/lease.h"
 #include "store/internal/backup.h"
+#include "store/internal/creation.h"
 
 static bool conf_keeps(const struct conf_route *conf)
 {
@@ -84,6 +85,7 @@ int leases_open_flags(const struct store_registry *registry,
 	flags->source = both | (conf->leases == CONF_LEASES_SKIP
 				    ? STORE_LEASES | STORE_HELD_IS_LEASED
 				    : 0);
+	flags->source |= STORE_MARKS_RECREATED;
 	/* The route must find again what it has written. */
 	flags->target =
 	    both | (conf->way_back ? STORE_WAY_BACK : 0) |

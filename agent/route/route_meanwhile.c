@@ -78,11 +78,21 @@ void route_meanwhile_begin(struct route *r)
 	}
 }
 
-static bool may_write(struct backlog *log, struct slice key)
+static bool may_write(struct backlog *log, struct state_backlog *row)
 {
 	struct route *r = log->ctx;
+	bool was_lent = seed_has_lent(&r->seed, row->key);
 
-	return seed_lend(&r->seed, key);
+	if (!seed_lend(&r->seed, row->key)) {
+		return false;
+	}
+	/* The change overtakes the scan, which would have shown whether the key
+	 * was created again before the watch was opened. */
+	if (!was_lent && seed_has_lent(&r->seed, row->key) &&
+	    row->created == 0) {
+		row->created = CREATED_UNKNOWN;
+	}
+	return true;
 }
 
 static bool is_borrowed(struct seed *s, struct slice key)

@@ -169,6 +169,15 @@ static bool scan_deletes_must_wait(struct route *r, char *reason, size_t cap)
 	return delete_judge_scan(&r->env, &load, reason, cap);
 }
 
+/* The keys that were created again have waited in the backlog for this. */
+static void note_loss(struct route *r)
+{
+	if (delete_would_wait(&r->env, r->seed.lost) &&
+	    r->env.fuse.loss_index == 0) {
+		delete_note_loss(&r->env, r->scan.end_index, false);
+	}
+}
+
 /* The dry run has reported every key. Ends it, with HELD if a run would hold
  * its deletes. */
 static void end_dry_run(struct route *r)
@@ -215,6 +224,7 @@ static void on_left_out(struct left_out *b)
 		end_dry_run(r);
 	} else {
 		(void)scan_deletes_must_wait(r, reason, sizeof reason);
+		note_loss(r);
 		r->work = WORK_DONE;
 	}
 }

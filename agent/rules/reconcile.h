@@ -110,6 +110,7 @@ struct reconcile_in {
 	struct reconcile_side target;
 	/* The source was read as of this index; 0: not known. */
 	uint64_t source_at;
+	uint64_t source_created; /* the index of its key's creation, likewise */
 	enum reconcile_obstacle obstacle;
 	/* Both stores have the key with the same value and attributes; leases
 	 * are not compared. Needed only with target.other_lease. */

@@ -8,17 +8,81 @@ static bool is_of_this_history(struct superseded_route route, uint64_t index)
 	return index != 0 || route.has_no_history;
 }
 
-bool superseded_by_row(struct superseded_route route,
-		       const struct state_row *row, bool is_delete)
+/* Is the copy still at the target only because of `delete: never`? */
+static bool is_kept(struct superseded_route route, const struct state_row *row)
+{
+	return route.never_deletes && row->kind == STATE_ROW_STALE;
+}
+
+/* Does the row describe a copy from this history, which no hold protects? */
+static bool is_plain_copy(struct superseded_route route,
+			  const struct state_row *row, bool is_delete)
 {
 	/* A file that was unreadable for a while has a new value. */
-	bool is_new_file = route.has_no_history && !is_delete;
-	bool stale_counts = route.stale_is_kept || is_new_file;
-	bool is_current = row->kind == STATE_ROW_OWNED ||
-			  (state_row_is_stale(row) && stale_counts);
+	bool is_new_file =
+	    state_row_is_stale(row) && route.has_no_history && !is_delete;
 
-	return is_current && !route.was_in_doubt &&
-	       is_of_this_history(route, row->source_index);
+	if (route.was_in_doubt ||
+	    !is_of_this_history(route, row->source_index)) {
+		return false;
+	}
+	return row->kind == STATE_ROW_OWNED || is_kept(route, row) ||
+	       is_new_file;
+}
+
+/* Does a put create the key of this row again? */
+static bool recreates(struct superseded_route route,
+		      const struct state_row *row, uint64_t created,
+		      bool has_lease)
+{
+	if (route.has_no_history || has_lease || row->leased) {
+		return false;
+	}
+	return is_kept(route, row) || created > row->source_index;
+}
+
+bool superseded_by_change(struct superseded_route route,
+			  const struct state_row *row,
+			  struct superseded_change change)
+{
+	if (!is_plain_copy(route, row, change.is_delete)) {
+		return false;
+	}
+	return change.is_delete || change.repeats_value ||
+	       !recreates(route, row, change.created, change.has_lease);
+}
+
+/* The row that describes the target's value. An open put that has arrived there
+ * is newer than the ledger. */
+static struct state_row row_of_copy(const struct reconcile_in *in)
+{
+	struct state_row row = {.kind = STATE_ROW_NONE};
+
+	if (state_row_is_ours(in->row)) {
+		row = *in->row;
+	}
+	for (size_t i = 0; i < in->n_intents; i++) {
+		const struct state_intent *put = &in->intents[i];
+
+		if (!put->is_delete && put->source_index > row.source_index &&
+		    kv_hash_eq(&put->hash, &in->target.hash)) {
+			row = (struct state_row){.kind = STATE_ROW_OWNED,
+						 .source_index =
+						     put->source_index,
+						 .leased = put->leased};
+		}
+	}
+	return row;
+}
+
+bool superseded_is_recreated(struct superseded_route route,
+			     const struct reconcile_in *in)
+{
+	struct state_row row = row_of_copy(in);
+
+	return in->source.present && row.kind != STATE_ROW_NONE &&
+	       recreates(route, &row, in->source_created,
+			 in->source.leased || in->source.other_lease);
 }
 
 static bool is_value_of_row(const struct reconcile_in *in)
@@ -74,8 +138,10 @@ static bool may_have_gone_back(struct superseded_route route,
 	return reconcile_doubts_source(in) && !route.has_no_history;
 }
 
-bool superseded(struct superseded_route route, const struct reconcile_in *in,
-		const struct reconcile_out *out)
+/* Is the value the route's own, and has the source moved on from it? */
+static bool is_outdated_copy(struct superseded_route route,
+			     const struct reconcile_in *in,
+			     const struct reconcile_out *out)
 {
 	PRE(in->target.present);
 	if (out->conflict || route.was_in_doubt ||
@@ -86,7 +152,7 @@ bool superseded(struct superseded_route route, const struct reconcile_in *in,
 		return in->share == SHARE_GIVEN_UP;
 	}
 	if (in->row != NULL &&
-	    superseded_by_row(route, in->row, !in->source.present) &&
+	    is_plain_copy(route, in->row, !in->source.present) &&
 	    is_value_of_row(in) && is_newer_than_row(route, in)) {
 		return true;
 	}
@@ -99,6 +165,13 @@ bool superseded(struct superseded_route route, const struct reconcile_in *in,
 	return !in->is_settings_pass && is_value_of_intent(route, in);
 }
 
+bool superseded(struct superseded_route route, const struct reconcile_in *in,
+		const struct reconcile_out *out)
+{
+	return is_outdated_copy(route, in, out) &&
+	       !superseded_is_recreated(route, in);
+}
+
 /* Is a doubt about the source's history the only reason to save the value? */
 static bool is_merely_doubted(struct superseded_route route,
 			      const struct reconcile_in *in,
@@ -108,8 +181,8 @@ static bool is_merely_doubted(struct superseded_route route,
 	    out->conflict || route.was_in_doubt) {
 		return false;
 	}
-	return in->row != NULL && in->row->kind == STATE_ROW_OWNED &&
-	       is_value_of_row(in);
+	return in->row != NULL && is_value_of_row(in) &&
+	       (in->row->kind == STATE_ROW_OWNED || is_kept(route, in->row));
 }
 
 /* Our leased copy of a key that is gone: nobody should bring a dead lock back.
@@ -131,7 +204,8 @@ enum save_need superseded_save_need(struct superseded_route route,
 	if (superseded(route, in, out)) {
 		return may_be_lost ? SAVE_ROUTINE : SAVE_NOT;
 	}
-	if (is_merely_doubted(route, in, out) || is_ended_lease(in)) {
+	if (is_outdated_copy(route, in, out) ||
+	    is_merely_doubted(route, in, out) || is_ended_lease(in)) {
 		return SAVE_ROUTINE;
 	}
 	return SAVE_REQUIRED;

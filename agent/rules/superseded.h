@@ -2,8 +2,13 @@
  *
  * Only if the value is superseded: the route wrote or adopted it, and the
  * source has since changed or deleted the key, within the same history and
- * without a hold. Whatever cannot be proved is not superseded. These functions
- * are pure.
+ * without a hold. Whatever cannot be proved is not superseded.
+ *
+ * A key that was created again does not supersede its old copy either: it may
+ * have been deleted by mistake, and the new value may be an application's
+ * default. Leased keys and files come and go all the time, and are exempt.
+ *
+ * These functions are pure.
  */
 #ifndef KV_SUPERSEDED_H
 #define KV_SUPERSEDED_H
@@ -15,17 +20,30 @@ struct superseded_route {
 	/* The source is a folder. It has no history that could go back, so each
 	 * of its changes counts. */
 	bool has_no_history;
-	/* Rows of kind STALE are copies that `delete: never` has kept.
-	 * Otherwise they may stand for a hold, or for an earlier history. */
-	bool stale_is_kept;
+	bool never_deletes; /* `delete: never` */
 	/* The route carries out the release of a doubt. */
 	bool was_in_doubt;
 };
 
+/* A change that the watch has reported. */
+struct superseded_change {
+	bool is_delete;
+	/* The rest is for a put. */
+	uint64_t created; /* as reconcile_in.source_created */
+	bool has_lease;
+	bool repeats_value; /* it has the row's hash */
+};
+
 /* For a change of the source's present history, if the target has the value
  * that the row describes. */
-bool superseded_by_row(struct superseded_route route,
-		       const struct state_row *row, bool is_delete);
+bool superseded_by_change(struct superseded_route route,
+			  const struct state_row *row,
+			  struct superseded_change change);
+
+/* Has the source created the key again since the route copied it? False for
+ * the exempt keys. This needs neither side's value. */
+bool superseded_is_recreated(struct superseded_route route,
+			     const struct reconcile_in *in);
 
 /* For a key that the target has, and a verdict that writes it. */
 bool superseded(struct superseded_route route, const struct reconcile_in *in,
@@ -33,9 +51,9 @@ bool superseded(struct superseded_route route, const struct reconcile_in *in,
 
 enum save_need {
 	SAVE_NOT,
-	/* The source has most likely superseded the value, but a restore that
-	 * left no trace would look the same. The write goes ahead even if the
-	 * value cannot be saved. */
+	/* The source has most likely superseded the value, but a mistaken
+	 * delete, or a restore that left no trace, would look the same. The
+	 * write goes ahead even if the value cannot be saved. */
 	SAVE_ROUTINE,
 	SAVE_REQUIRED,
 	/* Required too: the source lost the key along with many others, and a

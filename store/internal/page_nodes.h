@@ -2,8 +2,8 @@
  * STORE_ACLS_ALL lists it in store_page.nodes, in the order of the keys. So
  * does a read by name. With STORE_ATTRS, a scan with STORE_ACLS_NONE lists the
  * parents with empty data, which may stand in for null (zk_plan.h). A folder's
- * pages list only `is_closed`, and the reads by name of etcd and Consul only
- * `created` and `is_released`. This header is not installed. */
+ * pages list only `is_closed`, and those of etcd and Consul only `created`
+ * and `is_released`, for every key. This header is not installed. */
 #ifndef KV_PAGE_NODES_H
 #define KV_PAGE_NODES_H
 

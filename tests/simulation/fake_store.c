@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "store/internal/creation.h"
+
 static struct fake_store *store_of(const struct store *st)
 {
 	return st->impl;
@@ -583,6 +585,12 @@ static void add_pair(const struct fake_store *fs, struct store_page *page,
 	p->version = r->version;
 	if (meta) {
 		return;
+	}
+	if (!fs->w->kind.czxid && store_records_creation(fs->st)) {
+		set = store_page_add_node(
+		    page,
+		    (struct store_node){.key = p->key, .created = r->created});
+		PRE(set);
 	}
 	p->directory = is_directory(fs->w, key, r, page->at);
 	p->leased = store_tells_leases(fs->st) && fake_is_leased(r->value);

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "fake_impl.h"
+#include "store/internal/creation.h"
 
 #define BATCH_MAX 6
 #define HEARTBEAT_MS 20000
@@ -482,6 +483,20 @@ static bool withholds(const struct fake_watch *fw, struct slice stored)
 	return is_withheld;
 }
 
+/* `known` may be NULL. */
+static bool marks_as_recreated(const struct fake_watch *fw,
+			       const struct store_pair *known,
+			       const struct fake_rev *r)
+{
+	const struct fake_kind *kind = &fw->fs->w->kind;
+
+	if ((fw->fs->st->flags & STORE_MARKS_RECREATED) == 0 || kind->czxid ||
+	    !store_records_creation(fw->fs->st)) {
+		return false;
+	}
+	return known != NULL && r->created > known->index;
+}
+
 static void queue_puts(struct fake_watch *fw, size_t *cap,
 		       struct store_page **now, size_t *now_cap)
 {
@@ -514,6 +529,7 @@ static void queue_puts(struct fake_watch *fw, size_t *cap,
 		}
 		c = add_change(fw, fw->queue, cap, k->key, r);
 		c->action = p == NULL ? STORE_SET : STORE_UPDATE;
+		c->inferred = marks_as_recreated(fw, p, r);
 		c->index = r->index;
 	}
 	sort_changes(fw->queue);
@@ -612,7 +628,8 @@ static void hand_out(struct fake_req *fr, struct fake_watch *fw)
 		const struct store_change *c =
 		    &fw->queue->changes[fw->queue_off];
 
-		if (c->inferred && !fw->announced) {
+		if (c->action == STORE_DELETE && c->inferred &&
+		    !fw->announced) {
 			/* Said before the first one is handed out. */
 			b->relisted = true;
 			b->inferred_deletes = fw->queue_deletes;

@@ -5,6 +5,7 @@
 #include "agent/read/follow/backlog.h"
 
 #include "agent/read/change.h"
+#include "agent/write/reread.h"
 #include "store/base/job.h"
 
 /* ---- into the table -------------------------------------------------------*/
@@ -48,14 +49,16 @@ void backlog_put_change(struct backlog_put *put, const struct store_change *c)
 {
 	const struct route_env *env = put->env;
 	struct content content = change_content(env->conf, c);
-	struct state_backlog row = {.source_key = c->key,
-				    .value = content.value,
-				    .attrs = content.attrs,
-				    .index = c->index,
-				    .is_delete = change_is_delete(env->conf, c),
-				    .unreadable = content.unreadable,
-				    .leased = c->leased,
-				    .inferred = c->inferred};
+	struct state_backlog row = {
+	    .source_key = c->key,
+	    .value = content.value,
+	    .attrs = content.attrs,
+	    .index = c->index,
+	    .created = change_created(env->conf, c, UINT64_MAX),
+	    .is_delete = change_is_delete(env->conf, c),
+	    .unreadable = content.unreadable,
+	    .leased = c->leased,
+	    .inferred = c->action == STORE_DELETE && c->inferred};
 	struct env_key mapped;
 
 	if (!change_passes(env->conf, env->source, c)) {
@@ -123,6 +126,7 @@ static void fill_item(struct backlog *log, struct batch *b,
 	it->why =
 	    delete_why_of(log->env, row->is_delete, row->inferred, row->leased);
 	it->may_be_lost = delete_is_inferred(it->why);
+	it->created = row->created;
 	batch_set(b, it, content, row->is_delete, row->index);
 	if (row->source_key.n == 0) {
 		return;
@@ -145,7 +149,7 @@ static void leave_out_rows(struct backlog *log)
 	size_t n = 0;
 
 	for (size_t i = 0; i < log->n; i++) {
-		if (log->may_write(log, log->rows[i].key)) {
+		if (log->may_write(log, &log->rows[i])) {
 			log->rows[n++] = log->rows[i];
 		}
 	}
@@ -168,7 +172,13 @@ static void start_batch(struct backlog *log)
 	}
 	b = batch_new(sched_now(log->env->sched));
 	for (size_t i = 0; i < log->n; i++) {
-		fill_item(log, b, &log->rows[i]);
+		const struct state_backlog *row = &log->rows[i];
+
+		if (row->inferred && !row->is_delete) {
+			(void)reread_add(b, row->key, row->source_key, 0);
+		} else {
+			fill_item(log, b, row);
+		}
 	}
 	apply_start(&log->apply, b);
 }

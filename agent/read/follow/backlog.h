@@ -63,8 +63,9 @@ struct backlog {
 	struct arena below_arena; /* holds `below` */
 	struct slice below;	  /* see backlog_drain_passed; n == 0: all */
 	bool left_some; /* `may_write` has refused a key of the last page */
-	/* For backlog_drain_passed: may this key be written now? */
-	bool (*may_write)(struct backlog *log, struct slice key);
+	/* For backlog_drain_passed: may this key be written now? It may set
+	 * row->created. */
+	bool (*may_write)(struct backlog *log, struct state_backlog *row);
 	/* Everything that backlog_drain or backlog_drain_passed was to take is
 	 * at the target, and not in the table any more. */
 	void (*end)(struct backlog *log);

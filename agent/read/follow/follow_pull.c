@@ -66,6 +66,7 @@ static void fill_item(struct follow *f, const struct store_change *c,
 		      const struct env_key *mapped)
 {
 	bool gone = change_is_delete(f->env->conf, c);
+	uint64_t created = change_created(f->env->conf, c, f->caught_up_at);
 	bool found;
 	struct batch_item *it = batch_change(f->open, mapped->item, c->key,
 					     change_content(f->env->conf, c),
@@ -91,6 +92,8 @@ static void fill_item(struct follow *f, const struct store_change *c,
 	    (delete_is_inferred(it->why) && is_from_gap(f, c))) {
 		it->may_be_lost = true;
 	}
+	it->created = KV_MAX(it->created, created);
+	it->has_lease = c->any_lease;
 }
 
 /* Reports the change to the owner. Under `leases: skip`, deletes are only
@@ -330,7 +333,7 @@ static void on_watch_ready(struct follow *f, struct store_batch *b)
 
 	f->position = KV_MAX(f->position, b->index);
 	f->moved_to = KV_MAX(f->moved_to, b->index);
-	f->opened_at = origin.index;
+	f->opened_at = f->caught_up_at = origin.index;
 	store_batch_free(b);
 	f->ready(f, &origin);
 }
@@ -405,6 +408,10 @@ static void on_next(struct store_next *req)
 	if (req->batch->init) {
 		on_watch_ready(f, req->batch);
 	} else {
+		if (f->position < f->opened_at) {
+			f->caught_up_at =
+			    KV_MAX(f->caught_up_at, req->batch->origin.index);
+		}
 		judge_missing_keys(f, req->batch);
 		dropped_note_batch(f->dropped, req->batch);
 		lease_warning_note_batch(&f->env->lease_warning, req->batch);

@@ -11,7 +11,7 @@
 #include "agent/read/merge/merge_int.h"
 
 #include "agent/rules/filter.h"
-#include "store/internal/page_nodes.h"
+#include "store/internal/creation.h"
 #include "store/internal/refused.h"
 
 void merge_key_set(struct key_buf *b, struct slice key)
@@ -137,6 +137,7 @@ static void fill_source(struct merge *m, struct merge_item *item)
 		return;
 	}
 	item->source = pair;
+	item->source_created = store_pair_created(pair, &m->source.cursor);
 	item->source_is_bare = m->source.page_is_bare || pair->bare;
 	item->refused = m->source.head.refused;
 	item->cause = m->source.head.cause;

@@ -34,6 +34,7 @@ struct merge_item {
 	/* NULL: the source lacks the key, or `skipped` or `may_exist` is set.
 	 */
 	const struct store_pair *source;
+	uint64_t source_created; /* the index of its creation; 0: not known */
 	bool skipped; /* the source has it leased, and the route leaves leased
 			 keys out */
 	/* The source hides what is below a directory (it may not be read), and

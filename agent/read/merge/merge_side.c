@@ -191,6 +191,7 @@ static bool next_page(struct side *s)
 	s->page_is_bare = s->ahead_is_bare;
 	s->ahead = NULL;
 	s->pos = 0;
+	s->cursor = s->page->nodes;
 	s->at = s->page->at;
 	s->gap_at = s->gap_at == 0 ? s->at : KV_MIN(s->gap_at, s->at);
 	if (s == &s->m->source) {

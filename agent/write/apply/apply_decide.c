@@ -80,15 +80,21 @@ static void keep_for_now(const struct apply *a, struct batch_item *it,
 	done_or_wait(a, it, target);
 }
 
-/* Has the source lost the key along with many others, and got it anew? */
-static void note_recreation(const struct apply *a, struct batch_item *it,
-			    const struct store_pair *source)
+/* For reconcile_in.source_created. If the source does not record it, a delete
+ * among the item's changes may show it. */
+static uint64_t created_of(const struct apply *a, const struct batch_item *it)
 {
-	if (source != NULL && delete_came_with_loss(a->env, source->index) &&
-	    named_is_created_after(&a->read[APPLY_SOURCE], it->source_key,
-				   it->row.source_index)) {
-		it->may_be_lost = true;
+	uint64_t created;
+
+	if (it->why == DELETE_REPORTED && it->created == 0 &&
+	    it->reported_ms != 0) {
+		return 0; /* that delete supersedes the copy */
 	}
+	created = named_created(&a->read[APPLY_SOURCE], it->source_key);
+	if (created == 0 && it->created != CREATED_UNKNOWN) {
+		return it->created;
+	}
+	return created;
 }
 
 static enum save_need save_need_of(const struct route_env *env,
@@ -530,7 +536,7 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	decide_input(env, &read, &in);
 	in.target.released = named_is_released(&a->read[APPLY_TARGET], it->key);
 	in.is_read_by_name = true;
-	note_recreation(a, it, source);
+	in.source_created = created_of(a, it);
 	in.intents = it->tries.intents;
 	in.n_intents = it->tries.n_intents;
 	in.maybe_done = it->tries.earlier != WRITES_ANSWERED;

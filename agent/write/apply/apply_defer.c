@@ -133,6 +133,7 @@ static void take_back(struct batch *b, struct batch_item *it,
 {
 	tries_take_over(b, it, &parked->tries);
 	it->source_index = KV_MAX(it->source_index, known_to(parked));
+	it->created = KV_MAX(it->created, parked->created);
 	batch_item_blank(parked);
 }
 
@@ -152,6 +153,7 @@ static void leave_change(const struct apply *park, struct batch_item *parked,
 	     it->why == DELETE_SKIPPED)) {
 		parked->why = it->why;
 	}
+	parked->created = KV_MAX(parked->created, it->created);
 	if (parked->step == ITEM_WRITE) {
 		parked->step = ITEM_WAIT;
 		parked->wait_until_ms = apply_wait_until(park, parked);

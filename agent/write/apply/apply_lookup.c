@@ -37,6 +37,12 @@ static void delete_by_row(struct apply *a, struct batch_item *it);
 static bool needs_old_value(const struct route_env *env,
 			    const struct batch_item *it)
 {
+	struct superseded_change change = {
+	    .is_delete = it->is_delete,
+	    .created = it->created,
+	    .has_lease = it->has_lease || it->content.leased,
+	    .repeats_value = kv_hash_eq(&it->hash, &it->row.hash)};
+
 	if (!state_row_is_ours(&it->row) ||
 	    !replaced_is_on(env->disk.replaced)) {
 		return false;
@@ -45,7 +51,7 @@ static bool needs_old_value(const struct route_env *env,
 		return true; /* the source may have lost the old value */
 	}
 	return it->may_be_lost || snapshot_day_saves_all(env) ||
-	       !superseded_by_row(env_superseded(env), &it->row, it->is_delete);
+	       !superseded_by_change(env_superseded(env), &it->row, change);
 }
 
 void apply_write_by_row(const struct apply *a, struct batch_item *it)

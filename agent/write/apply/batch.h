@@ -75,6 +75,9 @@ struct shared_item {
 	bool is_override; /* the value is still in a later route's source */
 };
 
+/* For batch_item.created: only a read of the source can tell. */
+#define CREATED_UNKNOWN UINT64_MAX
+
 struct batch_item {
 	/* ---- the key and its newest change */
 	/* The target's key, or the made-up one of a key that the target cannot
@@ -87,6 +90,11 @@ struct batch_item {
 	/* The source has not reported the key's delete, and a restore may have
 	 * removed it: no watch was running, or see store_change.unwitnessed. */
 	bool may_be_lost;
+	bool has_lease; /* at the source, whatever `leases` says */
+	/* When the key was created, as far as its changes show: see
+	 * change_created(). If that is after its row, the target's copy is from
+	 * before a delete, and the put does not supersede it. */
+	uint64_t created;
 	enum delete_why why;	/* why the key may be deleted */
 	const char *refused;	/* why it cannot be copied; NULL: it can */
 	enum state_cause cause; /* of `refused` */

@@ -164,15 +164,20 @@ void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
 	it->conflict_target = in->target;
 }
 
-/* Was the key among those that the source has lost? Otherwise its new value may
- * be an ordinary change, which the ways out of the hold must not undo. */
-static bool is_recreated(const struct route_env *env,
-			 const struct reconcile_in *in, bool may_be_lost)
+/* Is the key of a put among the many that the source has lost? Otherwise its
+ * new value may be an ordinary change, which the ways out of the hold must not
+ * undo. */
+static bool was_lost(const struct route_env *env, const struct reconcile_in *in,
+		     bool may_be_lost)
 {
 	if (!state_row_is_ours(in->row) || in->row->leased) {
 		return false;
 	}
-	return may_be_lost || env->fuse.is_total_loss;
+	if (superseded_is_recreated(env_superseded(env), in)) {
+		return delete_came_with_loss(env, in->source_created);
+	}
+	return delete_came_with_loss(env, in->source.index) &&
+	       (may_be_lost || env->fuse.is_total_loss);
 }
 
 enum save_need decide_save_need(const struct route_env *env,
@@ -190,10 +195,16 @@ enum save_need decide_save_need(const struct route_env *env,
 	}
 	need = superseded_save_need(env_superseded(env), in, out,
 				    may_be_lost || snapshot_day_saves_all(env));
-	if (need != SAVE_REQUIRED && out->verdict == RECONCILE_PUT &&
+	if (need == SAVE_REQUIRED || out->verdict != RECONCILE_PUT) {
+		return need;
+	}
+	if (was_lost(env, in, may_be_lost)) {
+		return SAVE_LOST;
+	}
+	/* Without creation indexes, any changed key may be a lost one. */
+	if (in->source_created == 0 &&
 	    delete_came_with_loss(env, in->source.index)) {
-		return is_recreated(env, in, may_be_lost) ? SAVE_LOST
-							  : SAVE_ROUTINE;
+		return SAVE_ROUTINE;
 	}
 	return need;
 }

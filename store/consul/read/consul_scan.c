@@ -162,8 +162,7 @@ static bool add_pair(struct scan *s, const struct consul_item *it)
 	p->own_lease = it->own;
 	p->other_lease =
 	    it->session.n > 0 && !consul_is_own_session(s->c, it->session);
-	if (s->req->n_keys > 0 &&
-	    !store_page_add_node(page, node_of(key, it))) {
+	if (!store_page_add_node(page, node_of(key, it))) {
 		return false;
 	}
 	s->bytes += key.n + p->value.n;

@@ -8,6 +8,8 @@
  */
 #include "store/consul/watch/consul_watch.h"
 
+#include "store/internal/creation.h"
+
 /* The shortest pause between two rounds. A round that received PAUSE_BYTES
  * bytes allows a millisecond of pause. */
 #define PAUSE_MIN_MS 20
@@ -223,20 +225,24 @@ static void hand_progress(struct consul_watch *cw, bool init, bool relisted)
 	hand_out(cw, b);
 }
 
+/* Was the key of a put deleted and created again since it was last seen? */
+static bool is_recreated(const struct plan_row *r, const struct consul_item *it)
+{
+	return it != NULL && r->existed_at != 0 && it->created > r->existed_at;
+}
+
 /* Did the key go missing in a way that a restore could explain? */
 static bool is_unwitnessed(const struct consul_watch *cw,
 			   const struct plan_row *r,
 			   const struct consul_item *it)
 {
-	bool is_recreated = it != NULL && it->created > r->existed_at;
-
 	if (r->kind == ROW_GONE) {
 		uint64_t index = cw->gone.names[r->pos].index;
 
 		/* An unknown index, 0 or NAME_HIDDEN, has no witness. */
 		return index == 0 || index > cw->witness;
 	}
-	return is_recreated && r->existed_at > cw->witness;
+	return is_recreated(r, it) && r->existed_at > cw->witness;
 }
 
 /* Adds a row of the plan to the batch. `it`: the item with a put's value; NULL
@@ -247,6 +253,7 @@ static struct store_change *add_change(struct consul_watch *cw, size_t *cap,
 {
 	struct store_batch *b = cw->batch;
 	struct slice key = consul_relative(cw->c, &b->arena, plan_key(cw, r));
+	bool marks_puts = (cw->c->st->flags & STORE_MARKS_RECREATED) != 0;
 	struct store_change *ch;
 
 	if (key.p == NULL) {
@@ -258,7 +265,8 @@ static struct store_change *add_change(struct consul_watch *cw, size_t *cap,
 		return NULL;
 	}
 	ch->action = r->kind == ROW_GONE ? STORE_DELETE : STORE_SET;
-	ch->inferred = r->kind == ROW_GONE;
+	ch->inferred =
+	    r->kind == ROW_GONE || (marks_puts && is_recreated(r, it));
 	ch->unwitnessed = is_unwitnessed(cw, r, it);
 	ch->unreadable =
 	    r->kind == ROW_HIDDEN || (it != NULL && it->state == ITEM_HIDDEN);

@@ -199,7 +199,7 @@ static bool take_kvs(struct scan *s, const Etcdserverpb__RangeResponse *m)
 			pair->leased = kv->lease != 0;
 			pair->own_lease = pair->leased && !pair->other_lease;
 		}
-		if (s->req->n_keys > 0 && !add_node(page, pair->key, kv)) {
+		if (!add_node(page, pair->key, kv)) {
 			return false;
 		}
 		page->n++;
@@ -437,6 +437,7 @@ static bool retry_request(struct scan *s)
 		/* The revision was compacted after the first keys were read:
 		 * start again at the latest one. */
 		s->at_key = s->page->n = s->n_leases = 0;
+		s->page->nodes = NULL;
 		s->revision = s->page->at = 0;
 	} else {
 		return false;

@@ -62,11 +62,11 @@ static void a_row_proves_it_only_if_it_is_current(void **state KV_UNUSED)
 	     k.row.kind++) {
 		bool is_owned = k.row.kind == STATE_ROW_OWNED;
 
-		k.route.stale_is_kept = false;
+		k.route.never_deletes = false;
 		assert_int_equal(is_superseded(&k), is_owned);
-		k.route.stale_is_kept = true;
+		k.route.never_deletes = true;
 		assert_int_equal(is_superseded(&k),
-				 is_owned || state_row_is_stale(&k.row));
+				 is_owned || k.row.kind == STATE_ROW_STALE);
 	}
 }
 
@@ -204,6 +204,66 @@ static void a_save_is_routine_without_a_finding(void **state KV_UNUSED)
 	assert_int_equal(need_of(&k, true), SAVE_REQUIRED);
 }
 
+static void set_up_put(struct key *k, uint64_t created)
+{
+	set_up(k);
+	k->in.source = (struct reconcile_side){.present = true, .index = 99};
+	k->in.source_created = created;
+}
+
+static void a_recreated_key_supersedes_nothing(void **state KV_UNUSED)
+{
+	struct key k;
+
+	set_up_put(&k, 5);
+	assert_int_equal(need_of(&k, false), SAVE_NOT);
+	set_up_put(&k, 6);
+	assert_int_equal(need_of(&k, false), SAVE_ROUTINE);
+
+	set_up_put(&k, 0);
+	k.row.kind = STATE_ROW_STALE;
+	assert_int_equal(need_of(&k, false), SAVE_REQUIRED);
+	k.route.never_deletes = true;
+	assert_int_equal(need_of(&k, false), SAVE_ROUTINE);
+	k.in.source_history = HISTORY_DOUBTED;
+	assert_int_equal(need_of(&k, false), SAVE_ROUTINE);
+	k.in.source_history = HISTORY_REPLACED;
+	assert_int_equal(need_of(&k, false), SAVE_REQUIRED);
+}
+
+static void leased_keys_and_files_are_exempt(void **state KV_UNUSED)
+{
+	struct key k;
+	bool *reasons[] = {&k.row.leased, &k.in.source.leased,
+			   &k.in.source.other_lease, &k.route.has_no_history};
+
+	for (size_t i = 0; i < KV_COUNT(reasons); i++) {
+		set_up_put(&k, 6);
+		*reasons[i] = true;
+		assert_int_equal(need_of(&k, false), SAVE_NOT);
+		k.row.kind = STATE_ROW_STALE;
+		k.route.never_deletes = true;
+		assert_int_equal(need_of(&k, false), SAVE_NOT);
+	}
+}
+
+static void an_open_put_dates_the_copy(void **state KV_UNUSED)
+{
+	struct state_intent put = {.source_index = 20,
+				   .hash = kv_hash(slice_str("newer"))};
+	struct key k;
+
+	set_up_put(&k, 20);
+	k.in.target.hash = put.hash;
+	k.in.intents = &put;
+	k.in.n_intents = 1;
+	assert_int_equal(need_of(&k, false), SAVE_NOT);
+	k.in.source_created++;
+	assert_int_equal(need_of(&k, false), SAVE_ROUTINE);
+	k.in.row = NULL;
+	assert_int_equal(need_of(&k, false), SAVE_ROUTINE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -217,6 +277,9 @@ int main(void)
 	    cmocka_unit_test(an_equal_intent_supersedes_no_held_value),
 	    cmocka_unit_test(only_a_later_change_supersedes),
 	    cmocka_unit_test(a_save_is_routine_without_a_finding),
+	    cmocka_unit_test(a_recreated_key_supersedes_nothing),
+	    cmocka_unit_test(leased_keys_and_files_are_exempt),
+	    cmocka_unit_test(an_open_put_dates_the_copy),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
