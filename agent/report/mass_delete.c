@@ -179,13 +179,28 @@ static bool is_downstream(const struct agent_route *r)
 	return false;
 }
 
+/* A delete that goes key by key is partly copied before the hold begins, so a
+ * refill would miss keys that a backup's history has. */
+static bool holds_deletes_with_backup(const json_t *advice,
+				      const struct agent_route *r)
+{
+	const char *reason =
+	    json_string_value(json_object_get(advice, "reason"));
+
+	return reason != NULL && strcmp(reason, "deletes_held") == 0 &&
+	       find_backup(r) != NULL;
+}
+
 void mass_delete_advise(json_t *route, const struct agent_route *r,
 			const struct route_status *st)
 {
 	json_t *advice = json_object_get(route, "advice");
 	const struct agent_route *backup;
 
-	if (!is_warned_of(r, st) || is_downstream(r)) {
+	if (!is_warned_of(r, st) && !holds_deletes_with_backup(advice, r)) {
+		return;
+	}
+	if (is_downstream(r)) {
 		return;
 	}
 	backup = find_backup(r);

@@ -1,6 +1,6 @@
-/* mass_delete.h: after most keys of a route were deleted, says where their
- * values can be found. The route does not wait, so ways_out.c has no row for
- * this. */
+/* mass_delete.h: after most keys of a route were deleted, or while their
+ * deletes are held, says where their values can be found. That depends on the
+ * agent's other routes, so ways_out.c has no row for it. */
 #ifndef KV_REPORT_MASS_DELETE_H
 #define KV_REPORT_MASS_DELETE_H
 

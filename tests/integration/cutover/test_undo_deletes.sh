@@ -75,6 +75,25 @@ busy_tree_comes_back() {
 	equal "the queue beside it" "$jobs" "$(client_sees /jobs)"
 }
 
+advised_listing() { "$KVMIRROR" status --state backup.state | grep -o 'store history .*'; }
+
+held_deletes_come_back() {
+	local moment whole
+
+	note "consul: status leads to the template while the rest of a delete is held"
+	backed_up
+	moment=$(newest consul.db) whole=$(client_sees /item)
+	client_does del /item/k2
+	backed_up
+	refuse "no advice yet" 1 advised_listing
+	client_does del '/?recurse'
+	await 30 advised_listing
+	check "the hold" key_is sqlite:consul.db /item/k3 old
+	eval "check history \"\$KVMIRROR\" $(advised_listing)"
+	paste_template /item "$moment"
+	equal "the tree" "$whole" "$(client_sees /item)"
+}
+
 zk_script() { printf '%s\n' "$@" | zk_do z >/dev/null || fail "zkhand: $*"; }
 
 # A directory is a key between the delete of its last child and its own.
@@ -115,6 +134,7 @@ stop_backup
 consul_start c
 KIND=consul SERVER=$(consul_host c)
 busy_tree_comes_back
+held_deletes_come_back
 stop_backup
 
 zk_start z
