@@ -90,13 +90,14 @@ class Loss(Case):
 
 
 class Control(Case):
-    """It leaves some of the newest keys alone. Without them, a route cannot rule out that a compacted etcd was restored."""
+    """It leaves the newest key alone, without which a route cannot rule out that a compacted etcd was restored."""
 
     def __init__(self, row):
         super().__init__(row, (5, 10, 5))
 
     def first_change(self):
-        self.write(dict.fromkeys([*self.parts[1], "new", "newer"], "edited"))
+        self.write(dict.fromkeys([*self.parts[1], "new"], "edited"))
+        self.write({"newest": "1"})
 
     def second_change(self):
         self.write(dict.fromkeys([*self.parts[1], *self.parts[2], "new"], "edited-again"))
