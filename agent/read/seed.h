@@ -95,7 +95,8 @@ struct seed {
 	 * key until it calls seed_go_on. */
 	bool waits_for_owner;
 	/* A conflict under the policy `stop` ended the pass early. In a dry run
-	 * the pass goes on, and only the reason is set. */
+	 * the pass goes on, and only the reason is set; but `decision` may set
+	 * this. */
 	bool stopped;
 	char stop_reason[KV_ERR_TEXT_MAX];
 	struct sched_task task;
@@ -116,6 +117,7 @@ struct seed {
 	 * were deleted under `delete: never`:
 	 * "/a, /b". */
 	char unowned[SEED_UNOWNED_MAX];
+	uint64_t extra;	  /* all such keys that neither store has on a lease */
 	uint64_t bare;	  /* keys that are read again; see bare.h */
 	uint64_t deletes; /* mirrored, missing at the source */
 	uint64_t lost;	  /* of these, neither leased nor held already */

@@ -545,6 +545,8 @@ static void count_item(struct seed *s, const struct merge_item *item)
 	s->skipped += item->skipped;
 	if (is_unowned(s, item)) {
 		name_unowned(s, item->key);
+		s->extra += !item->skipped && !item->target->leased &&
+			    !item->target->other_lease;
 	}
 	if (item->source != NULL &&
 	    store_name_number(item->key, &next, &sure)) {
