@@ -34,7 +34,11 @@ enum conf_delete { CONF_DELETE_OWNED, CONF_DELETE_NEVER, CONF_DELETE_ALL };
 enum conf_escape { CONF_ESCAPE_NONE, CONF_ESCAPE_PERCENT };
 enum conf_drift { CONF_DRIFT_REPAIR, CONF_DRIFT_KEEP };
 /* A source that went back or was replaced: copied, or left to a person. */
-enum conf_rollback { CONF_ROLLBACK_FOLLOW, CONF_ROLLBACK_HOLD };
+enum conf_rollback {
+	CONF_ROLLBACK_FOLLOW,
+	CONF_ROLLBACK_HOLD,
+	CONF_ROLLBACK_STRICT /* holds, and also doubts a first copy */
+};
 /* A key with a lease or session at the source: copied as a plain key, copied
  * and bound to a lease of kvmirror, or not copied. */
 enum conf_leases { CONF_LEASES_DROP, CONF_LEASES_KEEP, CONF_LEASES_SKIP };
@@ -88,6 +92,13 @@ struct conf_max_delete {
 /* The size of a buffer for any name, also that of a reverse route. */
 #define CONF_NAME_SIZE (CONF_NAME_MAX + sizeof "-back")
 
+/* The variables that choose the tree at one end of a route. Those in a password
+ * or a similar option do not count. */
+struct conf_variables {
+	bool is_used;
+	char not_in_state[64]; /* those that `state` lacks: "${A} and ${B}" */
+};
+
 /* One route, from the file or from the command line of `sync`. The table in
  * settings.c describes each setting. */
 struct conf_route {
@@ -135,6 +146,7 @@ struct conf_route {
 	/* Not a setting: the route is from a file, which does not set `leases`.
 	 */
 	bool omits_leases;
+	struct conf_variables variables[2]; /* of the source and the target */
 	/* Not a setting: `sync` or `diff` of two URIs, without --follow. */
 	bool is_once;
 	/* Not a setting: `sync -c` makes one pass over the route, by the rules
@@ -147,6 +159,13 @@ struct conf_route {
 static inline bool conf_is_from_file(const struct conf_route *r)
 {
 	return r->line != 0;
+}
+
+/* Does the route wait for a person if its source goes back? */
+static inline bool conf_holds_rollback(const struct conf_route *r)
+{
+	return r->rollback == CONF_ROLLBACK_HOLD ||
+	       r->rollback == CONF_ROLLBACK_STRICT;
 }
 
 /* How long the route keeps the values that it has replaced; 0: it saves none.

@@ -79,6 +79,8 @@ void conf_route_reverse(const struct conf_route *r, struct conf_route *out)
 	source = out->source;
 	out->source = out->target;
 	out->target = source;
+	out->variables[0] = r->variables[1];
+	out->variables[1] = r->variables[0];
 	if (out->conflict != CONF_STOP) {
 		out->conflict = CONF_SOURCE_WINS;
 	}

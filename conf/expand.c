@@ -121,6 +121,75 @@ int expand(struct conf *c, enum expand how, const char *text, char *out,
 	return KV_OK;
 }
 
+/* Finds the next ${NAME...} at or after *p, and moves *p past the name. */
+static bool next_variable(const char **p, struct slice *name)
+{
+	while (**p != '\0' && strncmp(*p, "${", 2) != 0) {
+		*p += strncmp(*p, "$${", 3) == 0 ? 3 : 1;
+	}
+	if (**p == '\0') {
+		return false;
+	}
+	*name = slice_of(*p + 2, strspn(*p + 2, LETTERS "0123456789"));
+	*p += 2 + name->n;
+	return true;
+}
+
+static bool uses_variable(const char *text, struct slice wanted)
+{
+	struct slice name;
+
+	while (next_variable(&text, &name)) {
+		if (slice_eq(name, wanted)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Does the part of the URI that ends at `at` choose the store or its tree? */
+static bool chooses_tree(const char *uri, const char *at)
+{
+	static const char *const options[] = {
+	    "prefix=", "base_path=", "dc=", "namespace=", "partition="};
+	const char *query = strchr(uri, '?');
+
+	if (query == NULL || at <= query) {
+		return true;
+	}
+	while (at[-1] != '&' && at - 1 != query) {
+		at--;
+	}
+	for (size_t i = 0; i < KV_COUNT(options); i++) {
+		if (strncmp(at, options[i], strlen(options[i])) == 0) {
+			return true;
+		}
+	}
+	return false;
+}
+
+struct conf_variables expand_find_variables(const char *uri, const char *state)
+{
+	struct conf_variables found = {0};
+	char *list = found.not_in_state;
+	struct slice name;
+
+	for (const char *p = uri; next_variable(&p, &name);) {
+		size_t n = strlen(list);
+
+		if (!chooses_tree(uri, p)) {
+			continue;
+		}
+		found.is_used = true;
+		if (!uses_variable(state, name) && !uses_variable(list, name)) {
+			(void)snprintf(list + n, sizeof found.not_in_state - n,
+				       "%s${%.*s}", n == 0 ? "" : " and ",
+				       (int)name.n, (const char *)name.p);
+		}
+	}
+	return found;
+}
+
 void conf_hide(const struct conf *c, struct kv_err *err)
 {
 	static const char mask[] = "${...}";

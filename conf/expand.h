@@ -15,4 +15,7 @@ enum expand { EXPAND_NONE, EXPAND_ADDRESS, EXPAND_PATH, EXPAND_URI };
 int expand(struct conf *c, enum expand how, const char *text, char *out,
 	   struct kv_err *err) KV_MUSTCHECK;
 
+/* Takes both values as they are written in the file. `state` may be "". */
+struct conf_variables expand_find_variables(const char *uri, const char *state);
+
 #endif /* KV_CONF_EXPAND_H */

@@ -289,6 +289,24 @@ static const struct node *value_of(const struct node *map, const char *name)
 		   : key->value;
 }
 
+/* Returns a setting's text before it is expanded, or "". */
+static const char *written_text(const struct node *map, const char *name)
+{
+	const struct node *value = value_of(map, name);
+
+	return value != NULL && value->kind == NODE_TEXT ? value->text : "";
+}
+
+static void note_variables(struct load *l, const struct node *route)
+{
+	const char *state = written_text(l->tree.root, "state");
+
+	l->route->variables[0] =
+	    expand_find_variables(written_text(route, "source"), state);
+	l->route->variables[1] =
+	    expand_find_variables(written_text(route, "target"), state);
+}
+
 static void walk(struct load *l, enum place place, const struct node *map);
 
 static void take_route(struct load *l, const struct node *map)
@@ -304,6 +322,7 @@ static void take_route(struct load *l, const struct node *map)
 	l->route->line = map->line;
 	l->route->sets_rollback = value_of(map, "rollback") != NULL;
 	l->route->omits_leases = value_of(map, "leases") == NULL;
+	note_variables(l, map);
 	walk(l, ROUTE, map);
 	l->route->has_mistake = l->n_mistakes > before;
 	if (l->status != KV_OK || name == NULL || l->route->name == NULL) {

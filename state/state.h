@@ -253,7 +253,12 @@ struct state_doubt {
 
 	/* The generation and time of the primary mark that is the cause, and of
 	 * the last one that was accepted. */
-	uint64_t mark;
+	union {
+		uint64_t mark;
+		/* In a doubt of a first copy, which has no mark: how many of
+		 * the source's keys the target lacks. */
+		uint64_t target_lacks;
+	};
 	uint64_t mark_ms;
 	uint64_t accepted_mark;
 	uint64_t accepted_mark_ms;
@@ -304,6 +309,13 @@ struct state_checkpoint {
 	 * before it was replaced, the latest first; or 0. */
 	uint64_t former[2][STATE_FORMER];
 };
+
+/* Has the route at least begun its first copy? */
+static inline bool state_has_run(const struct state_checkpoint *cp)
+{
+	return cp->index > 0 || cp->counters.reconciles > 0 ||
+	       cp->hold.reconciling != 0;
+}
 
 /* Loads the checkpoint; all zeros when none was saved. */
 int state_checkpoint_load(struct state *st, int64_t route,

@@ -126,7 +126,7 @@ struct state_row revived_take(struct route_env *env, struct slice key,
 
 static bool holds_rollbacks(const struct route_env *env)
 {
-	return env != NULL && env->conf->rollback == CONF_ROLLBACK_HOLD;
+	return env != NULL && conf_holds_rollback(env->conf);
 }
 
 bool revived_may_be_at_source(const struct route_env *env,

@@ -120,8 +120,10 @@ struct failover_count {
 struct failover_facts {
 	bool known; /* it has a ledger of the route */
 	bool is_in_doubt;
-	bool source_went_back; /* and the route is held for that reason */
-	bool hold_has_saved;   /* see state_hold.saved */
+	bool source_went_back;	/* and the route is held for that reason */
+	bool hold_has_saved;	/* see state_hold.saved */
+	bool doubts_first_copy; /* and has counted `lacks` */
+	uint64_t lacks;		/* keys of the old store */
 	/* The store has all that the old one had up to here; 0: unknown. */
 	uint64_t index, ms;
 	struct cutover_keys held, quarantined;

@@ -21,6 +21,7 @@ static void starting(struct agent_route *r)
 	}
 	if (r->reconciles) {
 		r->reconciles = false;
+		route_accept_first_copy(r->route);
 		r->order = (struct route_command){
 		    .order = ROUTE_ORDER_RECONCILE, .done = ordered};
 		route_command(r->route, &r->order);

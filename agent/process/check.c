@@ -361,6 +361,57 @@ int check_rollback_is_set(const struct conf_route *route,
 	    "`rollback: follow` to accept that");
 }
 
+static bool shares_target(const struct pair_end *end)
+{
+	struct tree_walk w = trees_walk(end, TREE_WRITERS);
+	struct shared_other how;
+	const struct pair_end *e;
+
+	while ((e = trees_next(&w)) != NULL) {
+		if (e != end && shared_relate(end->target, e->target, &how)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Why the route cannot doubt its first copy, or NULL. */
+static const char *why_not_strict(struct pair_end *end)
+{
+	struct pair_end *partner;
+
+	if (!can_go_back(end->conf->source)) {
+		return "for a dir: or file: source";
+	}
+	if (pair_find(end, NULL, &partner, NULL) == KV_OK && partner != NULL) {
+		return "in a pair";
+	}
+	return shares_target(end) ? "at a shared target" : NULL;
+}
+
+static int warn_of_strict(const struct stores_of_conf *p,
+			  struct conf_mistakes *warnings, struct kv_err *err)
+{
+	int rv = KV_OK;
+
+	for (size_t i = 0; i < p->n && rv == KV_OK; i++) {
+		const struct conf_route *r = p->ends[i].conf;
+		const char *why = r->rollback == CONF_ROLLBACK_STRICT
+				      ? why_not_strict(&p->ends[i])
+				      : NULL;
+
+		if (why != NULL) {
+			rv = kv_fail(
+			    err, KV_BAD_ARGUMENT,
+			    "%s:%u: warning: route '%s': `rollback: strict` "
+			    "means `hold` %s, so a first copy does not wait",
+			    warnings->path, r->line, r->name, why);
+			rv = conf_mistake(warnings, rv, err);
+		}
+	}
+	return rv;
+}
+
 int check_routes(const struct store_registry *registry, const struct conf *conf,
 		 struct conf_mistakes *all, char **shared, struct kv_err *err)
 {
@@ -369,6 +420,9 @@ int check_routes(const struct store_registry *registry, const struct conf *conf,
 
 	if (rv == KV_OK) {
 		rv = check_each(conf, &p, all, err);
+	}
+	if (rv == KV_OK && all->warnings != NULL) {
+		rv = warn_of_strict(&p, all->warnings, err);
 	}
 	*shared = rv == KV_OK ? find_shared(&p) : NULL;
 	forget_stores(&p);

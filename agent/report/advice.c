@@ -86,6 +86,15 @@ static bool is_zookeeper(const char *uri)
 	       slice_starts(slice_str(uri), slice_str("zks:"));
 }
 
+static const char *summary_of(const struct situation *s)
+{
+	if (s->reason == WAIT_SOURCE_WENT_BACK &&
+	    (s->facts & FACT_IS_FIRST_COPY) != 0) {
+		return "the target has other data, which may be newer";
+	}
+	return wait_summary(s->reason);
+}
+
 /* `lost` is needed only with FACT_HAS_REPLACED. */
 static json_t *advice_json(struct situation s, const struct lost_values *lost,
 			   const char *source_uri, const char *target_uri)
@@ -106,7 +115,7 @@ static json_t *advice_json(struct situation s, const struct lost_values *lost,
 		s.target = target;
 	}
 	json_add_text(object, "reason", wait_reason_name(s.reason));
-	add_new_text(object, "summary", way_expand(wait_summary(s.reason), &s));
+	add_new_text(object, "summary", way_expand(summary_of(&s), &s));
 	list = json_add_array(object, "ways");
 	for (size_t i = 0; i < n; i++) {
 		json_array_append_new(list, way_json(ways[i], &s, lost));
@@ -167,7 +176,10 @@ static json_t *note_replaced(struct situation *s, const json_t *route)
 static struct situation situation_of(const json_t *route)
 {
 	const json_t *advice = json_object_get(route, "advice");
+	const json_t *lacks =
+	    json_object_get(json_object_get(route, "doubt"), "target_lacks");
 	struct situation s = {
+	    .target_lacks = (uint64_t)json_integer_value(lacks),
 	    .reason = wait_reason_named(json_text_of(advice, "reason")),
 	    .route = json_text_of(route, "name"),
 	    .hold = json_text_of(route, "hold")};
@@ -177,6 +189,7 @@ static struct situation situation_of(const json_t *route)
 	}
 
 	note(&s, FACT_FOLLOWS, true);
+	note(&s, FACT_IS_FIRST_COPY, lacks != NULL);
 	note(&s, FACT_HAS_HOLD_ID, s.hold[0] != '\0');
 	note(&s, FACT_IS_PAUSED,
 	     json_is_object(json_object_get(route, "paused")));
@@ -210,7 +223,7 @@ static bool has_sibling_resumed(const struct agent_route *r,
 			return true;
 		}
 		if (!refill_is_sibling(r, other) ||
-		    other->conf.rollback != CONF_ROLLBACK_HOLD) {
+		    !conf_holds_rollback(&other->conf)) {
 			continue;
 		}
 		agent_status(other, &theirs);
@@ -339,6 +352,8 @@ json_t *advice_for_pass(const struct agent_route *r, enum wait_reason reason)
 	}
 	s.copy_back = arguments;
 	s.unowned = unowned;
+	note(&s, FACT_IS_FIRST_COPY, st.doubts_first_copy);
+	s.target_lacks = st.doubt.target_lacks;
 	/* After a switch, the marks refuse a copy to the primary. */
 	note(&s, FACT_CAN_REFILL,
 	     refill_check_route(r, NULL) == KV_OK && !r->conf.way_back &&

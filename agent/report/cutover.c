@@ -253,6 +253,9 @@ static void add_failover(json_t *object, const struct cutover_status *st)
 			      st->facts.source_went_back);
 		json_add_bool(object, "hold_has_saved",
 			      st->facts.hold_has_saved);
+		if (st->facts.doubts_first_copy) {
+			json_add_uint(object, "target_lacks", st->facts.lacks);
+		}
 		add_known(object, "complete_index", st->facts.index);
 		add_known(object, "complete_ms", st->facts.ms);
 		report_keys(object, "held", &st->facts.held);

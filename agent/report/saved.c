@@ -8,6 +8,7 @@
 #include "agent/report/report_int.h"
 #include "agent/route/fingerprint.h"
 #include "agent/rules/advice/ways_out.h"
+#include "agent/rules/switch/doubt.h"
 #include "agent/upkeep/left_out.h"
 
 /* The route's last switch; all zeros: it has had none. */
@@ -140,6 +141,7 @@ static void fill(const struct report_file *f, const struct state_summary *r,
 	st->counters = r->checkpoint.counters;
 	st->replaced = r->checkpoint.replaced;
 	st->doubt = r->checkpoint.doubt;
+	st->doubts_first_copy = doubt_is_of_first_copy(&r->checkpoint);
 	out->done = !f->in_use && !removed && has_finished(r);
 	st->stopped = !f->in_use && !out->done;
 	(void)snprintf(st->error.text, sizeof st->error.text, "%s",

@@ -71,8 +71,9 @@ static void add_hold(json_t *object, uint64_t hold)
 	json_add_text(object, "hold", hold == 0 ? NULL : text);
 }
 
-static void add_doubt(json_t *object, const struct state_doubt *d)
+static void add_doubt(json_t *object, const struct route_status *r)
 {
+	const struct state_doubt *d = &r->doubt;
 	json_t *part;
 
 	if (d->hold == 0) {
@@ -84,6 +85,9 @@ static void add_doubt(json_t *object, const struct state_doubt *d)
 		      d->cause == STATE_DOUBT_MARK ? "mark" : "rollback");
 	add_number(part, "overwrites", d->overwrites);
 	add_number(part, "deletes", d->deletes);
+	if (r->doubts_first_copy) {
+		add_number(part, "target_lacks", d->target_lacks);
+	}
 }
 
 static void add_orders(json_t *object, const struct route_status *s,
@@ -384,10 +388,9 @@ json_t *status_json(const struct report_status *s)
 	add_number(object, "hold_began_ms", known(r->hold_began_ms));
 	add_number(object, "hold_saved", r->hold_saved);
 	json_add_bool(object, "holds_rollback",
-		      s->limits != NULL &&
-			  s->limits->rollback == CONF_ROLLBACK_HOLD);
+		      s->limits != NULL && conf_holds_rollback(s->limits));
 	add_hold(object, r->hold);
-	add_doubt(object, &r->doubt);
+	add_doubt(object, r);
 	add_advice(object, wait_reason_of(s));
 	status_json_replaced(object, s);
 	add_errors(object, s);

@@ -161,6 +161,11 @@ struct route_status {
 	 * anew. */
 	uint64_t hold;
 	struct state_doubt doubt; /* the route is in doubt if doubt.hold != 0 */
+	bool doubts_first_copy;	  /* ... and has no ledger */
+	/* If `sync -c` has dropped its ledger: those of the end that has
+	 * changed. Otherwise all zeros. */
+	struct conf_variables changed_variables;
+	uint64_t extra; /* see struct seed */
 	bool paused; /* by a person; also true while the phase is another one */
 	uint64_t paused_since_ms;
 	uint64_t paused_until_ms; /* 0: until it is resumed */
@@ -327,6 +332,8 @@ void route_reconcile(struct route *r);
  * it follows. */
 void route_doubt_target(struct route *r);
 
+/* A person has just chosen the source, so a first copy is not doubted. */
+void route_accept_first_copy(struct route *r);
 /* While this is set, a doubt does not end by itself. */
 void route_keep_doubt(struct route *r, bool keeps);
 /* If the route is in doubt, it compares both stores again now. */

@@ -51,7 +51,7 @@ static bool suspects_wipe(const struct route *r)
 	    caps->hierarchical && r->check.source.identity[0] != '\0';
 
 	if (conf->delete_policy != CONF_DELETE_NEVER ||
-	    conf->rollback != CONF_ROLLBACK_HOLD || allows_any_loss) {
+	    !conf_holds_rollback(conf) || allows_any_loss) {
 		return false;
 	}
 	return r->check.all_newest_differ && !caps->told_deletes &&

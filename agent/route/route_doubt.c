@@ -23,6 +23,44 @@
 #include "store/base/text/shell_word.h"
 #include "store/base/text/shown.h"
 
+/* ---- a first copy ---- */
+
+/* In a pair or at a shared target, other data is expected. A folder cannot go
+ * back. */
+static bool strict_applies(const struct route_env *env)
+{
+	if (env->pair.active || env->shared.n_others > 0) {
+		return false;
+	}
+	return env->conf->rollback == CONF_ROLLBACK_STRICT &&
+	       !store_capabilities(env->source)->local_indexes;
+}
+
+/* Without a ledger, nothing shows which store has the newer data. */
+static bool doubts_first_copy(const struct route *r)
+{
+	const struct state_checkpoint *cp = &r->env.pos.cp;
+	const struct conf_route *conf = r->p.conf;
+	bool is_replaced =
+	    env_source_went_back(&r->env) ||
+	    identity_history(cp->source_identity) == HISTORY_REPLACED;
+
+	if (state_has_run(cp) || r->scan.accepts_first_copy ||
+	    !conf_holds_rollback(conf)) {
+		return false;
+	}
+	if (strict_applies(&r->env)) {
+		return true;
+	}
+	/* An edit of `source` has raised this doubt, by the rules of `hold`. */
+	if (is_replaced && !conf->variables[MARK_SOURCE].is_used) {
+		return false;
+	}
+	/* `hold` keeps the doubt that `strict` or a job has saved: see
+	 * open_in_doubt() in route_load.c. */
+	return doubt_is_of_first_copy(cp);
+}
+
 /* ---- what the status says ---- */
 
 bool route_has_former_target(const struct route *r)
@@ -108,6 +146,26 @@ static const char *rollback_hint(const struct route *r)
 	return "";
 }
 
+static void explain_first_copy(const struct route *r, char *text, size_t cap)
+{
+	const struct state_doubt *d = &r->env.pos.cp.doubt;
+	char extra[80] = "";
+
+	/* After a restart, these have yet to be counted. */
+	if (r->scan.lost_shown > 0) {
+		(void)snprintf(extra, sizeof extra,
+			       ", has %" PRIu64 " that the source lacks,",
+			       r->scan.lost_shown);
+	}
+	(void)snprintf(text, cap,
+		       "the route has no ledger to show which store is newer, "
+		       "so nothing is written; the target has %" PRIu64
+		       " %s that would be overwritten%s and lacks %" PRIu64
+		       " of the source's keys%s",
+		       d->overwrites, plural(d->overwrites, "key", "keys"),
+		       extra, d->target_lacks, rollback_hint(r));
+}
+
 static void explain(const struct route *r, char *text, size_t cap)
 {
 	char counts[160];
@@ -117,9 +175,14 @@ static void explain(const struct route *r, char *text, size_t cap)
 		explain_mark(r, counts, text, cap);
 		return;
 	}
+	if (r->scan.is_strict || doubts_first_copy(r)) {
+		explain_first_copy(r, text, cap);
+		return;
+	}
 	(void)snprintf(
 	    text, cap,
-	    "the source went back or was replaced (rollback: hold); %s%s",
+	    "the source went back or was replaced (rollback: %s); %s%s",
+	    r->p.conf->rollback == CONF_ROLLBACK_STRICT ? "strict" : "hold",
 	    counts, rollback_hint(r));
 }
 
@@ -148,10 +211,9 @@ void route_show_doubt(struct route *r)
 
 /* ---- CHECK ---- */
 
-bool route_has_run(const struct state_checkpoint *cp)
+void route_accept_first_copy(struct route *r)
 {
-	return cp->index > 0 || cp->counters.reconciles > 0 ||
-	       cp->hold.reconciling != 0;
+	r->scan.accepts_first_copy = true;
 }
 
 static void warn_of_mark(const struct route *r, const struct mark *mark)
@@ -168,13 +230,15 @@ void route_judge_doubt(struct route *r, struct stage_facts *f)
 	/* A person has just asked for a pass of a cutover or a rejoin. */
 	bool may_doubt =
 	    r->env.state != NULL && r->p.adopt == NULL && !r->p.rejoins;
+	bool is_strict = doubts_first_copy(r);
+	bool went_back =
+	    env_source_went_back(&r->env) && conf_holds_rollback(r->p.conf);
 	struct doubt_facts facts = {
 	    .stranger = env_stranger(&r->env),
 	    .forgotten = r->env.marks != NULL ? r->env.marks->forgotten : 0,
 	    .doubts_mark = may_doubt && r->p.doubts_mark,
-	    .has_run = route_has_run(cp),
-	    .doubts_rollback = may_doubt && env_source_went_back(&r->env) &&
-			       r->p.conf->rollback == CONF_ROLLBACK_HOLD,
+	    .has_run = state_has_run(cp),
+	    .doubts_rollback = may_doubt && (is_strict || went_back),
 	    .source = &r->check.source};
 
 	doubt_judge(position_edit_doubt(&r->env), &facts);
@@ -189,6 +253,8 @@ void route_judge_doubt(struct route *r, struct stage_facts *f)
 	r->scan.overwrites = 0;
 	r->scan.deletes = 0;
 	r->scan.lost = 0;
+	r->scan.target_lacks = 0;
+	r->scan.is_strict = is_strict && doubt_is_of_first_copy(cp);
 	r->scan.rescues = 0;
 	r->scan.destroys_data = false;
 }
@@ -229,6 +295,31 @@ static bool is_lost_and_kept(const struct reconcile_in *in)
 	return reconcile(&deleting).verdict == RECONCILE_DELETE;
 }
 
+/* Without a ledger, any key that only the target has may be one that the source
+ * has lost. */
+static bool may_be_lost(const struct seed_decision *d)
+{
+	if (d->in->target.leased || d->in->target.other_lease) {
+		return false;
+	}
+	if (d->out->verdict == RECONCILE_FOREIGN) {
+		return !d->in->source.present &&
+		       d->in->obstacle != OBSTACLE_SKIPPED;
+	}
+	return d->out->verdict == RECONCILE_DELETE;
+}
+
+/* Spares a first copy into an empty target from reading its source twice. */
+static void maybe_end_count_early(struct route *r)
+{
+	bool has_finding = r->scan.overwrites + r->scan.lost > 0;
+
+	if (r->stage == STAGE_COUNT && r->scan.is_strict && !has_finding &&
+	    merge_target_has_ended(r->seed.merge)) {
+		r->seed.stopped = true;
+	}
+}
+
 void route_count_decision(struct route *r, const struct seed_decision *d)
 {
 	const struct reconcile_in *in = d->in;
@@ -237,7 +328,17 @@ void route_count_decision(struct route *r, const struct seed_decision *d)
 	bool is_missing =
 	    !in->source.present && in->obstacle != OBSTACLE_SKIPPED;
 
-	if (is_missing && is_lost_and_kept(in)) {
+	if (in->source.present && !in->target.present) {
+		r->scan.target_lacks++;
+		maybe_end_count_early(r);
+	}
+	if (r->scan.is_strict && in->target.directory) {
+		return; /* it has no value to lose */
+	}
+	if (r->scan.is_strict && may_be_lost(d)) {
+		r->scan.lost++;
+		r->scan.destroys_data = true;
+	} else if (is_missing && is_lost_and_kept(in)) {
 		r->scan.lost++;
 		r->scan.destroys_data |= !is_transient(in);
 		return;
@@ -274,6 +375,9 @@ static bool has_nothing_to_lose(const struct route *r,
 	if (doubt_awaits_refill(d)) {
 		return is_refilled(r);
 	}
+	if (r->scan.is_strict) {
+		return d->overwrites + r->scan.lost == 0 || is_refilled(r);
+	}
 	if (d->cause == STATE_DOUBT_ROLLBACK) {
 		return d->overwrites + d->deletes + r->scan.lost == 0 ||
 		       is_refilled(r);
@@ -282,7 +386,16 @@ static bool has_nothing_to_lose(const struct route *r,
 	 * rebuilt after a loss, and `rollback: hold` leaves that to a person.
 	 */
 	return route_has_former_target(r) && r->seed.at_target == 0 &&
-	       r->p.conf->rollback != CONF_ROLLBACK_HOLD;
+	       !conf_holds_rollback(r->p.conf);
+}
+
+static void end_doubt(const struct route *r, struct state_doubt *d)
+{
+	if (r->scan.is_strict && !env_source_went_back(&r->env)) {
+		doubt_accept_first_copy(d);
+	} else {
+		doubt_release(d);
+	}
 }
 
 bool route_end_count(struct route *r)
@@ -295,8 +408,11 @@ bool route_end_count(struct route *r)
 	r->scan.lost_shown = r->scan.lost;
 	doubt_counted(d, r->scan.overwrites, r->scan.deletes,
 		      sched_wall(r->env.sched));
+	if (route_is_first_copy_in_doubt(r)) {
+		d->target_lacks = r->scan.target_lacks;
+	}
 	if (!r->held.keeps_doubt && has_nothing_to_lose(r, d)) {
-		doubt_release(d);
+		end_doubt(r, d);
 	}
 	if (r->p.dry_run) {
 		*position_edit_doubt(&r->env) = *d;

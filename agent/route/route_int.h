@@ -28,6 +28,7 @@
 #include "agent/route/recognize.h"
 #include "agent/route/route.h"
 #include "agent/route/stage.h"
+#include "agent/rules/switch/doubt.h"
 #include "agent/upkeep/counters.h"
 #include "agent/upkeep/held.h"
 #include "agent/upkeep/known.h"
@@ -75,7 +76,8 @@ struct route_load {
 	struct absent_sharer *absent;
 	size_t n_absent;
 	struct env_history history;
-	bool doubts_rollback; /* if its source is replaced */
+	bool doubts_rollback;			 /* if its source is replaced */
+	struct conf_variables changed_variables; /* see route_status */
 
 	/* Stores with a new address, by mark_side; see route_recognize.c. */
 	enum sameness sameness[2];
@@ -158,7 +160,12 @@ struct route_scan {
 	uint64_t deletes;
 	uint64_t rescues;   /* of these, the values that are not superseded */
 	bool destroys_data; /* one of these keys is not on a lease */
-	/* Keys that the source has lost, and that `delete: never` keeps. */
+	struct conf_variables changed_variables; /* as any LOAD has found */
+	uint64_t target_lacks;			 /* keys of the source */
+	bool is_strict; /* it counts for a first copy that is doubted */
+	bool accepts_first_copy; /* see route_accept_first_copy() */
+	/* Keys that the source has lost, and that `delete: never` keeps. With
+	 * `is_strict`: all unleased keys that only the target has. */
 	uint64_t lost;
 	uint64_t lost_shown; /* as of the last count that has ended */
 	bool follows_forget; /* FINISH: it is the first since --forget */
@@ -460,7 +467,17 @@ void route_retry_audit(struct route *r);
 
 /* ---- route_doubt.c ---- */
 
-bool route_has_run(const struct state_checkpoint *cp);
+static inline bool route_is_first_copy_in_doubt(const struct route *r)
+{
+	const struct state_checkpoint *cp = &r->env.pos.cp;
+
+	/* The checkpoint of a dry run looks as if the copy had begun. */
+	if (r->p.dry_run && r->scan.is_strict) {
+		return cp->doubt.cause == STATE_DOUBT_ROLLBACK;
+	}
+	return doubt_is_of_first_copy(cp);
+}
+
 /* After CHECK: is the route in doubt? */
 void route_judge_doubt(struct route *r, struct stage_facts *f);
 /* Makes r->held agree with the checkpoint's doubt. */

@@ -246,6 +246,44 @@ static int check_workspace(const struct route *r, struct route_load *l,
 	return KV_BAD_ARGUMENT;
 }
 
+/* A job that serves several sites from one configuration and one state file
+ * drops a ledger in every pass. */
+static void note_changed_variables(const struct conf_route *conf,
+				   struct route_load *l)
+{
+	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
+		if (l->sameness[s] == SAMENESS_NEW &&
+		    conf->variables[s].is_used &&
+		    l->changed_variables.not_in_state[0] == '\0') {
+			l->changed_variables = conf->variables[s];
+		}
+	}
+}
+
+static bool doubts_new_ledger(const struct route_load *l)
+{
+	return l->changed_variables.is_used && l->doubts_rollback;
+}
+
+/* Replaces the ledger and saves the doubt in one transaction, because a
+ * repeated pass cannot tell that a ledger was dropped. */
+static int open_in_doubt(struct state *st, struct route_load *l,
+			 const struct state_fingerprint *fp)
+{
+	struct state_checkpoint cp = {.doubt.cause = STATE_DOUBT_ROLLBACK};
+	int status, ended;
+
+	state_group_begin(st);
+	status = state_route_open(st, fp, &l->route, &l->match, &l->err);
+	if (status == KV_OK) {
+		struct state_commit c = {.route = l->route, .checkpoint = &cp};
+
+		status = state_commit(st, &c, &l->err);
+	}
+	ended = state_group_end(st, status == KV_OK ? &l->err : NULL);
+	return status == KV_OK ? ended : status;
+}
+
 /* Finds the row of the route in the state, or makes it. */
 static int load_route_row(struct route *r, struct route_load *l)
 {
@@ -279,9 +317,11 @@ static int load_route_row(struct route *r, struct route_load *l)
 	if (is_other && r->p.keep_others) {
 		return refuse_other_stores(l, saved);
 	}
-	if (is_other && r->p.conf->is_file_pass &&
-	    check_workspace(r, l, saved) != KV_OK) {
-		return l->err.status;
+	if (is_other && r->p.conf->is_file_pass) {
+		if (check_workspace(r, l, saved) != KV_OK) {
+			return l->err.status;
+		}
+		note_changed_variables(r->p.conf, l);
 	}
 	if (is_other) {
 		note_other_source(l);
@@ -302,6 +342,9 @@ static int load_route_row(struct route *r, struct route_load *l)
 	}
 	if (is_other) {
 		l->lost = LOST_OWN_LEDGER;
+	}
+	if (doubts_new_ledger(l)) {
+		return open_in_doubt(st, l, &fp);
 	}
 	if (!is_other && moves_ledger(l)) {
 		return move_ledger(r, l, &fp);
@@ -423,7 +466,12 @@ static void load_work(void *ctx)
 		return;
 	}
 	if (l->route == 0) {
-		return; /* a dry run of a route that has never run */
+		/* A dry run that has no ledger, or would drop it. */
+		l->cp = (struct state_checkpoint){0};
+		if (doubts_new_ledger(l)) {
+			l->cp.doubt.cause = STATE_DOUBT_ROLLBACK;
+		}
+		return;
 	}
 	if (state_checkpoint_load(st, l->route, &l->cp, &l->err) != KV_OK ||
 	    state_count_lists(st, l->route, &l->counts, &l->err) != KV_OK ||
@@ -530,6 +578,9 @@ static void take_over(struct route *r, struct route_load *l)
 					   "before: starting a new ledger");
 		l->match = STATE_ROUTE_NEW;
 	}
+	if (l->changed_variables.is_used) {
+		r->scan.changed_variables = l->changed_variables;
+	}
 	if (l->has_other_source) {
 		history_note(&r->env, HISTORY_REPLACED, HISTORY_SAME);
 	}
@@ -620,7 +671,7 @@ void route_begin_load(struct route *r)
 	memcpy(l->may_be_snapshot, last.may_be_snapshot,
 	       sizeof l->may_be_snapshot);
 	l->is_from_journal = journal_was_loaded(r->env.journal);
-	l->doubts_rollback = r->p.conf->rollback == CONF_ROLLBACK_HOLD &&
+	l->doubts_rollback = conf_holds_rollback(r->p.conf) &&
 			     r->p.adopt == NULL &&
 			     !store_capabilities(r->env.source)->local_indexes;
 	l->job_filters = copy_text(&l->arena, l->filters);

@@ -214,7 +214,7 @@ static bool is_primary_of_way_back(const struct route *r, enum mark_side side)
 /* `r` may be NULL. */
 static bool waits_for_rebuilt_source(const struct route *r)
 {
-	if (r == NULL || r->p.conf->rollback != CONF_ROLLBACK_HOLD) {
+	if (r == NULL || !conf_holds_rollback(r->p.conf)) {
 		return false;
 	}
 	/* `sync` refuses other stores, and a switch has rules of its own. */
@@ -304,7 +304,7 @@ void route_prove_cut_row(struct route *r, struct kv_err *err)
 	}
 	/* A way back that has never run has nothing to recognize them by. */
 	marks->proof =
-	    route_has_run(&r->env.pos.cp) ? SAMENESS_SAME : SAMENESS_NEW;
+	    state_has_run(&r->env.pos.cp) ? SAMENESS_SAME : SAMENESS_NEW;
 	marks->found_news(marks);
 	if (marks->proof == SAMENESS_NEW) {
 		/* Its keeper is about to remove a route that follows. */

@@ -55,6 +55,9 @@ static const char *reconcile_reason(const struct route *r)
 	if (r->load.match == STATE_ROUTE_FILTERS) {
 		return "the filters or the policies changed";
 	}
+	if (r->scan.is_strict) {
+		return "first copy";
+	}
 	if (cp->doubt.cause != STATE_DOUBT_NONE) {
 		return "the route is in doubt, and counts what it would change";
 	}

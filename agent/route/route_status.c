@@ -229,6 +229,9 @@ void route_status(const struct route *r, struct route_status *out)
 	out->lease_warning = lease_warning_text(&r->env.lease_warning);
 	out->replaced = r->env.pos.cp.replaced;
 	out->doubt = r->env.pos.cp.doubt;
+	out->doubts_first_copy = route_is_first_copy_in_doubt(r);
+	out->changed_variables = r->scan.changed_variables;
+	out->extra = r->seed.extra;
 	out->saved_values = r->env.counts.saved_values;
 	if (r->p.dry_run && conf_keep_ms(r->p.conf) != 0) {
 		out->would_save = r->scan.rescues;

@@ -116,6 +116,7 @@ routes:
     # What to do if the source went back to an older state or was replaced:
     #   follow  make the target equal to it (default)
     #   hold    write nothing until you run "kvmirror ctl release"
+    #   strict  like hold, and also before a first copy over other data
     rollback: hold
 
     # How long to keep values that were saved before they were overwritten or

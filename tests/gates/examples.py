@@ -20,6 +20,14 @@ STANDBYS = (
     "deploy/helm/",
     "deploy/kubernetes/",
 )
+# Of those, the ones whose agent has a persistent disk.
+PERSISTENT = (
+    "deploy/docs/between-datacenters.md",
+    "deploy/docs/disaster-recovery.md",
+    "deploy/docs/install.md",
+    "deploy/helm/kvmirror/values.yaml",
+    "deploy/kubernetes/overlays/production/",
+)
 
 # A list item, with the lines below it that are indented further or empty.
 ITEM = re.compile(r"^([ #>]*)- (.*\n(?:\1 .*\n|\n)*)", re.M)
@@ -41,15 +49,17 @@ def can_go_back(source):
     return not source.lstrip("'\"").startswith(("dir:", "file:"))
 
 
-def route_faults(text, is_standby):
+def route_faults(text, is_standby, is_persistent):
     for item in ITEM.finditer(text):
         margin, body = item.groups()
         settings = re.sub("#.*", "", body.replace("\n" + margin, "\n"))
         source = SOURCE.search(settings)
         if not source or not can_go_back(source[1]):
             continue
-        if "rollback: hold" not in settings:
-            yield f"the route from {source[1]} lacks `rollback: hold`"
+        is_backup = "target: sqlite:" in settings
+        rollback = "strict" if is_persistent and not is_backup else "hold"
+        if f"rollback: {rollback}" not in settings:
+            yield f"the route from {source[1]} lacks `rollback: {rollback}`"
         if not re.search(r"verify:[\s{]*(every: )?24h", settings):
             yield f"the route from {source[1]} lacks a daily `verify`"
         if is_standby and "leases: skip" not in settings:
@@ -82,7 +92,8 @@ def main(root):
     for path in sorted(shipped_files(root)):
         text = path.read_text(encoding="utf-8")
         is_standby = str(path.relative_to(root)).startswith(STANDBYS)
-        faults = [*route_faults(text, is_standby), *command_faults(text)]
+        is_persistent = str(path.relative_to(root)).startswith(PERSISTENT)
+        faults = [*route_faults(text, is_standby, is_persistent), *command_faults(text)]
         if path.suffix == ".md":
             faults += paste_faults(text)
         for fault in faults:

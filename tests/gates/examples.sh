@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # People copy examples. Each one that follows a store has `rollback: hold`, and
-# each route also has a daily `verify`. A route to a standby has `leases: skip`.
+# each route also has a daily `verify`. A route to a standby has `leases: skip`,
+# and `rollback: strict` if its agent has a persistent disk.
 # The manual's blocks have nothing that serves only a test, and replace no secret.
 EXAMPLES=$(dirname "${BASH_SOURCE[0]}")/examples.py
 
@@ -38,6 +39,7 @@ bad_other_route() { sed -i 's|dir:config|zk://a|' "$1/conf/a.yaml"; }
 bad_one_line() { echo '  - {name: b, source: "zk://a"}' >>"$1/conf/a.yaml"; }
 bad_in_comment() { sed -i /rollback/d "$1/deploy/values.yaml"; }
 bad_command() { sed -i 's/ --rollback hold//' "$1/README.md"; }
+bad_not_strict() { put "$1/deploy/kubernetes/overlays/production/a.yaml" <"$1/deploy/kubernetes/a.yaml"; }
 bad_standby() { sed -i /leases/d "$1/deploy/kubernetes/a.yaml"; }
 
 guide_with() { printf '```sh\n%s\n```\n' "$2" | put "$1/deploy/docs/a.md"; }

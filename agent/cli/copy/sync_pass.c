@@ -322,6 +322,7 @@ static int report_held(const struct sync_pass *s)
 static int check_stores(const struct sync_pass *s, struct kv_err *err)
 {
 	const struct cutover_keys *changed = &s->old_store.changed;
+	const struct route_status *st = &s->shot.last;
 	char keys[64], names[200];
 
 	if (changed->n > 0) {
@@ -338,6 +339,16 @@ static int check_stores(const struct sync_pass *s, struct kv_err *err)
 			       "the old store was not checked for other "
 			       "clients' changes: %s",
 			       s->old_store.unchecked);
+	}
+	if (st->changed_variables.is_used && st->extra > 0 &&
+	    s->shot.conf.delete_policy == CONF_DELETE_OWNED) {
+		return kv_fail(
+		    err, KV_REFUSED,
+		    "the target keeps %s that the source lacks, because the "
+		    "ledger was dropped; see kvmirror status %s%s --list "
+		    "foreign",
+		    summary_count(keys, sizeof keys, st->extra, "key", "keys"),
+		    ROUTE_WORD(s->route), suggest_options());
 	}
 	if (s->shot.has_doubtful_store) {
 		return kv_fail(err, KV_REFUSED, "%s",
@@ -423,6 +434,39 @@ static int report_outcome(struct sync_pass *s)
 	return CLI_FAILED; /* standard output failed: out_finish says so */
 }
 
+/* A pass that repeats a held one drops no ledger, but needs the same advice. */
+static const char *variables_for_state(const struct sync_pass *s)
+{
+	const struct conf_variables *ends = s->shot.conf.variables;
+	const struct route_status *st = &s->shot.last;
+
+	if (st->changed_variables.is_used || !st->doubts_first_copy) {
+		return st->changed_variables.not_in_state;
+	}
+	if (ends[MARK_TARGET].not_in_state[0] != '\0') {
+		return ends[MARK_TARGET].not_in_state;
+	}
+	return ends[MARK_SOURCE].not_in_state;
+}
+
+static void advise_state_for_each_site(const struct sync_pass *s)
+{
+	const char *variables = variables_for_state(s);
+
+	if (variables[0] == '\0') {
+		return;
+	}
+	(void)cli_complain(
+	    CLI_OK,
+	    "%s: the route loses its ledger with each new value of %s; if the "
+	    "job serves several sites, use %s in `state` too%s",
+	    s->label, variables, variables,
+	    s->shot.last.doubts_first_copy
+		? ". Check the source first: with a new state file, only "
+		  "`rollback: strict` holds this copy"
+		: "");
+}
+
 /* Each route of a file has a result, even if it has failed. */
 static void add_route_json(struct sync_pass *s, int code)
 {
@@ -467,6 +511,7 @@ int sync_pass_report(struct sync_pass *s)
 		s->result = NULL;
 	}
 	out_flush(s->out);
+	advise_state_for_each_site(s);
 	if (has_run && !is_routine_of_quiet_job(s, code)) {
 		oneshot_report_replaced(&s->shot, s->label);
 	}

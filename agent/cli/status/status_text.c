@@ -445,9 +445,13 @@ void status_print_leader(struct out *o, const json_t *r)
  * target as it was. */
 static bool has_full_copy(const json_t *r)
 {
+	const json_t *doubt = json_object_get(r, "doubt");
+
+	if (json_object_get(doubt, "target_lacks") != NULL) {
+		return false; /* the first copy is in doubt */
+	}
 	return is_true(r, "seeded") ||
-	       strcmp(word(json_object_get(r, "doubt"), "cause"), "rollback") ==
-		   0;
+	       strcmp(word(doubt, "cause"), "rollback") == 0;
 }
 
 /* A single pass that did not finish has saved none. */

@@ -79,6 +79,9 @@ const char *failover_why_unknown(const json_t *c)
 	if (result_count(c, "changed") > 0) {
 		return "it was restored, or another client has written to it";
 	}
+	if (json_object_get(c, "target_lacks") != NULL) {
+		return "the route has no ledger, and may never have filled it";
+	}
 	if (json_is_true(json_object_get(c, "source_went_back"))) {
 		return "the old store was wiped or rolled back";
 	}
@@ -93,6 +96,15 @@ void failover_print_flaws(struct out *o, const json_t *c, const char *lead)
 	char warning[32];
 
 	(void)snprintf(warning, sizeof warning, "%swarning: ", lead);
+	if (json_object_get(c, "target_lacks") != NULL) {
+		uint64_t lacks = json_number_of(c, "target_lacks");
+
+		out_text(
+		    o,
+		    "%sit lacks %" PRIu64
+		    " of the old store's keys, as of the last comparison\n",
+		    lacks > 0 ? warning : lead, lacks);
+	}
 	result_print_list(o, c, "missing", "%scopied to it, but missing", lead);
 	result_print_list(o, c, "changed",
 			  "%scopied to it, but with another value now", lead);

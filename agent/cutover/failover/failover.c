@@ -4,6 +4,7 @@
 
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
+#include "agent/rules/switch/doubt.h"
 #include "state/summary.h"
 #include "store/base/text/shell_word.h"
 
@@ -263,6 +264,9 @@ static void facts_work(void *ctx)
 		f->is_in_doubt = cp->doubt.cause != STATE_DOUBT_NONE;
 		f->source_went_back = cp->doubt.cause == STATE_DOUBT_ROLLBACK ||
 				      (s->held > 0 && cp->hold.replaced != 0);
+		f->doubts_first_copy =
+		    doubt_is_of_first_copy(cp) && cp->doubt.hold != 0;
+		f->lacks = cp->doubt.target_lacks;
 		f->hold_has_saved = s->held > 0 && cp->hold.saved > 0;
 		/* The index of such a source says nothing about the keys that
 		 * are held. */

@@ -58,6 +58,7 @@ struct keeper_switch {
 	bool marked;	       /* it is in a store already */
 	bool moves_pause;      /* to that route, from the one that ends */
 	bool brought_pause;    /* see lead_has_brought_pause() */
+	bool accepts_first_copy; /* of the route that runs afterwards */
 	/* The old cut row under another name, if the route has other stores
 	 * now. */
 	struct agent_cut *former;

@@ -7,6 +7,8 @@
  */
 #include "agent/cutover/keeper/keeper_int.h"
 #include "agent/route/fingerprint.h"
+#include "agent/rules/switch/doubt.h"
+#include "state/commit.h"
 #include "state/record/records.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
@@ -80,6 +82,21 @@ static bool has_brought_pause(const struct keeper *k)
 	       lead_has_brought_pause(agent_lead(r));
 }
 
+/* Has this state run --forget, or did it know the switch that the new one ends?
+ * A new agent also finds marks and notices, but they may be of any age. */
+static bool witnesses_choice(const struct keeper *k)
+{
+	const struct state_cut *was = &k->cut->row;
+
+	if (k->ask != NULL) {
+		return k->ask->forgets;
+	}
+	if (state_cut_runs_back(was) && state_cut_runs_back(&k->next.cut_row)) {
+		return false;
+	}
+	return was->cut_ms != 0;
+}
+
 void keeper_plan_switch(struct keeper *k, enum mark_side side,
 			const struct mark *mark)
 {
@@ -104,6 +121,8 @@ void keeper_plan_switch(struct keeper *k, enum mark_side side,
 	if (runs && !keeper_has_ha(k) && (q == NULL || q->reconciles)) {
 		next->reconcile_ms = sched_wall(agent_sched(k->agent));
 	}
+	next->accepts_first_copy =
+	    runs && !keeper_has_ha(k) && witnesses_choice(k);
 	/* Whoever has paused this agent has not asked for this switch. */
 	next->moves_pause = q == NULL && mark != NULL;
 	next->brought_pause = has_brought_pause(k);
@@ -317,6 +336,64 @@ void keeper_begin_prepare(struct keeper *k)
 
 /* ---- SAVE ---- */
 
+/* Gives the route that runs afterwards a row in the state. */
+static int add_state_row(struct keeper *k, const char *name, int64_t *route)
+{
+	const struct keeper_stores *s = &k->stores;
+	enum mark_side from = MARK_SOURCE;
+	struct state_fingerprint fp = {.name = name};
+	struct conf_route conf;
+	enum state_match match;
+	char *stores, *filters;
+	int status;
+
+	if (state_cut_runs_back(&k->next.cut_row)) {
+		from = MARK_TARGET;
+		conf_route_reverse(&s->conf, &conf);
+	} else {
+		conf_route_copy(&s->conf, &conf);
+	}
+	route_fingerprint(&conf, s->named[from], s->named[mark_other(from)],
+			  &stores, &filters);
+	fp.stores = stores;
+	fp.filters = filters;
+	status = state_route_open(k->agent->state, &fp, route, &match, &k->err);
+	kv_free(stores);
+	kv_free(filters);
+	conf_route_clear(&conf);
+	return status;
+}
+
+/* A person has chosen the primary, so a route without a ledger need not ask
+ * again. This is saved, because the route may start in another process. */
+static int accept_first_copy(struct keeper *k)
+{
+	bool is_strict = k->stores.conf.rollback == CONF_ROLLBACK_STRICT;
+	const char *name = route_to_run(k, &k->next.cut_row);
+	struct state *st = k->agent->state;
+	struct state_checkpoint cp;
+	struct state_commit c = {.checkpoint = &cp};
+	int status = state_route_find(st, name, &c.route, &k->err);
+
+	if (status == KV_OK && c.route == 0 && is_strict) {
+		status = add_state_row(k, name, &c.route);
+	}
+	if (status != KV_OK || c.route == 0) {
+		return status;
+	}
+	status = state_checkpoint_load(st, c.route, &cp, &k->err);
+	/* A source that is known to be replaced still holds the route. */
+	if (status != KV_OK || state_has_run(&cp) ||
+	    identity_history(cp.source_identity) == HISTORY_REPLACED) {
+		return status;
+	}
+	if (!is_strict && !doubt_is_of_first_copy(&cp)) {
+		return KV_OK;
+	}
+	doubt_accept_first_copy(&cp.doubt);
+	return state_commit(st, &c, &k->err);
+}
+
 static void save_work(void *ctx)
 {
 	struct keeper *k = ctx;
@@ -324,6 +401,9 @@ static void save_work(void *ctx)
 	k->err.status = save_order(k);
 	if (k->err.status == KV_OK) {
 		k->err.status = move_pause(k);
+	}
+	if (k->err.status == KV_OK && k->next.accepts_first_copy) {
+		k->err.status = accept_first_copy(k);
 	}
 	if (k->err.status == KV_OK) {
 		k->err.status = state_cut_save(k->agent->state,

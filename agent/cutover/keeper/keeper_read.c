@@ -430,7 +430,7 @@ static uint64_t former_generation(const struct keeper *k)
 {
 	const struct mark *former = &k->stores.at.marks.former;
 
-	if (k->stores.conf.rollback != CONF_ROLLBACK_HOLD ||
+	if (!conf_holds_rollback(&k->stores.conf) ||
 	    former->is_of_other_route) {
 		return 0;
 	}

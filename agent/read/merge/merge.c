@@ -426,6 +426,11 @@ struct slice merge_passed(const struct merge *m)
 	return merge_key_get(&m->passed);
 }
 
+bool merge_target_has_ended(const struct merge *m)
+{
+	return !m->target.has_head;
+}
+
 uint64_t merge_source_low(const struct merge *m)
 {
 	return m->low;

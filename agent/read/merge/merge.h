@@ -146,6 +146,9 @@ void merge_close(struct merge *m, void (*closed)(void *ctx), void *ctx);
  * Not where that key is below one that the source does not let be read. */
 bool merge_can_begin_here(const struct merge *m);
 
+/* During item(): has the target neither this key nor a later one? */
+bool merge_target_has_ended(const struct merge *m);
+
 /* The lowest index at which a page of the source was read: changes after it may
  * be missing in what was read. */
 uint64_t merge_source_low(const struct merge *m);

@@ -9,6 +9,7 @@
 #define RESUME "kvmirror ctl resume {route}{options}"
 #define RELEASE_STEPS \
 	{{"kvmirror ctl release {route} --hold {hold}{options}", 0}, \
+	 {"Keys that only {target} has stay there, unless `delete` is `all`.", FACT_IS_FIRST_COPY}, \
 	 {RESUME, FACT_IS_PAUSED}}
 
 #define FAIL_OVER "kvmirror failover {base}{back}{switch}"
@@ -60,8 +61,16 @@ static const struct way fail_over = {
 	.name = "failover",
 	.when = "If {source} lost data, and applications can move to {target}",
 	.needs = FACT_CAN_FAIL_OVER,
-	.unless = FACT_HAS_REPLACED,
+	.unless = FACT_HAS_REPLACED | FACT_IS_FIRST_COPY,
 	.steps = {{FAIL_OVER, 0}, STILL_MISSING}};
+
+/* The target may never have been filled. */
+static const struct way fail_over_without_ledger = {
+	.name = "failover",
+	.when = "If {source} lost data, and applications can move to {target}, "
+		"which lacks {lacks} of the source's keys",
+	.needs = FACT_CAN_FAIL_OVER | FACT_IS_FIRST_COPY,
+	.steps = {{FAIL_OVER, 0}}};
 
 static const struct way fail_over_and_bring_back = {
 	.name = "failover",
@@ -101,7 +110,7 @@ static const struct way copy_back = {
 	.when = IF_REFILL,
 	.effect = WAY_OVERWRITES_SOURCE,
 	.needs = FACT_CAN_REFILL,
-	.unless = FACT_FOLLOWS,
+	.unless = FACT_FOLLOWS | FACT_IS_FIRST_COPY,
 	.steps = {STOP_APPLICATIONS,
 		  {"If you will restore a snapshot, do that first.", 0},
 		  {"New znodes get the ACL of their parent. Create protected parents first, "
@@ -161,6 +170,7 @@ static const struct way accept_refilled = {
 	.when = "If you have already refilled these keys of {source} for another route, copy them",
 	.effect = WAY_OVERWRITES_TARGET,
 	.needs = FACT_HAS_HOLD_ID | FACT_SIBLING_RESUMED,
+	.unless = FACT_IS_FIRST_COPY,
 	.steps = RELEASE_STEPS};
 
 /* The dry run warns if everybody could read the new znodes. */
@@ -317,8 +327,8 @@ static const struct row target_went_back = {
 	{&keep_revived, &release_deletes}};
 static const struct row source_went_back = {
 	"the source went back or was replaced",
-	{&accept_refilled, &fail_over, &refill_all, &copy_back, &repair_source,
-	 &accept_source}};
+	{&accept_refilled, &fail_over, &fail_over_without_ledger, &refill_all,
+	 &copy_back, &repair_source, &accept_source}};
 static const struct row source_rejoined = {
 	"another route has refilled the source",
 	{&accept_rejoined}};

@@ -39,7 +39,8 @@ enum advice_fact {
 	FACT_IS_REFILLED = 1 << 18,	  /* for certain, by another route */
 	FACT_REJOINS_ZOOKEEPER = 1 << 19, /* the old store is one */
 	FACT_HAS_NEW_TARGET = 1 << 20,	  /* since its switch */
-	ALL_FACTS = (1 << 21) - 1
+	FACT_IS_FIRST_COPY = 1 << 21,	  /* that is in doubt */
+	ALL_FACTS = (1 << 22) - 1
 };
 
 struct situation {
@@ -49,6 +50,7 @@ struct situation {
 	const char *base;	     /* ROUTE of a ROUTE-back; NULL: `route` */
 	const char *source, *target; /* short names; NULL: "the source" */
 	const char *hold;
+	uint64_t target_lacks; /* with FACT_IS_FIRST_COPY */
 	const char *copy_back; /* the arguments of `sync`, see copy_back.h */
 	const char *unowned;   /* ", such as KEY", or NULL */
 	const char

@@ -1,5 +1,6 @@
 /* ways_text.c: turns the table of ways out into text for one route. */
 #include <ctype.h>
+#include <inttypes.h>
 
 #include "agent/rules/advice/ways_out.h"
 #include "conf/suggest.h"
@@ -34,6 +35,7 @@ static void replace(char **text, char *longer)
 
 char *way_expand(const char *text, const struct situation *s)
 {
+	char *lacks = kv_asprintf("%" PRIu64, s->target_lacks);
 	const struct placeholder all[] = {
 	    {"{route}", LONG_ROUTE_WORD(s->route)},
 	    {"{base}", LONG_ROUTE_WORD(or_else(s->base, s->route))},
@@ -44,6 +46,7 @@ char *way_expand(const char *text, const struct situation *s)
 	    {"{saved_to_source}", s->saved_to_source},
 	    {"{saved_to_target}", s->saved_to_target},
 	    {"{obstacle}", s->obstacle},
+	    {"{lacks}", lacks},
 	    {"{hold}", s->hold},
 	    {"{copy_back}", s->copy_back},
 	    {"{options}", suggest_options()},
@@ -60,6 +63,7 @@ char *way_expand(const char *text, const struct situation *s)
 		text = next + strlen(p->name);
 	}
 	replace(&out, kv_asprintf("%s%s", out, text));
+	kv_free(lacks);
 	return out;
 }
 

@@ -98,6 +98,21 @@ static void judge_rollback(struct state_doubt *d,
 	}
 }
 
+/* ---- a first copy ---- */
+
+bool doubt_is_of_first_copy(const struct state_checkpoint *cp)
+{
+	return cp->doubt.cause == STATE_DOUBT_ROLLBACK && !state_has_run(cp);
+}
+
+void doubt_accept_first_copy(struct state_doubt *d)
+{
+	if (d->cause == STATE_DOUBT_ROLLBACK) {
+		set_cause(d, STATE_DOUBT_NONE);
+	}
+	d->accepted_source = 1;
+}
+
 /* ---- the interface ---- */
 
 void doubt_judge(struct state_doubt *d, const struct doubt_facts *f)
@@ -116,6 +131,10 @@ void doubt_judge(struct state_doubt *d, const struct doubt_facts *f)
 		accept_mark(d, mark);
 	}
 	d->known = 1;
+	/* Accepting a first copy does not accept a rollback during it. */
+	if (f->has_run && d->cause == STATE_DOUBT_NONE && d->released == 0) {
+		d->accepted_source = 0;
+	}
 	if (f->forgotten > d->forgotten) {
 		d->forgotten = f->forgotten;
 		d->released = STATE_RELEASED_FORGET;

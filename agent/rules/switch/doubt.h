@@ -4,7 +4,8 @@
  *   MARK      its target has taken over from a store      that mark no longer
  *             that may be its source under another name   counts
  *   ROLLBACK  its source went back or was replaced,       a comparison finds
- *             under `rollback: hold`                      nothing to lose
+ *             under `rollback: hold`; or it has no        nothing to lose
+ *             ledger to show that, under `strict`
  *
  *   doubt_judge --> a cause --> doubt_counted --> doubt_release
  *                                                       |
@@ -26,9 +27,15 @@ struct doubt_facts {
 	uint64_t forgotten;	     /* the same */
 	bool doubts_mark; /* otherwise the route releases that cause itself */
 	bool has_run;	  /* it has a checkpoint */
-	bool doubts_rollback; /* the source went back, under `rollback: hold` */
+	bool doubts_rollback; /* see ROLLBACK above */
 	const struct store_origin *source;
 };
+
+/* Is the cause ROLLBACK, and no ledger says which store is newer? */
+bool doubt_is_of_first_copy(const struct state_checkpoint *cp);
+/* Lets the first copy begin. Unlike a release, this allows no deletes, and
+ * causes no saves. */
+void doubt_accept_first_copy(struct state_doubt *d);
 
 /* Is the mark there, and not accepted? */
 bool doubt_is_new_mark(const struct state_doubt *d, const struct mark *mark);

@@ -7,7 +7,7 @@ config:
   #  - name: app
   #    source: etcd://etcd-a:2379/app
   #    target: etcd://etcd-b:2379/app?user=mirror&password=file:/run/secrets/kvmirror/etcd
-  #    rollback: hold
+  #    rollback: strict
   #    verify: {every: 24h}
   #    # Copied locks would never expire after a failover. See deploy/docs/leases.md.
   #    leases: skip

@@ -248,7 +248,7 @@ note "under rollback: follow, the refill also brings back what the route has rep
 check "a lock" ectl src put /app/lock me --lease "$(ectl src lease grant 600 | cut -d ' ' -f 2)"
 check "wait" "$KVMIRROR" wait app -c app.yaml
 proc_kill follower
-sed -i '/rollback: hold/d' app.yaml
+sed -i '/rollback: strict/d' app.yaml
 wipe src
 put_app src /db default
 start_mirroring

@@ -49,6 +49,8 @@ play "$PAGE" "2. Start the mirror" 1 console
 check "Prometheus's configuration" "$PROMTOOL" check config prometheus.yml
 said "rules found"
 await 10 scrape_shows 'kvmirror_route_phase{route="app",phase="following"} 1'
+check "the backup" "$KVMIRROR" wait backup -c app.yaml
+equal "its value" a1 "$("$KVMIRROR" store get sqlite:backup.db /a)"
 
 note "a rehearsal, while production changes"
 before=$(production_with_revisions)
@@ -79,7 +81,7 @@ ETCD_CTL[production]=${ETCD_CTL[production]% --user *}
 etcd_auth production
 repeat_script "$PAGE" "1. Prepare both clusters" 1
 # The running agent has logged in already, and would not show a changed password.
-check "a new login at the primary" "$KVMIRROR" store get "$(sed -n 's/^ *target: //p' app.yaml)" /a
+check "a new login at the primary" "$KVMIRROR" store get "$(sed -n '/etcds:/s/^ *target: //p' app.yaml)" /a
 type_quoted "$PAGE" 'failover .* --rejoin'
 equal "the rejoined cluster" "a2 c2" "$(app_values production)"
 type_quoted "$PAGE" 'cutover .* --back' --quiet 100ms

@@ -47,7 +47,8 @@ $SOURCES        | meta_prefix: /.meta
 zk zk_general   | delete: never | &data=leaves
 zk zk_general   | delete: owned | &data=nonempty
 zk zk_general   | delete: owned | &ephemerals=skip
-dir             | delete: owned | &hidden=copy&trim=yes"
+dir             | delete: owned | &hidden=copy&trim=yes
+$SOURCES        | rollback: strict"
 
 # What needs no row. `counters` is at the end of this test, and `prefer` and `cut`
 # do not apply to a route that runs one way.
