@@ -292,10 +292,19 @@ groups:
           runbook: deploy/docs/on-call.md#kvmirrorquarantine
 
       # A conflict that stops the route fires KvmirrorHeld instead.
+      # increase() misses what happened before a scrape, as in a first copy. The
+      # counter starts at 0 with the process, so it also counts if the process
+      # is new, or if its value is: in a new series, or after a gap in scraping.
       - alert: KvmirrorConflicts
         expr: >-
-          sum without (decision)
-          (increase(kvmirror_route_conflicts_total{decision!="stopped"}[15m])) > 0
+          sum without (decision) (
+          increase(kvmirror_route_conflicts_total{decision!="stopped"}[15m]) > 0
+          or (kvmirror_route_conflicts_total{decision!="stopped"}
+          and ignoring(route, decision) (time() - process_start_time_seconds < 900))
+          or (kvmirror_route_conflicts_total{decision!="stopped"}
+          unless kvmirror_route_conflicts_total
+          == last_over_time(kvmirror_route_conflicts_total[1d] offset 15m))
+          ) > 0
         labels:
           severity: warning
         annotations:

@@ -96,7 +96,7 @@ tests:
       - series: kvmirror_route_quarantined_keys{instance="a",route="app",reason="size"}
         values: 0x20
       - series: kvmirror_route_conflicts_total{instance="a",route="app",decision="source_wins"}
-        values: 3x20
+        values: 0x20
     promql_expr_test:
       # A short outage fires no alert.
       - expr: ALERTS{alertstate="firing"}
@@ -332,17 +332,82 @@ tests:
       - series: kvmirror_route_conflicts_total{instance="a",route="old",decision="source_wins"}
         values: 5x60
       - series: kvmirror_route_conflicts_total{instance="a",route="app",decision="source_wins"}
-        values: 5x10 7x50
+        values: 5x20 7x40
       - series: kvmirror_route_conflicts_total{instance="a",route="held",decision="stopped"}
-        values: 5x10 7x50
+        values: 5x20 7x40
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
-        eval_time: 12m
+        eval_time: 22m
         exp_samples:
           - labels: ALERTS{alertname="KvmirrorConflicts",alertstate="firing",instance="a",route="app",severity="warning"}
             value: 1
       - expr: ALERTS{alertstate="firing"}
         eval_time: 40m
+
+  - name: conflicts between scrapes, or before the first one
+    interval: 1m
+    input_series:
+      - series: kvmirror_build_info{instance="a"}
+        values: 1x90
+      - series: kvmirror_route_conflicts_total{instance="new",route="app",decision="source_wins"}
+        values: _x60 5x30
+      - series: process_start_time_seconds{instance="new"}
+        values: _x60 3590x30
+      - series: kvmirror_route_conflicts_total{instance="found-late",route="app",decision="source_wins"}
+        values: _x60 5x30
+      - series: process_start_time_seconds{instance="found-late"}
+        values: _x60 0x30
+      - series: kvmirror_route_conflicts_total{instance="as-many-again",route="app",decision="source_wins"}
+        values: 5x90
+      - series: process_start_time_seconds{instance="as-many-again"}
+        values: 0x59 3590x30
+      - series: kvmirror_route_conflicts_total{instance="gap",route="app",decision="source_wins"}
+        values: 5x19 _x40 7x30
+      - series: process_start_time_seconds{instance="gap"}
+        values: 0x19 _x40 0x30
+      - series: kvmirror_route_conflicts_total{instance="new",route="held",decision="stopped"}
+        values: _x60 5x30
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 59m
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 61m
+        exp_samples:
+          - labels: ALERTS{alertname="KvmirrorConflicts",alertstate="firing",instance="new",route="app",severity="warning"}
+            value: 1
+          - labels: ALERTS{alertname="KvmirrorConflicts",alertstate="firing",instance="found-late",route="app",severity="warning"}
+            value: 1
+          - labels: ALERTS{alertname="KvmirrorConflicts",alertstate="firing",instance="as-many-again",route="app",severity="warning"}
+            value: 1
+          - labels: ALERTS{alertname="KvmirrorConflicts",alertstate="firing",instance="gap",route="app",severity="warning"}
+            value: 1
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 77m
+
+  - name: old conflicts after a restart, a take-over or a gap in scraping
+    interval: 1m
+    input_series:
+      - series: kvmirror_build_info{instance="a"}
+        values: 1x90
+      - series: kvmirror_route_conflicts_total{instance="restarted",route="app",decision="source_wins"}
+        values: 5x59 0x30
+      - series: process_start_time_seconds{instance="restarted"}
+        values: 0x59 3590x30
+      - series: kvmirror_route_conflicts_total{instance="old-pod",route="app",decision="source_wins"}
+        values: 5x59 stale
+      - series: process_start_time_seconds{instance="old-pod"}
+        values: 0x59 stale
+      - series: kvmirror_route_conflicts_total{instance="new-pod",route="app",decision="source_wins"}
+        values: _x60 0x30
+      - series: process_start_time_seconds{instance="new-pod"}
+        values: _x60 3590x30
+      - series: kvmirror_route_conflicts_total{instance="gap",route="app",decision="source_wins"}
+        values: 5x19 stale _x39 5x30
+      - series: process_start_time_seconds{instance="gap"}
+        values: 0x19 stale _x39 0x30
+    promql_expr_test:
+      - expr: last_over_time(ALERTS[70m])
+        eval_time: 88m
 
   # A comparison once an hour. It finds something, later it comes no more.
   - name: both sides differ
