@@ -389,12 +389,13 @@ struct route_env {
  * the contested keys are left. */
 void env_lists_emptied(struct route_env *env);
 /* Take over counts that were read from the state: all of them, those of the
- * held deletes, or the keys of the ledger. */
+ * held deletes, the keys of the ledger, or the foreign keys. */
 void env_take_counts(struct route_env *env,
 		     const struct state_list_counts *counts);
 void env_take_held(struct route_env *env,
 		   const struct state_list_counts *counts);
 void env_take_keys(struct route_env *env, uint64_t keys);
+void env_take_foreign(struct route_env *env, uint64_t keys);
 /* Counts a held delete before it is saved: the next save must know that there
  * may be an entry to drop. */
 void env_count_held(struct route_env *env);

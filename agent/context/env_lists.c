@@ -22,6 +22,11 @@ void env_take_keys(struct route_env *env, uint64_t keys)
 	env->lists.keys = keys;
 }
 
+void env_take_foreign(struct route_env *env, uint64_t keys)
+{
+	env->lists.foreign = keys;
+}
+
 void env_count_held(struct route_env *env)
 {
 	env->lists.held++;

@@ -2,6 +2,7 @@
 #include "agent/context/revived.h"
 
 #include "agent/context/deletes.h"
+#include "state/commit.h"
 #include "state/summary.h"
 #include "store/base/log.h"
 
@@ -66,6 +67,7 @@ int revived_load(const struct route_env *env, const char *reverse,
 	struct arena arena = {0};
 	int rv;
 
+	deleted->is_loaded = true;
 	if (reverse == NULL) {
 		return add_deletes(state, env->route, MAPPING_NONE, deleted,
 				   err);
@@ -96,6 +98,19 @@ void revived_note_foreign(struct route_env *env)
 	    KV_MAX(env->revived.foreign_before, env->lists.foreign);
 }
 
+void revived_note_verified(struct route_env *env, struct slice key)
+{
+	if (env->revived.verified.n < STATE_DELETED_MAX) {
+		key_table_add(&env->revived.verified, key);
+	}
+}
+
+static bool was_deleted(const struct revived *v, struct slice key)
+{
+	return key_table_has(&v->deleted.keys, key) ||
+	       key_table_has(&v->verified, key);
+}
+
 static bool is_in_ledger(const struct state_row *row)
 {
 	return row != NULL && row->kind != STATE_ROW_NONE &&
@@ -105,10 +120,9 @@ static bool is_in_ledger(const struct state_row *row)
 bool revived_is(const struct route_env *env, const struct store_pair *target,
 		const struct state_row *row)
 {
-	return !env->pair.active && env->revived.deleted.keys.n > 0 &&
+	return !env->pair.active && env->revived.deleted.is_loaded &&
 	       target != NULL && !target->unreadable && !target->other_lease &&
-	       !is_in_ledger(row) &&
-	       key_table_has(&env->revived.deleted.keys, target->key);
+	       !is_in_ledger(row) && was_deleted(&env->revived, target->key);
 }
 
 struct state_row revived_take(struct route_env *env, struct slice key,
@@ -160,5 +174,6 @@ void revived_end(struct route_env *env)
 			 LOG_U("others", others));
 	}
 	key_table_clear(&v->deleted.keys);
+	key_table_clear(&v->verified);
 	*v = (struct revived){0};
 }

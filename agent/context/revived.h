@@ -25,6 +25,7 @@ struct route_env;
 struct revived_list {
 	struct key_table keys; /* by their names at the restored store */
 	bool is_full;	       /* older deletes may be missing */
+	bool is_loaded;
 };
 
 struct revived {
@@ -32,6 +33,7 @@ struct revived {
 	uint64_t source_index;	     /* when it began */
 	uint64_t foreign_before;     /* foreign keys when it began */
 	uint64_t found;
+	struct key_table verified; /* see revived_note_verified() */
 };
 
 /* A reconcile begins. Does it need the list of deletes? */
@@ -44,6 +46,10 @@ int revived_load(const struct route_env *env, const char *reverse,
 void revived_begin(struct route_env *env, struct revived_list *deleted);
 /* Call this before the list of foreign keys is emptied. */
 void revived_note_foreign(struct route_env *env);
+/* A verify has listed a key as foreign that the route once deleted. The list of
+ * deletes leaves out foreign keys, but this one may come from a restore that
+ * the route has yet to notice. So it counts until the next reconcile ends. */
+void revived_note_verified(struct route_env *env, struct slice key);
 
 /* Has a restore brought back this key, which the source lacks? `target` and
  * `row` may be NULL. */

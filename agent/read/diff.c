@@ -23,7 +23,7 @@ enum stage {
 	STAGE_MERGE,  /* the streams are joined */
 	STAGE_SOURCE, /* pending keys are read again at the source */
 	STAGE_TARGET,
-	STAGE_LISTED, /* owned: the lists are searched for them */
+	STAGE_LISTED, /* owned: the quarantine is searched for them */
 	STAGE_PAUSED, /* reached() has returned false */
 	STAGE_ENDED
 };
@@ -261,16 +261,6 @@ bool diff_is_excused(const struct state_row *row, bool in_source)
 	       left_alone || foreign;
 }
 
-int diff_is_listed(struct state *st, int64_t route, struct slice key,
-		   struct slice source_key, bool *listed, struct kv_err *err)
-{
-	int status = state_quarantine_has(st, route, source_key, listed, err);
-
-	return status != KV_OK || *listed
-		   ? status
-		   : state_foreign_has(st, route, key, listed, err);
-}
-
 static void list_work(struct worker_job *job)
 {
 	struct diff *d = kv_container_of(job, struct diff, job);
@@ -278,9 +268,9 @@ static void list_work(struct worker_job *job)
 	kv_err_clear(&d->job_err);
 	for (size_t i = 0; i < d->n_pending && d->job_err.status == KV_OK;
 	     i++) {
-		d->job_err.status = diff_is_listed(
-		    d->p.state, d->p.route, d->pending[i].key,
-		    d->pending[i].source_key, &d->listed[i], &d->job_err);
+		d->job_err.status = state_quarantine_has(
+		    d->p.state, d->p.route, d->pending[i].source_key,
+		    &d->listed[i], &d->job_err);
 	}
 }
 
@@ -298,8 +288,8 @@ static void list_done(struct worker_job *job)
 	}
 }
 
-/* Searches the route's lists: the merge does not know which keys the target
- * refused, nor which belong to another client's lease. */
+/* Searches the quarantine: the merge does not know which keys the target
+ * refused. */
 static void search_lists(struct diff *d)
 {
 	d->stage = STAGE_LISTED;
@@ -436,6 +426,9 @@ static bool item_cb(void *ctx, const struct merge_item *item)
 	if (d->p.forecast != NULL) {
 		forecast_add_item(d->p.forecast, item);
 		return true;
+	}
+	if (d->p.scanned != NULL) {
+		d->p.scanned(d->p.ctx, item);
 	}
 	d->since++;
 	due = is_due(d, item);

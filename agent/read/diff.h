@@ -88,6 +88,8 @@ struct diff_params {
 	 * until diff_resume. `can_begin`: another diff can begin after it. */
 	uint64_t step;
 	bool (*reached)(void *ctx, struct slice key, bool can_begin);
+	/* Called for every key, as the merge reports it. */
+	void (*scanned)(void *ctx, const struct merge_item *item);
 	/* Called for each difference; `entry` is valid during the call. Return
 	 * false to stop: `end` is then called with KV_OK. */
 	bool (*found)(void *ctx, const struct diff_entry *entry);
@@ -117,11 +119,6 @@ const struct kv_err *diff_trouble(const struct diff *d);
 uint64_t diff_silent_ms(const struct diff *d);
 /* How far the comparison is. */
 void diff_progress(const struct diff *d, struct merge_progress *out);
-/* Is the key listed as quarantined or foreign, which explains a difference?
- * Runs on the worker. */
-int diff_is_listed(struct state *st, int64_t route, struct slice key,
-		   struct slice source_key, bool *listed,
-		   struct kv_err *err) KV_MUSTCHECK;
 /* Does the key's row, which may be NULL, explain a difference? `in_source`: the
  * source has the key.
  */

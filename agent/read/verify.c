@@ -2,6 +2,7 @@
  * flat memory. */
 #include "agent/read/verify.h"
 
+#include "agent/read/foreign.h"
 #include "agent/rules/backoff.h"
 
 /* A key that keeps changing is read at most this often, and then counts as
@@ -13,6 +14,7 @@
 
 enum stage {
 	STAGE_COMPARE,	 /* diff goes on */
+	STAGE_FOREIGN,	 /* updates the list of foreign keys */
 	STAGE_PASS,	 /* waits for the route */
 	STAGE_TARGET,	 /* reads the suspects at the target */
 	STAGE_PASS_BACK, /* a pair: waits for the other route */
@@ -31,6 +33,7 @@ struct suspect {
 struct verify {
 	struct verify_params p;
 	struct diff *diff;
+	struct foreign *foreign;
 	enum stage stage;
 	struct suspect all[DIFF_KEYS];
 	size_t n;
@@ -199,10 +202,12 @@ static void read_side(struct verify *v, enum stage stage);
 
 static void maybe_closed(struct verify *v)
 {
-	if (v->closing && v->diff_closed && !named_is_busy(&v->read)) {
+	if (v->closing && v->diff_closed && !named_is_busy(&v->read) &&
+	    !foreign_is_busy(v->foreign)) {
 		void (*closed)(void *ctx) = v->closed;
 		void *ctx = v->closed_ctx;
 
+		foreign_free(v->foreign);
 		arena_free(&v->arena);
 		arena_free(&v->at);
 		sched_unpost(&v->task);
@@ -228,7 +233,11 @@ static void retry_fire(struct sched_timer *timer)
 {
 	struct verify *v = kv_container_of(timer, struct verify, retry);
 
-	read_side(v, v->stage);
+	if (v->stage == STAGE_FOREIGN) {
+		foreign_update(v->foreign, v->upto);
+	} else {
+		read_side(v, v->stage);
+	}
 }
 
 /* The index that a route must pass to have copied what was read of a key. The
@@ -373,6 +382,33 @@ static void end_part(struct verify *v)
 	}
 }
 
+static void scanned_cb(void *ctx, const struct merge_item *item)
+{
+	struct verify *v = ctx;
+
+	foreign_note(v->foreign, item);
+}
+
+static void foreign_cb(void *ctx, const struct kv_err *err)
+{
+	struct verify *v = ctx;
+
+	if (v->closing) {
+		maybe_closed(v);
+	} else if (err->status != KV_OK) {
+		retry_later(v, err);
+	} else if (v->stage != STAGE_FAILED) {
+		backoff_reset(&v->backoff);
+		end_part(v);
+	}
+}
+
+static void update_foreign(struct verify *v)
+{
+	v->stage = STAGE_FOREIGN;
+	foreign_update(v->foreign, v->upto);
+}
+
 static bool reached_cb(void *ctx, struct slice key, bool can_begin)
 {
 	struct verify *v = ctx;
@@ -383,7 +419,7 @@ static bool reached_cb(void *ctx, struct slice key, bool can_begin)
 	arena_reset(&v->at);
 	v->upto = slice_dup(&v->at, key);
 	v->can_begin = can_begin;
-	end_part(v);
+	update_foreign(v);
 	return false;
 }
 
@@ -396,7 +432,7 @@ static void end_cb(void *ctx, const struct kv_err *err)
 	} else if (v->stage != STAGE_FAILED) {
 		v->upto = slice_of(NULL, 0);
 		v->can_begin = true;
-		end_part(v);
+		update_foreign(v);
 	}
 }
 
@@ -423,6 +459,7 @@ struct verify *verify_open(const struct verify_params *p)
 				 .target_epoch = &env->history.target_epoch,
 				 .reads = &env->pace.bytes_in,
 				 .step = p->step,
+				 .scanned = scanned_cb,
 				 .found = found_cb,
 				 .reached = reached_cb,
 				 .end = end_cb,
@@ -432,6 +469,7 @@ struct verify *verify_open(const struct verify_params *p)
 	v->p.after = slice_of(NULL, 0); /* the caller's memory */
 	v->retry.fire = retry_fire;
 	v->task.run = task_run;
+	v->foreign = foreign_open(env, p->after, foreign_cb, v);
 	v->diff = diff_open(&dp);
 	diff_start(v->diff);
 	return v;
@@ -475,5 +513,6 @@ void verify_close(struct verify *v, void (*closed)(void *ctx), void *ctx)
 	v->closed_ctx = ctx;
 	sched_timer_stop(&v->retry);
 	named_cancel(&v->read);
+	foreign_cancel(v->foreign);
 	diff_close(v->diff, diff_closed_cb, v);
 }

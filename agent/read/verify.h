@@ -18,6 +18,8 @@
  * In a pair, a change at the target is copied back to the source. There the
  * other route has to pass the target's index, too, before the source is read
  * again.
+ *
+ * Each part also updates the list of foreign keys (foreign.h).
  */
 #ifndef KV_VERIFY_H
 #define KV_VERIFY_H

@@ -357,6 +357,7 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	} else {
 		st->health = report_health(&s, f->opened_ms);
 		if (s.done && cut->cut_ms == 0) {
+			st->reconciled_ms = s.updated_ms;
 			/* The copy ages, but that is no fault of a sync. */
 			st->lag_ms =
 			    f->opened_ms - KV_MIN(s.updated_ms, f->opened_ms);

@@ -402,6 +402,8 @@ json_t *status_json(const struct report_status *s)
 	add_limits(object, s->limits);
 	add_progress(object, &r->progress);
 	add_verify(object, &r->verify);
+	add_number(object, "compared_ms",
+		   known(KV_MAX(r->reconciled_ms, r->verify.ended_ms)));
 	add_number(object, "written", r->written);
 	add_number(object, "written_bytes", r->written_bytes);
 	counts = json_add_object(object, "counters");

@@ -69,6 +69,7 @@ void env_clear(struct route_env *env)
 	key_table_clear(&env->watch.numbers);
 	key_table_clear(&env->open.overtaken);
 	key_table_clear(&env->revived.deleted.keys);
+	key_table_clear(&env->revived.verified);
 	contested_clear(&env->contested);
 	session_clear(&env->session);
 	revealed_clear(&env->revealed);

@@ -145,8 +145,9 @@ struct route_status {
 	 * `owes_audit`, keys are known to have been hidden. */
 	bool looks_for_hidden, owes_audit;
 	struct verify_status verify;
-	uint64_t scanned; /* keys that the reconcile has compared */
-	uint64_t written; /* keys written since start */
+	uint64_t reconciled_ms; /* when the last reconcile ended; 0: unknown */
+	uint64_t scanned;	/* keys that the reconcile has compared */
+	uint64_t written;	/* keys written since start */
 	uint64_t written_bytes;
 	/* The target equals the source of so long ago, or of later. After a
 	 * single pass, it is 0. See upkeep/lag.h. */

@@ -304,6 +304,7 @@ struct route {
 	struct target_watch target;
 	struct vacated vacated;
 	struct verifier verify;
+	uint64_t reconciled_ms; /* see route_status */
 };
 
 static inline void route_wake(struct route *r)

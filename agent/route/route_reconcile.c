@@ -399,6 +399,7 @@ static void finish_done(void *ctx)
 		env_take_counts(&r->env, &r->load.counts);
 		r->u.orders = r->load.orders;
 		lag_reconciled(&r->lag);
+		r->reconciled_ms = sched_wall(r->env.sched);
 		verifier_forget(&r->verify);
 		copy_end(&r->copy);
 		route_settle_lost_ledger(r);

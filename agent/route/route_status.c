@@ -247,6 +247,7 @@ void route_status(const struct route *r, struct route_status *out)
 		out->progress = copy_progress(&r->copy, r->stage >= STAGE_SEED);
 	}
 	verifier_status(&r->verify, &out->verify);
+	out->reconciled_ms = r->reconciled_ms;
 	out->scanned = r->seed.scanned;
 	out->written = r->env.counts.written;
 	out->written_bytes = r->env.counts.written_bytes;

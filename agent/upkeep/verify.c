@@ -127,9 +127,9 @@ static int drop_excused(struct verifier *v)
 		rv = state_ledger_get(v->u->env->state, v->u->env->route,
 				      &v->found[i].key, 1, &row, &v->err);
 		if (rv == KV_OK) {
-			rv = diff_is_listed(v->u->env->state, v->u->env->route,
-					    v->found[i].key, v->source_keys[i],
-					    &listed, &v->err);
+			rv = state_quarantine_has(
+			    v->u->env->state, v->u->env->route,
+			    v->source_keys[i], &listed, &v->err);
 		}
 		if (rv == KV_OK && cp.hold.cause == STATE_HOLD_REVIVED) {
 			rv = state_held_has(v->u->env->state, v->u->env->route,
@@ -424,6 +424,7 @@ static void log_result(const struct verifier *v)
 		 LOG_U("missing", s->n[STATE_MISSING]),
 		 LOG_U("extra", s->n[STATE_EXTRA]),
 		 LOG_U("changed", s->n[STATE_CHANGED]),
+		 LOG_U("foreign", v->u->env->lists.foreign),
 		 LOG_U("left_out", v->left_out->found.names));
 }
 

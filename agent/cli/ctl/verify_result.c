@@ -5,6 +5,9 @@
 #include "agent/cli/status/status_members.h"
 #include "agent/cli/summary.h"
 
+/* A target may have millions of foreign keys. So many are named. */
+#define FOREIGN_NAMED "100"
+
 /* Keys that a comparison does not list, because the route knows why they
  * differ. Those that the settings or a person have accepted do not fail the
  * command. */
@@ -18,6 +21,7 @@ static const struct {
     {"left_out", "left out by the source's URI", true},
     {"yielded", "where the target wins", false},
     {"left_alone", "left unequal at the cutover", false},
+    /* This comes last, because the names follow it. */
     {"foreign", "only at the target (status --list foreign)", false},
 };
 
@@ -109,6 +113,48 @@ static void print_totals(struct out *o, const json_t *route)
 	}
 }
 
+/* Adds the first foreign keys to the route's status. */
+static void add_first_foreign(struct admin_client *c, json_t *route)
+{
+	json_t *first = json_add_array(route, "first_foreign");
+	json_t *page = NULL;
+	struct kv_err err = {0};
+	char *path;
+
+	if (number(route, "foreign") == 0) {
+		return;
+	}
+	path = admin_with(admin_route_path(word(route, "name"), "foreign"),
+			  "limit", slice_str(FOREIGN_NAMED));
+	if (admin_client_get(c, path, &page, &err) == KV_OK) {
+		json_array_extend(first, json_object_get(page, "entries"));
+	} else {
+		(void)cli_complain(CLI_OK, "cannot list the foreign keys: %s",
+				   err.text);
+	}
+	json_decref(page);
+	kv_free(path);
+}
+
+static void print_first_foreign(struct out *o, const json_t *route)
+{
+	const json_t *first = json_object_get(route, "first_foreign");
+	size_t n = json_array_size(first);
+	char more[SUMMARY_MAX];
+
+	for (size_t i = 0; i < n; i++) {
+		out_text(o, "    foreign ");
+		print_key_of(o, json_array_get(first, i));
+		out_text(o, "\n");
+	}
+	if (n > 0 && number(route, "foreign") > n) {
+		out_text(o, "    and %s\n",
+			 summary_count(more, sizeof more,
+				       number(route, "foreign") - n, "more",
+				       "more"));
+	}
+}
+
 int verify_result_show(struct admin_client *c, json_t *route, bool json,
 		       struct out *o)
 {
@@ -117,6 +163,7 @@ int verify_result_show(struct admin_client *c, json_t *route, bool json,
 	int code = is_equal ? CLI_OK : CLI_DIFFERENT;
 	struct kv_err err = {0};
 
+	add_first_foreign(c, route);
 	if (json) {
 		out_json(o, json_incref(route));
 		return code;
@@ -126,5 +173,6 @@ int verify_result_show(struct admin_client *c, json_t *route, bool json,
 		(void)cli_complain(code, "cannot list the keys: %s", err.text);
 	}
 	print_totals(o, route);
+	print_first_foreign(o, route);
 	return code;
 }

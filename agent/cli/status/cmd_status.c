@@ -18,6 +18,7 @@
 #include "agent/report/report.h"
 #include "conf/suggest.h"
 #include "state/state.h"
+#include "store/base/text/shell_word.h"
 #include "store/base/text/shown.h"
 
 /* ---- what the result is made of ---- */
@@ -79,6 +80,41 @@ void status_note_doubt(struct status *s, const char *name, uint64_t keys)
 			   " %s for your decision; kvmirror diff lists %s",
 			   name, keys, plural(keys, "key waits", "keys wait"),
 			   plural(keys, "it", "them"));
+}
+
+bool status_lists_foreign(const struct status *s)
+{
+	return s->args->list != NULL && strcmp(s->args->list, "foreign") == 0;
+}
+
+void status_note_foreign_age(const json_t *route)
+{
+	const char *name = word(route, "name");
+	const char *since = "the last full comparison";
+	char when[TIME_TEXT_MAX];
+	char *advice;
+
+	if (is_phase(route, "RECONCILING")) {
+		(void)cli_complain(CLI_OK,
+				   "%s: this list is incomplete until the full "
+				   "comparison ends",
+				   name);
+		return;
+	}
+	if (number(route, "compared_ms") != 0) {
+		since = time_text(number(route, "compared_ms"), when);
+	}
+	if (is_phase(route, "FOLLOWING")) {
+		advice = kv_asprintf(
+		    "to update it, run kvmirror ctl verify %s --wait%s",
+		    ROUTE_WORD(name), suggest_options());
+	} else {
+		advice =
+		    kv_strdup("kvmirror diff shows the current extra keys");
+	}
+	(void)cli_complain(CLI_OK, "%s: this list is as of %s; %s", name, since,
+			   advice);
+	kv_free(advice);
 }
 
 /* Prints an entry or a key as JSON. Routes of different files have the same

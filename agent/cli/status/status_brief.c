@@ -83,7 +83,7 @@ static void print_keys_and_lag(struct out *o, const struct status_brief *b)
 	print_keys(o, number(r, "keys"));
 	out_text(o, ", %s behind",
 		 duration_about(lag, sizeof lag, number(r, "lag_ms")));
-	if (is_verified(r) &&
+	if (is_verified(r) && number(r, "foreign") == 0 &&
 	    !is_true(json_object_get(r, "verify"), "outdated")) {
 		print_time(o, b, ", verified equal at ",
 			   number(json_object_get(r, "verify"), "ended_ms"));
@@ -300,6 +300,7 @@ static void print_lists(struct out *o, const struct status_brief *b,
 			const json_t *r)
 {
 	uint64_t saved = status_saved_values(r);
+	bool has_verified = json_is_object(json_object_get(r, "verify"));
 	char count[SUMMARY_MAX];
 
 	if (number(r, "quarantine") > 0 && !is_phase(r, "CUT")) {
@@ -307,6 +308,13 @@ static void print_lists(struct out *o, const struct status_brief *b,
 		print_keys(o, number(r, "quarantine"));
 		out_text(o, " could not be copied");
 		print_list_option(o, b, r, "quarantine");
+	}
+	if (number(r, "foreign") > 0 && has_verified && !is_phase(r, "CUT")) {
+		out_text(o, "  %s only at the target",
+			 summary_count(count, sizeof count,
+				       number(r, "foreign"), "key exists",
+				       "keys exist"));
+		print_list_option(o, b, r, "foreign");
 	}
 	if (saved > 0) {
 		out_text(o, "  %s saved",

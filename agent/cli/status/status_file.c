@@ -43,9 +43,11 @@ static void ask_agent(struct file *f)
 {
 	struct admin_client c = {0};
 	struct kv_err err = {0};
+	bool needs_agent = status_is_plain(f->s) ||
+			   status_lists_foreign(f->s) ||
+			   report_has_idle_route(&f->saved);
 
-	if (!f->saved.in_use ||
-	    (!status_is_plain(f->s) && !report_has_idle_route(&f->saved))) {
+	if (!f->saved.in_use || !needs_agent) {
 		return;
 	}
 	if (admin_client_open_state(&c, f->saved.path, &err) == KV_OK) {
@@ -201,6 +203,18 @@ static int show_status(struct file *f, const struct state_summary *r,
 	return status;
 }
 
+static int note_foreign_age(struct file *f, const struct state_summary *r)
+{
+	json_t *route = NULL;
+	int status = read_status(f, r, false, &route);
+
+	if (status == KV_OK) {
+		status_note_foreign_age(route);
+	}
+	json_decref(route);
+	return status;
+}
+
 /* Reads and prints page by page, as a list may be long. */
 static int show_list(struct file *f, const struct state_summary *r)
 {
@@ -215,6 +229,9 @@ static int show_list(struct file *f, const struct state_summary *r)
 	const struct state_doubt *doubt = &r->checkpoint.doubt;
 	int status;
 
+	if (status_lists_foreign(s) && note_foreign_age(f, r) != KV_OK) {
+		return s->err.status;
+	}
 	if (doubt->hold != 0) {
 		status_note_doubt(s, r->name,
 				  doubt->overwrites + doubt->deletes);

@@ -58,6 +58,9 @@ void status_add_route(struct status *s, json_t *route, json_t *reverse);
 /* Before --list held: a route in doubt counts the `keys` that wait, but has no
  * list of them. Says so on standard error. */
 void status_note_doubt(struct status *s, const char *name, uint64_t keys);
+bool status_lists_foreign(const struct status *s);
+/* Before --list foreign: says on standard error how old that list is. */
+void status_note_foreign_age(const json_t *route);
 /* Before --list or --key: says on standard error if the agent's `route` shows a
  * standby. If the journal was not read, the command fails at its end. */
 void status_note_standby(struct status *s, const json_t *route);

@@ -95,6 +95,9 @@ static int show_route(struct status *s, struct admin_client *c,
 	if (!status_is_plain(s)) {
 		status_note_standby(s, route);
 	}
+	if (status_lists_foreign(s)) {
+		status_note_foreign_age(route);
+	}
 	if (s->args->list != NULL) {
 		status_note_doubt(s, name,
 				  json_number_of(doubt, "overwrites") +

@@ -73,7 +73,9 @@ ectl dst put /app/foreign theirs >/dev/null
 verify_finds_differences
 equal "the result" "changed /k00007
 missing /k00500
-app: compared 3,001 keys; 2 differ." "$(cat "$T/check.out")"
+app: compared 3,001 keys; 2 differ.
+  not counting 1 key only at the target (status --list foreign)
+    foreign /foreign" "$(cat "$T/check.out")"
 equal "differences" "changed /k00007,missing /k00500" "$(listed_differences)"
 equal "keys" "$((KEYS + 1)) 1 0 1" \
 	"$(run_field 'verify | "\(.keys) \(.missing) \(.extra) \(.changed)"')"
@@ -100,6 +102,7 @@ verify_finds_differences
 verify_finds_differences
 touch "$T/enough"
 wait "$BUSY" || fail "the busy writer has failed"
+equal "foreign keys of a busy route" 1 "$(run_field foreign)"
 equal "differences of a busy route" "changed /k01500" \
 	"$(listed_differences | tr , '\n' | grep -v 'k00007\|k00500' | paste -sd,)"
 

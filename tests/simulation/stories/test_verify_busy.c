@@ -9,6 +9,11 @@
 #define PAIR                                                           \
 	ONE_WAY "- {name: back, source: 'fake://west:1/app', target: " \
 		"'fake://east:1/app', " SETTINGS "}\n"
+#define SHARED                                                          \
+	"routes:\n- {name: app, source: 'fake://east:1/none', target: " \
+	"'fake://west:1/app'}\n"                                        \
+	"- {name: locks, source: 'fake://east:1/app', target: "         \
+	"'fake://west:1/app', " SETTINGS "}\n"
 #define RUNS 30
 
 static struct sim_rand dice;
@@ -84,6 +89,32 @@ static void locks_at_the_target_of_a_pair(void **state KV_UNUSED)
 	expect_no_difference(PAIR, west, use_locks);
 }
 
+static void use_locks_and_beat(struct fake_world *w)
+{
+	put(west, "/app/heartbeat", "theirs");
+	use_locks(w);
+}
+
+/* The target is distant, so that locks come and go during each read. */
+static void expect_one_foreign_key(const char *conf)
+{
+	begin_busy(conf, west);
+	for (unsigned i = 0; i < RUNS; i++) {
+		verify_during(use_locks_and_beat, east, 0,
+			      "not counting 1 key only at the target");
+	}
+}
+
+static void copies_of_locks_are_not_foreign(void **state KV_UNUSED)
+{
+	expect_one_foreign_key(ONE_WAY);
+}
+
+static void locks_of_another_route_are_not_foreign(void **state KV_UNUSED)
+{
+	expect_one_foreign_key(SHARED);
+}
+
 static void update_and_tamper(struct fake_world *w)
 {
 	if (!has(west, "/app/status0", "theirs")) {
@@ -120,6 +151,8 @@ int main(int argc, char **argv)
 	    STORY(changes_at_the_source),
 	    STORY(locks_at_the_source),
 	    STORY(locks_at_the_target_of_a_pair),
+	    STORY(copies_of_locks_are_not_foreign),
+	    STORY(locks_of_another_route_are_not_foreign),
 	    STORY(a_busy_key_that_differs_is_found),
 	    STORY(verify_does_not_wait_for_the_next_heartbeat),
 	};

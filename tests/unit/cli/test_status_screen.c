@@ -91,6 +91,9 @@ static void healthy(void **state KV_UNUSED)
 		"app: in sync, 213 keys, 0.8 s behind, verified equal at 00:00:01 UTC\n" STORES);
 	expect_route("'verify': {'ended_ms': 1000, 'outdated': true}", "fine",
 		"app: in sync, 213 keys, 0.8 s behind\n" STORES);
+	expect_route("'verify': {'ended_ms': 1000}, 'foreign': 2", "fine",
+		"app: in sync, 213 keys, 0.8 s behind\n" STORES
+		"  2 keys exist only at the target (--list foreign)\n");
 	expect_route("'phase': 'RECONCILING'", "fine",
 		"app: copying: comparing all keys\n" STORES);
 	expect_route("'phase': 'STOPPED', 'done': true, 'updated_ms': 1000", "fine",

@@ -59,3 +59,32 @@ differences 0 0 1; expect verify.keys = 0
 mirror /k000..019; set verify_every 60m; reload
 next_end; let first = verify.ended_ms; next_end
 expect verify.ended_ms >= $first+60m and verify.ended_ms <= $first+60m+100s
+
+== a comparison updates the list of foreign keys
+target put /old 1; mirror /k000..019; expect foreign = 1
+target put /a 1; target put /z 1; target delete /old
+compare; differences 0 0 0; expect foreign = 2 and counters.reconciles = 1
+stop; start; settle; expect foreign = 2
+source put /a 2; settle; expect foreign = 1
+
+== more foreign keys than fit in a part
+mirror /k000..019; target put /f0000..1099 1; compare; expect foreign = 1100
+target delete /f0010..1089; compare; expect foreign = 20
+
+== a comparison that continues keeps the foreign keys that it has passed
+mirror /k000..199; set verify_rate 10; target put /a 1; target put /z 1
+ctl verify; until verify.keys >= 100; stop; start; next_end; expect foreign = 2
+
+== foreign keys are only listed, whatever the policy
+set delete all; set repair yes; mirror /k000..019; target put /theirs 1
+compare; settle; expect foreign = 1 and /theirs = 1
+
+== a copy that is kept is not foreign
+set delete never; mirror /k000..019; source delete /k007; settle
+compare; expect foreign = 0
+
+== a key that verify lists before the route notices the restore is still held
+mirror /k000..019; let backup = target.index
+source delete /k007; source put /new0..9 1; settle
+target put /k007 1; compare; expect foreign = 1
+target restore $backup; until held_keys = 1; expect foreign = 0
