@@ -88,6 +88,7 @@ struct state_list_counts {
 	uint64_t yielded;    /* ledger rows that are yielded */
 	uint64_t overridden; /* of them, those of kind OVERRIDDEN */
 	uint64_t left;	     /* ledger rows of kind LEFT */
+	uint64_t stale;	     /* ledger rows that are stale */
 	uint64_t held;	     /* deletes that wait for a person */
 	/* Their id: it grows whenever a delete is added that did not wait
 	 * before. A reconcile that finds the same deletes again leaves it as it

@@ -169,6 +169,7 @@ int state_count_lists(struct state *st, int64_t route,
 	counts->foreign = tally_count(t.foreign);
 	counts->yielded = tally_count(t.rows[STATE_ROW_YIELDED]);
 	counts->left = tally_count(t.rows[STATE_ROW_LEFT]);
+	counts->stale = tally_count(t.rows[STATE_ROW_STALE]);
 	counts->held = tally_count(t.held);
 	counts->hold = t.held > 0 ? hold_id(&t) : 0;
 	counts->keys = keys_of(&t);

@@ -2,6 +2,7 @@
 #include "agent/report/mass_delete.h"
 
 #include "agent/context/command_text.h"
+#include "agent/cutover/refill/refill.h"
 #include "agent/process/agent_int.h"
 #include "agent/report/copy_back.h"
 #include "agent/route/health.h"
@@ -29,10 +30,16 @@ static bool filters_out(const struct conf_route *conf,
 	return does;
 }
 
+static bool records_deletes(const struct conf_route *conf)
+{
+	return copy_back_is_from_backup(conf) &&
+	       conf->delete_policy != CONF_DELETE_NEVER;
+}
+
 static bool backs_up(const struct agent_route *r, const struct store *tree)
 {
 	struct store *source = NULL;
-	bool does = copy_back_is_from_backup(&r->conf) &&
+	bool does = records_deletes(&r->conf) &&
 		    store_name(r->agent->p.registry, r->conf.source, &source,
 			       NULL) == KV_OK &&
 		    contains(source, tree) &&
@@ -71,7 +78,7 @@ static const struct agent_route *find_backup(const struct agent_route *r)
 	struct agent_route *other = NULL;
 	struct store *tree = NULL;
 
-	if (copy_back_is_from_backup(&r->conf)) {
+	if (records_deletes(&r->conf)) {
 		return r;
 	}
 	if (store_name(r->agent->p.registry, r->conf.source, &tree, NULL) !=
@@ -147,6 +154,61 @@ static json_t *way_json(const struct agent_route *r,
 	return way;
 }
 
+/* Does the target still have the deleted keys, and may `sync` copy them back?
+ * After a switch, the marks refuse a copy to the primary. */
+static bool can_copy_back(const struct agent_route *r)
+{
+	struct primary_status primary;
+
+	return r->conf.delete_policy == CONF_DELETE_NEVER &&
+	       refill_check_route(r, NULL) == KV_OK && !r->conf.way_back &&
+	       !agent_primary(r, &primary);
+}
+
+static json_t *copy_back_json(const struct agent_route *r)
+{
+	char *arguments = copy_back_arguments(
+	    &r->conf, store_has_counters(r->source, r->source), true);
+	char *command = kv_asprintf("kvmirror sync %s", arguments);
+	char *preview = kv_asprintf("%s --dry-run", command);
+	json_t *way = json_pack(
+	    "{ss, ss, ss}", "name", "copy_back", "overwrites", "source", "text",
+	    "If the deletes were a mistake, copy the missing keys back from "
+	    "the target, which has kept them (writes to the source)");
+	json_t *steps = json_add_array(way, "steps");
+
+	add_step(steps, "command", preview);
+	add_step(steps, "text",
+		 "Check that list. Add --exclude for keys that were deleted on "
+		 "purpose, locks, and other clients' keys.");
+	if (store_has_counters(r->source, r->source) &&
+	    !store_carries_attrs(r->source)) {
+		add_step(steps, "text",
+			 "Znodes come back without their own ACLs. Set those "
+			 "again.");
+	}
+	add_step(steps, "command", command);
+	add_step(steps, "text",
+		 "Keys that were created again keep their new values. `status "
+		 "--list replaced` shows where the old ones are.");
+	kv_free(arguments);
+	kv_free(command);
+	kv_free(preview);
+	return way;
+}
+
+static void add_way(json_t *route, json_t *way)
+{
+	json_t *advice = json_object_get(route, "advice");
+
+	if (!json_is_object(advice)) {
+		advice = json_pack("{ss, ss, s[]}", "reason", "mass_delete",
+				   "summary", "most keys were deleted", "ways");
+		(void)json_object_set_new(route, "advice", advice);
+	}
+	json_array_append_new(json_object_get(advice, "ways"), way);
+}
+
 static bool is_warned_of(const struct agent_route *r,
 			 const struct route_status *st)
 {
@@ -203,15 +265,12 @@ void mass_delete_advise(json_t *route, const struct agent_route *r,
 	if (is_downstream(r)) {
 		return;
 	}
+	/* A route that waits has better ways out, such as a refill. */
+	if (!json_is_object(advice) && can_copy_back(r)) {
+		add_way(route, copy_back_json(r));
+	}
 	backup = find_backup(r);
-	if (backup == NULL && !is_etcd(r->conf.source)) {
-		return;
+	if (backup != NULL || is_etcd(r->conf.source)) {
+		add_way(route, way_json(r, backup));
 	}
-	if (!json_is_object(advice)) {
-		advice = json_pack("{ss, ss, s[]}", "reason", "mass_delete",
-				   "summary", "most keys were deleted", "ways");
-		(void)json_object_set_new(route, "advice", advice);
-	}
-	json_array_append_new(json_object_get(advice, "ways"),
-			      way_json(r, backup));
 }

@@ -7,7 +7,8 @@
 #include "agent/report/report.h"
 
 /* Adds the `store history` command to the `advice` of the route's status, if
- * some store has that history. `st` is the route's status at this agent. */
+ * some store has that history, and under `delete: never` a copy from the
+ * target. `st` is the route's status at this agent. */
 void mass_delete_advise(json_t *route, const struct agent_route *r,
 			const struct route_status *st);
 

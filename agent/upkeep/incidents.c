@@ -143,31 +143,61 @@ static void maybe_end_outage(struct incidents *c, uint64_t lag_ms)
 	upkeep_want(c->u)->status_changed = true;
 }
 
+/* The copies that only `delete: never` keeps. Their rows are stale, but so are
+ * those of quarantined keys, which the source still has. */
+static uint64_t count_kept(const struct route_env *env)
+{
+	if (env->conf->delete_policy != CONF_DELETE_NEVER) {
+		return 0;
+	}
+	return env->lists.stale -
+	       KV_MIN(env->lists.stale, env->lists.quarantine);
+}
+
+/* Returns whether there are more of those copies than before. */
+static bool note_kept(struct incidents *c)
+{
+	uint64_t before = c->kept;
+
+	c->kept = count_kept(c->u->env);
+	return c->kept > before;
+}
+
 static void note_keys(struct incidents *c)
 {
+	const struct route_env *env = c->u->env;
+	bool has_seen_deletes = note_kept(c) || env->counts.done.deletes > 0;
+	uint64_t keys = env->lists.keys - KV_MIN(env->lists.keys, c->kept);
 	/* Keys that a changed filter lets go are not lost. */
-	uint64_t released = c->u->env->counts.done.released;
-	uint64_t before =
-	    loss_note(&c->loss, sched_now(c->u->env->sched),
-		      c->u->env->lists.keys + released, !c->follows);
+	uint64_t released = env->counts.done.released;
+	uint64_t before = loss_note(&c->loss, sched_now(env->sched),
+				    keys + released, !c->follows);
 
 	c->follows = c->u->mode == UPKEEP_FOLLOWS;
-	if (before > 0 && c->u->env->follows &&
-	    c->u->env->counts.done.deletes > 0) {
+	if (before > 0 && env->follows && has_seen_deletes) {
 		c->lost_ms = sched_wall(c->u->env->sched);
 		c->u->env->counts.mass_deletes++;
 		LOG_WARN("more than half of the keys were deleted within ten "
 			 "minutes",
 			 LOG_S("route", c->u->env->conf->name),
 			 LOG_U("before", before - KV_MIN(before, released)),
-			 LOG_U("keys", c->u->env->lists.keys));
+			 LOG_U("keys", keys));
 	}
+}
+
+/* count_kept() needs the quarantine, which a reconcile builds anew. */
+static bool can_count_keys(const struct incidents *c)
+{
+	return c->u->mode == UPKEEP_FOLLOWS ||
+	       c->u->env->conf->delete_policy != CONF_DELETE_NEVER;
 }
 
 void incidents_update(struct incidents *c, uint64_t lag_ms)
 {
 	if (!c->u->run->canceled && !c->u->life->canceled) {
-		note_keys(c);
+		if (can_count_keys(c)) {
+			note_keys(c);
+		}
 		note_refusals(c);
 		maybe_end_outage(c, lag_ms);
 	}
@@ -180,5 +210,6 @@ void incidents_loaded(struct incidents *c, bool kept_up)
 		c->denied_alone = c->u->env->lists.classes[STATE_CLASS_DENIED];
 	}
 	c->refused = incidents_refused(c);
+	c->kept = count_kept(c->u->env);
 	note_keys(c);
 }

@@ -161,8 +161,9 @@ groups:
           summary: Route {{ $labels.route }} has lost more than half of its keys.
           description: >-
             They were deleted at the source within ten minutes, and the target
-            has followed. If that was a mistake, see "Somebody deleted the
-            wrong prefix" in deploy/docs/disaster-recovery.md.
+            has followed, unless the route has `delete: never`. If that was a
+            mistake, see "Somebody deleted the wrong prefix" in
+            deploy/docs/disaster-recovery.md.
           runbook: deploy/docs/on-call.md#kvmirrormassdelete
 
       - alert: KvmirrorRollback

@@ -45,3 +45,21 @@ let last = count:/k; source delete /k$last; settle
 source put /k1..20 1; start; settle
 repeat 11 check_and_delete_one 0; repeat 8 check_and_delete_one 1
 expect counts.mass_deletes = 1; source delete /k1; expect health = degraded
+
+define follow_without_deletes
+set delete never; source put /k1..20 1; start; settle
+
+== delete: never reports a mass delete, and not again after a restart
+follow_without_deletes; source delete /k1..10; settle; expect counts.mass_deletes = 0
+source delete /k11; settle; expect counts.mass_deletes = 1 and health = degraded and count:/k = 20
+wait 2m; reconcile; wait 20m; expect counts.mass_deletes = 1
+stop; start; settle; source delete /k12; settle; expect counts.mass_deletes = 0
+
+== delete: never reports a second loss of the same keys
+follow_without_deletes; source delete /k1..20; settle
+source put /k1..20 1; settle; wait 15m
+source delete /k1..20; settle; expect counts.mass_deletes = 2
+
+== delete: never does not take quarantined keys for deleted ones
+follow_without_deletes; set target_max_value 4; source put /k1..11 too-long
+settle; expect quarantine = 11; reconcile; wait 2m; expect counts.mass_deletes = 0

@@ -1,0 +1,47 @@
+#!/usr/bin/env bash
+# test_kept_copies.sh: after a mass delete under `delete: never`, the commands that
+# `status` shows bring the keys back from the target.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need_etcd
+need_zk
+need sqlite3 jq
+# shellcheck source=tests/lib/shell/stores.bash
+. "$(dirname "$0")/../../lib/shell/stores.bash"
+export XDG_STATE_HOME=$T/xdg
+PATH=$(dirname "$KVMIRROR"):$PATH
+cd "$T" || exit
+
+store_start e etcd
+store_start z zk
+
+# lose_and_copy_back NAME SOURCE_STORE TARGET_URI
+lose_and_copy_back() {
+	local expected
+
+	note "$1"
+	store_fill "$2" "/$1" 1 20 real
+	expected=$(store_dump "$2" "/$1" | sed 's/real-1$/default/')
+	printf 'state: %s\nroutes: [{name: app, source: "%s", target: "%s", delete: never, rollback: hold, leases: skip}]\n' \
+		"$1.state" "$(store_uri "$2" "/$1")" "$3" >app.yaml
+	agent_start "$1" run -c app.yaml
+	command_for_app wait
+	seq -f "del /$1/k%g" 20 | store_txn "$2" || fail "delete"
+	store_put "$2" "/$1/k1" default
+	command_for_app wait
+	await 30 conf_shows app '.health.level == "degraded" and .advice.reason == "mass_delete"'
+	command_for_app status
+	not_said "store history sqlite:" # it has no deletes to list
+	run_printed "copy back" "$(sed -n '/copy the missing keys back/,/^  If /p' check.out | grep '^      ')"
+	equal "the source" "$expected" "$(store_dump "$2" "/$1")"
+	command_for_app wait
+	check "the route" conf_shows app '.phase == "FOLLOWING" and .conflicts == 0'
+	command_for_app status --list replaced
+	said /k1
+	stop_cleanly "$1"
+}
+
+lose_and_copy_back from_etcd e "$(store_uri z /copy)"
+lose_and_copy_back from_zk z "$(store_uri e /copy)"
+lose_and_copy_back backup z 'sqlite:backup.db?history=30d'
+
+echo PASS
