@@ -124,7 +124,8 @@ struct seed {
 	uint64_t foreign_deletes; /* not mirrored; `delete: all` takes them */
 	bool has_numbered_key;	  /* at the source: see store_name_number() */
 	struct made_persistent made_persistent;
-	uint64_t skipped; /* keys that `leases: skip` has left out */
+	uint64_t skipped;    /* keys that `leases: skip` has left out */
+	bool has_source_key; /* see shows_data() in seed_key.c */
 	bool has_warned_of_nesting;
 	bool has_new_filters;	   /* the owner sets it: see merge_params */
 	struct filter_log filters; /* of a real run */

@@ -534,6 +534,14 @@ static void name_unowned(struct seed *s, struct slice key)
 	}
 }
 
+/* Does the key show that the source is not empty? A skipped one does not,
+ * because clients register again after a loss. But a mirrored key that a
+ * session has locked is still there. */
+static bool shows_data(const struct merge_item *item)
+{
+	return item->source != NULL || is_skipped_copy(item);
+}
+
 static void count_item(struct seed *s, const struct merge_item *item)
 {
 	uint64_t next;
@@ -543,6 +551,7 @@ static void count_item(struct seed *s, const struct merge_item *item)
 	s->env->counts.scanned++;
 	s->at_target += item->target != NULL && !item->outside;
 	s->skipped += item->skipped;
+	s->has_source_key |= shows_data(item);
 	if (is_unowned(s, item)) {
 		name_unowned(s, item->key);
 		s->extra += !item->skipped && !item->target->leased &&

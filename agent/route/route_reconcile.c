@@ -251,7 +251,7 @@ static void on_seed_end(struct seed *s)
 		return;
 	}
 	r->scan.end_index = seed_source_end(s);
-	r->held.source_empty = seed_source_count(s) == 0;
+	r->held.source_empty = !s->has_source_key;
 	if (s->stopped) {
 		route_hold(r, WAIT_CONFLICT, s->stop_reason);
 		return;
@@ -260,8 +260,8 @@ static void on_seed_end(struct seed *s)
 		plan_flush(&r->plan);
 		return;
 	}
-	left_out_find(&r->left_out.found, r->env.source, r->held.source_empty,
-		      on_left_out);
+	left_out_find(&r->left_out.found, r->env.source,
+		      seed_source_count(s) == 0, on_left_out);
 }
 
 static void on_seed_moved(struct seed *s)
@@ -313,7 +313,7 @@ static void on_plan_done(struct plan *p)
 		seed_go_on(&r->seed);
 	} else {
 		left_out_find(&r->left_out.found, r->env.source,
-			      r->held.source_empty, on_left_out);
+			      seed_source_count(&r->seed) == 0, on_left_out);
 	}
 }
 

@@ -19,7 +19,7 @@
 struct held {
 	struct upkeep *u;
 	struct apply *once; /* applies the deletes of a one-shot */
-	bool source_empty;  /* the last scan found no key at the source */
+	bool source_empty;  /* the last scan found no key to mirror */
 
 	enum wait_reason why;	      /* the route is HELD, or WAIT_NONE */
 	char reason[KV_ERR_TEXT_MAX]; /* the same in words */

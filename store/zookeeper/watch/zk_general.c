@@ -199,6 +199,9 @@ static void update_node(struct zk_watch *zw, struct zk_node *n,
 		return;
 	}
 	if (n->is_key) {
+		if (had.is_key && had.unread) {
+			zk_watch_note_known(zw, d);
+		}
 		if (is_unreported(zw, n, &had)) {
 			(void)zk_watch_put(zw, key, d, n->index);
 		}

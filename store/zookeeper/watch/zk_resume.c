@@ -44,6 +44,9 @@ static void handle_data(struct zk_resume *r, struct slice key, bool known,
 			report_missing(r, key);
 		}
 	} else if (is_due(r, index)) {
+		if (known) {
+			zk_watch_note_known(r->zw, d);
+		}
 		(void)zk_watch_put(r->zw, key, d, index);
 	}
 }

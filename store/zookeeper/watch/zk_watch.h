@@ -43,6 +43,14 @@ enum zk_watch_phase {
 
 struct zk_watch;
 
+/* What a resume has found besides missing keys. It tells a lost tree from a
+ * queue that has turned over. */
+struct zk_arrivals {
+	uint64_t recreated; /* known keys that were deleted and created again */
+	bool has_default;   /* one of them is persistent, and has a value */
+	bool has_data;	    /* a put of a key that shows_data() */
+};
+
 /* A way of finding changes: zk_fast_ops or zk_general_ops. */
 struct zk_way_ops {
 	/* Begins to set the watches. zk_watch_armed() ends this. */
@@ -118,6 +126,7 @@ struct zk_watch {
 	bool
 	    resume_unreported; /* it has resumed, and returned no batch since */
 	bool unsettled;	       /* the last batch was not marked as settled */
+	struct zk_arrivals arrivals;
 	bool unbroken; /* a known key that is missing was deleted by a client:
 			  see zk_run.h */
 
@@ -193,6 +202,9 @@ bool zk_watch_put(struct zk_watch *zw, struct slice key,
 bool zk_watch_unreadable(struct zk_watch *zw, struct slice key, uint64_t index);
 bool zk_watch_delete(struct zk_watch *zw, struct slice key, uint64_t index,
 		     bool inferred);
+
+/* Call this once for each known key that a resume finds changed. */
+void zk_watch_note_known(struct zk_watch *zw, const struct zk_data *d);
 
 /* zk_fast.c */
 extern const struct zk_way_ops zk_fast_ops;

@@ -80,6 +80,26 @@ static bool is_unreported(struct zk_watch *zw, struct slice key, uint64_t index)
 	return true;
 }
 
+/* Does the key show that the tree is not empty? Clients register again after a
+ * loss, and create the parents for that. A caller that skips leased keys sets
+ * STORE_HELD_IS_LEASED. */
+static bool shows_data(const struct zk *zk, const struct zk_data *d)
+{
+	if (d->stat.ephemeral_owner != 0) {
+		return (zk->st->flags & STORE_HELD_IS_LEASED) == 0;
+	}
+	return d->data.n > 0 || d->stat.num_children == 0;
+}
+
+void zk_watch_note_known(struct zk_watch *zw, const struct zk_data *d)
+{
+	if ((uint64_t)d->stat.czxid > zw->w->after) {
+		zw->arrivals.recreated++;
+		zw->arrivals.has_default |=
+		    d->stat.ephemeral_owner == 0 && d->data.n > 0;
+	}
+}
+
 bool zk_watch_put(struct zk_watch *zw, struct slice key,
 		  const struct zk_data *d, uint64_t index)
 {
@@ -89,6 +109,7 @@ bool zk_watch_put(struct zk_watch *zw, struct slice key,
 	if (!is_unreported(zw, key, index)) {
 		return true;
 	}
+	zw->arrivals.has_data |= shows_data(zw->zk, d);
 	arena_reset(&zw->scratch);
 	if (zk_watch_attrs(zw, d, slice_of(NULL, 0), &attrs)) {
 		change = zk_gather_put(&zw->gather, key, d->data, attrs, index,
@@ -109,6 +130,7 @@ bool zk_watch_put(struct zk_watch *zw, struct slice key,
 bool zk_watch_unreadable(struct zk_watch *zw, struct slice key, uint64_t index)
 {
 	(void)is_unreported(zw, key, 0);
+	zw->arrivals.has_data = true;
 	return change_added(zw, zk_gather_unreadable(&zw->gather, key, index));
 }
 
@@ -232,14 +254,24 @@ void zk_watch_armed(struct zk_watch *zw, uint64_t zxid, const struct zk_data *d)
 	zk_watch_step_later(zw);
 }
 
+/* Has no known key survived the gap? That is normal for a queue or a registry,
+ * which has other keys instead. */
+static bool has_lost_tree(const struct zk_watch *zw, uint64_t known)
+{
+	const struct zk_arrivals *a = &zw->arrivals;
+	bool has_turned_over = a->has_data && !a->has_default;
+
+	return zw->gather.inferred + a->recreated >= known && !has_turned_over;
+}
+
 void zk_watch_resumed(struct zk_watch *zw, uint64_t known)
 {
 	struct zk_gather *g = &zw->gather;
 
 	PRE(zw->phase == ZK_WATCH_RESUMING);
-	/* When all known keys are gone and nothing else is there, the deletes
-	 * stay inferred, so that a person can be asked. */
-	if (zw->unbroken && (g->inferred < known || g->n > g->inferred)) {
+	/* After a loss, the deletes stay inferred, so that the caller can save
+	 * the values or ask a person. */
+	if (zw->unbroken && !has_lost_tree(zw, known)) {
 		zk_gather_confirm_deletes(g);
 	}
 	zk_gather_end_unit(g, zw->base, known);
@@ -267,6 +299,7 @@ static void maybe_arm(struct zk_watch *zw)
 	PRE(s->up);
 	zw->phase = ZK_WATCH_ARMING;
 	zw->epoch = s->epoch;
+	zw->arrivals = (struct zk_arrivals){0};
 	zw->unbroken =
 	    zw->w->known != NULL && zk_run_is_current(s, zw->w->known->run);
 	zw->fetcher.conn = s->conn;

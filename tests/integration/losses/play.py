@@ -16,10 +16,11 @@ import time
 
 from sources import SOURCES
 from stores import STORES
-from table import EDITS, LOSSES, WAYS, all_rows, sample
+from table import LOSSES, WAYS, all_rows, sample
 
 ROWS_PER_GROUP = 60
 PATIENCE_S = 120
+ALARM = "more than half of the keys were deleted"
 TARGET = STORES["partner"]
 
 
@@ -61,6 +62,19 @@ class Case:
         for part in filter(None, self.parts):
             self.write(part)
 
+    def first_change(self):
+        pass
+
+    def check_hold(self, is_held):
+        return "the route is held" if is_held else None
+
+    def check_saved(self, saved):
+        return f"values were saved needlessly: {some_of(dict(saved))}" if saved else None
+
+    def allowed_alarms(self):
+        """How often the agents of a route with `delete: never` may report a mass delete."""
+        return [0]
+
     def check_copied(self):
         missing = dict(self.present.items() - TARGET.read(self.name).items())
         return f"keys were not copied: {some_of(missing)}" if missing and not self.is_in_doubt else None
@@ -80,6 +94,14 @@ class Loss(Case):
         if self.row.timing == "at_once":
             self.write(dict.fromkeys(self.lost))
         self.write(self.defaults)
+
+    def check_hold(self, is_held):
+        return None if self.row.delete == "owned" or self.is_in_doubt else super().check_hold(is_held)
+
+    def allowed_alarms(self):
+        if self.row.loss != "80_of_80" or self.row.way == "job" or self.is_in_doubt:
+            return [0]
+        return [0, 1] if (self.row.defaults, self.row.timing) == ("all", "at_once") else [1]
 
     def check_saved(self, saved):
         gone = dict(self.lost.items() - TARGET.read(self.name).items() - saved)
@@ -102,8 +124,57 @@ class Control(Case):
     def second_change(self):
         self.write(dict.fromkeys([*self.parts[1], *self.parts[2], "new"], "edited-again"))
 
-    def check_saved(self, saved):
-        return f"ordinary edits were saved: {some_of(dict(saved))}" if saved else None
+
+class Queue(Case):
+    """All of its jobs are replaced, again and again."""
+
+    def __init__(self, row):
+        super().__init__(row, (20,))
+
+    def turn_over(self, letter):
+        done = dict.fromkeys(self.present)
+        self.write(real_values(letter, 20))
+        self.write(done)
+
+    def first_change(self):
+        self.turn_over("b")
+
+    def second_change(self):
+        self.turn_over("c")
+
+
+class Members(Case):
+    """A small tree is lost, and a member registers. That key is skipped, so the source counts as empty."""
+
+    def __init__(self, row):
+        super().__init__(row, (4,))
+
+    def second_change(self):
+        self.write(dict.fromkeys(self.present))
+        self.source.register(self.name, "members/one")
+
+    def check_hold(self, is_held):
+        if not self.row.infers_total_loss:
+            return super().check_hold(is_held)
+        return None if is_held and TARGET.read(self.name) == self.parts[0] else "the deletes are not held"
+
+
+class Locked(Case):
+    """A session locks a mirrored key, which the source therefore still has. If there is another key, it is deleted."""
+
+    def __init__(self, row):
+        super().__init__(row, (1 if row.loss == "locked_only_key" else 2,))
+
+    def second_change(self):
+        self.source.register(self.name, "a000")
+        del self.present["a000"]
+        self.write(dict.fromkeys(self.present))
+
+    def check_saved(self, _):
+        return None  # a precaution is allowed
+
+
+STORIES = {"edits": Control, "queue": Queue, "members": Members, "locked_only_key": Locked, "locked_last_key": Locked}
 
 
 def check_exit(done):
@@ -226,6 +297,16 @@ class Group:
         self.catch_up()
         self.fail_each(Case.check_copied)
 
+    def held_routes(self):
+        return {name for name, status in self.agent.statuses().items() if status["held_keys"] or status["doubt"]}
+
+    def check_alarms(self, case):
+        lines = [line for agent in self.agents for line in agent.log.read_text().splitlines()]
+        count = sum(ALARM in line and f'"route":"{case.name}"' in line for line in lines)
+        if case.row.delete == "never" and count not in case.allowed_alarms():
+            return f"a mass delete was reported {count} times"
+        return None
+
     def play(self):
         for case in self.cases:
             case.fill()
@@ -235,8 +316,11 @@ class Group:
         self.settle()
         self.meet([case.second_change for case in self.alive()])
         self.settle()
+        held = self.held_routes()
+        self.fail_each(lambda case: case.check_hold(case.name in held))
         self.fail_each(lambda case: case.check_saved({pair for agent in self.agents for pair in agent.saved(case.name)}))
         self.stop()
+        self.fail_each(self.check_alarms)
 
 
 class Running(Group):
@@ -283,6 +367,7 @@ class Takeover(Group):
 
 class Job(Group):
     gap = contextlib.nullcontext
+    held = frozenset()  # the routes whose last pass has exited with 1
 
     def start(self):
         pass
@@ -294,12 +379,12 @@ class Job(Group):
         results = {result["route"]: result for result in map(json.loads, self.agent.process.communicate()[0].splitlines())}
         if self.agent.process.returncode not in (0, 1):
             raise self.agent.failure(f"ended with {self.agent.process.returncode}")
-        for case in self.alive():
-            may_hold = case.row.delete == "owned" and case.row.loss != EDITS
-            needs_person = results[case.name]["exit_code"] != 0
-            case.is_in_doubt = needs_person and case.row.may_doubt
-            if needs_person and not (may_hold or case.is_in_doubt):
-                case.fail(f"the pass has failed: {results[case.name]}")
+        self.held = {name for name, result in results.items() if result["exit_code"] != 0}
+        for case in self.cases:
+            case.is_in_doubt = case.name in self.held and case.row.may_doubt
+
+    def held_routes(self):
+        return self.held
 
 
 GROUPS = {"running": Running, "paused": Paused, "restarted": Restarted, "job": Job, "takeover": Takeover}
@@ -321,7 +406,7 @@ def run_group(group):
 def main():
     pattern = sys.argv[1]
     rows = all_rows() if pattern or os.environ.get("KVTEST_LONG") else sample()
-    cases = [Control(row) if row.loss == EDITS else Loss(row) for row in rows if re.search(pattern, row.name)]
+    cases = [STORIES.get(row.loss, Loss)(row) for row in rows if re.search(pattern, row.name)]
     if not cases:
         sys.exit(f"no row matches {pattern}")
     for way in WAYS:

@@ -1,5 +1,11 @@
-"""The sources of test_losses.sh. Unlike in stores.py, changes are written in transactions, as by a recursive delete."""
+"""The sources of test_losses.sh. Unlike in stores.py, changes are written in transactions, as by a recursive delete.
+
+`register` writes a key with a lease or session that outlasts the test.
+"""
+import functools
 import json
+import os
+import subprocess
 
 import stores
 from stores import encode
@@ -13,9 +19,33 @@ class Etcd(stores.Etcd):
             operations.append({"request_delete_range": name} if value is None else {"request_put": name | {"value": encode(value)}})
         return self.call("POST", "/v3/kv/txn", json.dumps({"success": operations}))
 
+    def register(self, tree, key):
+        lease = self.call("POST", "/v3/lease/grant", json.dumps({"TTL": 9000}))["ID"]
+        self.call("POST", "/v3/kv/put", json.dumps({"key": encode(f"/{tree}/{key}"), "value": encode("up"), "lease": lease}))
+
     def compact(self):
         revision = self.write("elsewhere", {"key": "1"})["header"]["revision"]
         self.call("POST", "/v3/kv/compaction", json.dumps({"revision": revision}))
+
+
+class ZooKeeper(stores.ZooKeeper):
+    """Its clients delete a tree znode by znode."""
+
+    def __init__(self, reader):
+        super().__init__("zk", "zk")
+        self.reader = reader
+
+    def uri(self, template, tree):
+        return super().uri(f"{template}?reader={self.reader}", tree)
+
+    @functools.cached_property
+    def session(self):
+        return subprocess.Popen([os.environ["ZKHAND"], self.addresses["plain"]], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+
+    def register(self, tree, key):
+        path = f"/{tree}/{key}"
+        print(f"null {os.path.dirname(path)}", f"ephemeral {path} up", "say done", sep="\n", file=self.session.stdin, flush=True)
+        assert self.session.stdout.readline() == "done\n"
 
 
 class Consul(stores.Consul):
@@ -28,6 +58,10 @@ class Consul(stores.Consul):
             operations.append({"KV": operation | {"Key": f"{tree}/{key}"}})
         for first in range(0, len(operations), self.MAX_OPERATIONS):
             self.call("PUT", "/v1/txn", json.dumps(operations[first:first + self.MAX_OPERATIONS]))
+
+    def register(self, tree, key):
+        session = self.call("PUT", "/v1/session/create", json.dumps({"Checks": []}))["ID"]
+        assert self.call("PUT", f"/v1/kv/{tree}/{key}?acquire={session}", "up")
 
 
 class Sqlite(stores.Sqlite):
@@ -46,7 +80,8 @@ class Sqlite(stores.Sqlite):
 SOURCES = {
     "etcd": Etcd("etcd", "etcd"),
     "compacted": Etcd("etcd", "compacted"),
-    "zk": stores.STORES["zookeeper"],  # its clients delete a tree znode by znode
+    "zk": ZooKeeper("fast"),
+    "zk_general": ZooKeeper("general"),
     "consul": Consul("consul", "consul"),
     "sqlite": Sqlite("sqlite", ".db"),
 }

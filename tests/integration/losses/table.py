@@ -1,20 +1,21 @@
 """The rows of test_losses.sh, and which values each of them may destroy.
 
-A row is named SOURCE-WAY-DELETE-LOSS-DEFAULTS-TIMING, and a control SOURCE-WAY-DELETE-edits.
+A row is named SOURCE-WAY-DELETE-LOSS-DEFAULTS-TIMING, or SOURCE-WAY-DELETE-STORY for the other stories of play.py.
 """
 import itertools
 import random
+import re
 import typing
 
-SOURCES = ("etcd", "compacted", "zk", "consul", "sqlite")  # the second is an etcd that is compacted during each gap
+# "compacted" is an etcd that is compacted during each gap, and "zk_general" is ZooKeeper with reader=general.
+SOURCES = ("etcd", "compacted", "zk", "zk_general", "consul", "sqlite")
 WAYS = ("running", "paused", "restarted", "job", "takeover")
 DELETES = ("owned", "never")
 # How many keys are written before the lost ones, are lost, and are written after them.
 LOSSES = {"4_of_4": (0, 4, 0), "oldest_20_of_120": (0, 20, 100), "newest_20_of_120": (100, 20, 0), "80_of_80": (0, 80, 0)}
 DEFAULTS = ("some", "all")  # of the lost keys get one
 TIMINGS = ("at_once", "later")  # the defaults are written before the route has seen the loss, or afterwards
-EDITS = "edits"
-SAMPLED = {"at_once": 2, "later": 1}  # losses of each arrangement
+ALWAYS = "zk.*-paused-owned-80_of_80-some-at_once|.*-restarted-never-80_of_80-some-later"  # in the sample
 
 
 class Row(typing.NamedTuple):
@@ -34,6 +35,13 @@ class Row(typing.NamedTuple):
         """After a gap, this loss looks like a wiped server. The route may then write nothing."""
         return (self.source, self.delete, self.loss) == ("consul", "never", "80_of_80") and self.way != "running"
 
+    @property
+    def infers_total_loss(self):
+        """If all keys are deleted, does the route only find them missing?"""
+        if self.source.startswith("zk"):
+            return self.way != "running"
+        return self.way == "job" or self.source in ("compacted", "consul")
+
     def may_destroy(self, gets_default):
         """May the value of a lost key be neither at the target nor saved?"""
         is_seen_missing = self.timing == "later" or not gets_default
@@ -49,7 +57,7 @@ class Row(typing.NamedTuple):
         older, _, newer = LOSSES[self.loss]
         if self.source == "consul":
             return self.way == "running" and newer > 0
-        if self.source == "zk":
+        if self.source.startswith("zk"):
             # A delete during a gap counts as reported, unless all keys are lost.
             return self.way == "running" or (is_seen_missing and older + newer > 0)
         return self.source != "compacted"
@@ -63,17 +71,31 @@ def losses_of(arrangement):
     return [Row(*arrangement, *story) for story in itertools.product(LOSSES, DEFAULTS, TIMINGS)]
 
 
+def other_stories_of(arrangement):
+    source, way, delete = arrangement
+    stories = ["edits"]
+    if delete == "never" and way != "job":
+        stories.append("queue")
+    if delete == "owned" and source != "sqlite":
+        stories.append("members")
+    if delete == "owned" and source == "consul":
+        stories.append("locked_only_key")
+        if way != "running":  # it may see the lock first, and then the loss of the only mirrored key
+            stories.append("locked_last_key")
+    return [Row(*arrangement, story) for story in stories]
+
+
 def all_rows():
-    return [row for each in arrangements() for row in [*losses_of(each), Row(*each, EDITS)]]
+    return [row for each in arrangements() for row in [*losses_of(each), *other_stories_of(each)]]
 
 
 def sample():
-    """For each arrangement its control, and a few of the losses in which the defaults may destroy nothing."""
+    """For each arrangement the other stories, and for each timing a loss in which the defaults may destroy nothing."""
     rows = []
     for each in arrangements():
-        rows.append(Row(*each, EDITS))
-        for timing, count in SAMPLED.items():
+        rows += other_stories_of(each)
+        for timing in TIMINGS:
             choices = [row for row in losses_of(each) if row.timing == timing and not row.may_destroy(gets_default=True)]
             random.Random(f"{each} {timing}").shuffle(choices)
-            rows += choices[:count]
-    return rows
+            rows += choices[:1]
+    return rows + [row for row in all_rows() if re.fullmatch(ALWAYS, row.name) and row not in rows]
