@@ -45,9 +45,10 @@ class Row(typing.NamedTuple):
     def may_destroy(self, gets_default):
         """May the value of a lost key be neither at the target nor saved?"""
         is_seen_missing = self.timing == "later" or not gets_default
-        if self.source == "sqlite" and self.way == "job" and not is_seen_missing:
-            # Without a creation index, only the hold of the other keys tells a default from an edit.
-            return (self.delete, self.loss, self.defaults) != ("owned", "80_of_80", "some")
+        if self.source == "sqlite" and not is_seen_missing:
+            # The file has no creation index, and logs only the last change of a key. So nothing but a hold of the
+            # other keys tells a default from an edit.
+            return (self.way, self.delete, self.loss, self.defaults) != ("job", "owned", "80_of_80", "some")
         if self.delete == "never" or self.way == "job":
             return False
         return self.is_delete_proven(is_seen_missing)
