@@ -212,6 +212,19 @@ void delete_judge_list(struct route_env *env, uint64_t missing)
 	env->fuse.tripped = !may_delete_list(env, missing);
 }
 
+void delete_judge_emptied(struct route_env *env, uint64_t missing)
+{
+	struct delete_load load = {
+	    .ours = missing, .keys = env->lists.keys, .source_empty = true};
+	char reason[KV_ERR_TEXT_MAX];
+	enum state_hold_cause cause;
+
+	begin_hold(env);
+	cause = delete_must_wait(env, &load, reason, sizeof reason);
+	env->fuse.tripped = cause != STATE_HOLD_NONE;
+	(void)delete_remember(env, cause);
+}
+
 enum delete_why delete_judge_audit(struct route_env *env, uint64_t missing)
 {
 	begin_hold(env);

@@ -483,6 +483,7 @@ void seed_start(struct seed *s, bool dry)
 	s->made_persistent = (struct made_persistent){0};
 	s->skipped = 0;
 	s->has_source_key = false;
+	s->has_new_parent = false;
 	dropped_begin(&s->dropped);
 	begin_findings(s);
 	s->progress = (struct merge_progress){0};

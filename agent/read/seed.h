@@ -126,6 +126,7 @@ struct seed {
 	struct made_persistent made_persistent;
 	uint64_t skipped;    /* keys that `leases: skip` has left out */
 	bool has_source_key; /* see shows_data() in seed_key.c */
+	bool has_new_parent; /* it does not count as such a key */
 	bool has_warned_of_nesting;
 	bool has_new_filters;	   /* the owner sets it: see merge_params */
 	struct filter_log filters; /* of a real run */

@@ -166,7 +166,13 @@ static bool scan_deletes_must_wait(struct route *r, char *reason, size_t cap)
 				   .yielded = r->env.lists.yielded,
 				   .source_empty = r->held.source_empty};
 
-	return delete_judge_scan(&r->env, &load, reason, cap);
+	if (!delete_judge_scan(&r->env, &load, reason, cap)) {
+		return false;
+	}
+	if (load.source_empty && r->seed.has_new_parent) {
+		delete_judge_emptied(&r->env, load.ours + load.foreign);
+	}
+	return true;
 }
 
 /* The keys that were created again have waited in the backlog for this. */

@@ -95,6 +95,8 @@ void zk_watch_note_known(struct zk_watch *zw, const struct zk_data *d)
 {
 	if ((uint64_t)d->stat.czxid > zw->w->after) {
 		zw->arrivals.recreated++;
+		zw->arrivals.parents +=
+		    d->data.n == 0 && d->stat.num_children > 0;
 		zw->arrivals.has_default |=
 		    d->stat.ephemeral_owner == 0 && d->data.n > 0;
 	}
@@ -273,6 +275,11 @@ void zk_watch_resumed(struct zk_watch *zw, uint64_t known)
 	 * the values or ask a person. */
 	if (zw->unbroken && !has_lost_tree(zw, known)) {
 		zk_gather_confirm_deletes(g);
+	}
+	/* Parents that only hold skipped members do not count as known keys
+	 * that are left. */
+	if (!zw->arrivals.has_data) {
+		known -= zw->arrivals.parents;
 	}
 	zk_gather_end_unit(g, zw->base, known);
 	zw->phase = ZK_WATCH_LIVE;

@@ -156,7 +156,20 @@ class Members(Case):
     def check_hold(self, is_held):
         if not self.row.infers_total_loss:
             return super().check_hold(is_held)
-        return None if is_held and TARGET.read(self.name) == self.parts[0] else "the deletes are not held"
+        values = {key: value for key, value in TARGET.read(self.name).items() if value}
+        return None if is_held and values == self.parts[0] else "the deletes are not held"
+
+
+class MembersWithParent(Members):
+    """The members' parent znode has empty data, so it is mirrored. It returns with the first member."""
+
+    def fill(self):
+        super().fill()
+        self.write({"members": ""})
+
+    def second_change(self):
+        self.write(dict.fromkeys([*self.present, "members"]))
+        self.source.register(self.name, "members/one", make_parent="put")
 
 
 class Locked(Case):
@@ -174,7 +187,8 @@ class Locked(Case):
         return None  # a precaution is allowed
 
 
-STORIES = {"edits": Control, "queue": Queue, "members": Members, "locked_only_key": Locked, "locked_last_key": Locked}
+STORIES = {"edits": Control, "queue": Queue, "members": Members, "members_with_parent": MembersWithParent,
+           "locked_only_key": Locked, "locked_last_key": Locked}
 
 
 def check_exit(done):

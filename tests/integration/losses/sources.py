@@ -42,9 +42,9 @@ class ZooKeeper(stores.ZooKeeper):
     def session(self):
         return subprocess.Popen([os.environ["ZKHAND"], self.addresses["plain"]], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
-    def register(self, tree, key):
+    def register(self, tree, key, make_parent="null"):
         path = f"/{tree}/{key}"
-        print(f"null {os.path.dirname(path)}", f"ephemeral {path} up", "say done", sep="\n", file=self.session.stdin, flush=True)
+        print(f"{make_parent} {os.path.dirname(path)}", f"ephemeral {path} up", "say done", sep="\n", file=self.session.stdin, flush=True)
         assert self.session.stdout.readline() == "done\n"
 
 

@@ -79,6 +79,8 @@ def other_stories_of(arrangement):
         stories.append("queue")
     if delete == "owned" and source != "sqlite":
         stories.append("members")
+    if delete == "owned" and source.startswith("zk"):
+        stories.append("members_with_parent")
     if delete == "owned" and source == "consul":
         stories.append("locked_only_key")
         if way != "running":  # it may see the lock first, and then the loss of the only mirrored key
