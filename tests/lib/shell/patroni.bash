@@ -96,6 +96,8 @@ patroni_find_leader() {
 	esac
 }
 
+patroni_is_running() { curl -sf --noproxy '*' "http://127.0.0.1:800${1#pg}/health"; }
+
 patroni_write_row() {
 	patroni_find_leader && postgres_sql "$LEADER" "
 		CREATE TABLE IF NOT EXISTS written(n int PRIMARY KEY);
@@ -111,6 +113,8 @@ patroni_works() {
 	await 60 patroni_write_row
 	await 60 postgres_answers "$REPLICA" 'SELECT pg_is_in_recovery(), count(*) FROM written' "t|$ROWS"
 	for node in pg1 pg2; do
+		# Patroni ignores a new setting until it has noticed that PostgreSQL runs.
+		await 30 patroni_is_running $node
 		await 30 postgres_answers $node 'SHOW work_mem' "$1"
 	done
 	note "$LEADER leads with work_mem = $1, after $SECONDS s"
