@@ -254,8 +254,9 @@ struct store_change {
 	bool any_lease;
 	/* A restore, rather than a client, may have removed the key: no other
 	 * key proves that the store has kept its history. With a put, the key
-	 * was removed and then created again. Only a store that can be restored
-	 * while the watch runs (Consul) sets this. */
+	 * was removed and then created again. A store that can be restored
+	 * while the watch runs (Consul) sets this. So does ZooKeeper, if a
+	 * resumed watch finds that none of the known keys is left. */
 	bool unwitnessed;
 };
 

@@ -172,13 +172,14 @@ bool zk_gather_delete(struct zk_gather *g, struct slice key, uint64_t index,
 	return true;
 }
 
-void zk_gather_confirm_deletes(struct zk_gather *g)
+void zk_gather_confirm_deletes(struct zk_gather *g, bool unwitnessed)
 {
 	size_t i;
 
 	for (i = 0; i < g->n; i++) {
 		if (g->heap[i]->kind == ZK_CHANGE_INFERRED) {
 			g->heap[i]->kind = ZK_CHANGE_DELETE;
+			g->heap[i]->unwitnessed = unwitnessed;
 		}
 	}
 	g->inferred = 0;
@@ -301,6 +302,7 @@ static int add_to_batch(struct store_batch *b, size_t *cap,
 			: STORE_DELETE;
 	c->unreadable = change->kind == ZK_CHANGE_UNREADABLE;
 	c->inferred = change->kind == ZK_CHANGE_INFERRED;
+	c->unwitnessed = change->unwitnessed;
 	c->leased = change->leased;
 	c->any_lease = change->is_ephemeral;
 	c->index = change->index;

@@ -34,6 +34,7 @@ struct zk_change {
 	bool is_null;	/* the data is null */
 	bool leased;
 	bool is_ephemeral;
+	bool unwitnessed; /* see store_change */
 	bool skip; /* do not return it: the znode has changed since, and a later
 		      change says how */
 	struct slice key;
@@ -78,8 +79,9 @@ bool zk_gather_delete(struct zk_gather *g, struct slice key, uint64_t index,
 		      bool inferred) KV_MUSTCHECK;
 
 /* Turns all inferred deletes into real ones. Call this when it is known that
- * clients deleted the missing znodes (zk_run.h). */
-void zk_gather_confirm_deletes(struct zk_gather *g);
+ * clients deleted the missing znodes (zk_run.h). `unwitnessed`: no known key is
+ * left. */
+void zk_gather_confirm_deletes(struct zk_gather *g, bool unwitnessed);
 
 /* True when the changes take more memory than a resume may use. */
 bool zk_gather_is_full(const struct zk_gather *g);

@@ -256,30 +256,25 @@ void zk_watch_armed(struct zk_watch *zw, uint64_t zxid, const struct zk_data *d)
 	zk_watch_step_later(zw);
 }
 
-/* Has no known key survived the gap? That is normal for a queue or a registry,
- * which has other keys instead. */
-static bool has_lost_tree(const struct zk_watch *zw, uint64_t known)
-{
-	const struct zk_arrivals *a = &zw->arrivals;
-	bool has_turned_over = a->has_data && !a->has_default;
-
-	return zw->gather.inferred + a->recreated >= known && !has_turned_over;
-}
-
 void zk_watch_resumed(struct zk_watch *zw, uint64_t known)
 {
 	struct zk_gather *g = &zw->gather;
+	const struct zk_arrivals *a = &zw->arrivals;
+	bool has_survivor = g->inferred + a->recreated < known;
+	bool may_have_turned_over = a->has_data && !a->has_default;
 
 	PRE(zw->phase == ZK_WATCH_RESUMING);
-	/* After a loss, the deletes stay inferred, so that the caller can save
-	 * the values or ask a person. */
-	if (zw->unbroken && !has_lost_tree(zw, known)) {
-		zk_gather_confirm_deletes(g);
+	/* If no known key has survived, the deletes stay inferred, so that a
+	 * person can be asked. A queue or a registry has other keys instead,
+	 * and must not stop. But so may a lost tree, so its values are worth
+	 * saving. */
+	if (zw->unbroken && (has_survivor || may_have_turned_over)) {
+		zk_gather_confirm_deletes(g, !has_survivor);
 	}
 	/* Parents that only hold skipped members do not count as known keys
 	 * that are left. */
-	if (!zw->arrivals.has_data) {
-		known -= zw->arrivals.parents;
+	if (!a->has_data) {
+		known -= a->parents;
 	}
 	zk_gather_end_unit(g, zw->base, known);
 	zw->phase = ZK_WATCH_LIVE;

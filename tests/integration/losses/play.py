@@ -143,6 +143,24 @@ class Queue(Case):
         self.turn_over("c")
 
 
+class NewName(Case):
+    """All keys are lost, and an application writes one that the tree never had."""
+
+    def __init__(self, row):
+        super().__init__(row, (20,))
+
+    def second_change(self):
+        self.write(dict.fromkeys(self.present))
+        self.write({"initialized": "1"})
+
+    def check_hold(self, _):
+        return None  # it may be taken for a queue
+
+    def check_saved(self, saved):
+        gone = dict(self.parts[0].items() - TARGET.read(self.name).items() - saved)
+        return f"real values were deleted unsaved: {some_of(gone)}" if gone else None
+
+
 class Members(Case):
     """A small tree is lost, and a member registers. That key is skipped, so the source counts as empty."""
 
@@ -188,7 +206,7 @@ class Locked(Case):
 
 
 STORIES = {"edits": Control, "queue": Queue, "members": Members, "members_with_parent": MembersWithParent,
-           "locked_only_key": Locked, "locked_last_key": Locked}
+           "new_name": NewName, "locked_only_key": Locked, "locked_last_key": Locked}
 
 
 def check_exit(done):

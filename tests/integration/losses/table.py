@@ -79,6 +79,8 @@ def other_stories_of(arrangement):
         stories.append("queue")
     if delete == "owned" and source != "sqlite":
         stories.append("members")
+    if delete == "owned" and Row(*arrangement, "new_name").infers_total_loss:
+        stories.append("new_name")
     if delete == "owned" and source.startswith("zk"):
         stories.append("members_with_parent")
     if delete == "owned" and source == "consul":
