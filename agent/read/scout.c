@@ -31,9 +31,10 @@ static bool take_batch(struct scout *s, const struct store_batch *b)
 	}
 	for (size_t i = 0; i < b->n; i++) {
 		const struct store_change *c = &b->changes[i];
+		bool is_missing = c->action == STORE_DELETE && c->inferred;
 
 		/* An inferred delete has to pass the fuse, with all others. */
-		if (!c->inferred && !c->unreadable) {
+		if (!is_missing && !c->unreadable) {
 			backlog_put_change(&s->put, c);
 		}
 	}

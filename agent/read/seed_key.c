@@ -245,8 +245,7 @@ static bool waits_for_fuse(const struct route_env *env,
 			   const struct reconcile_in *in)
 {
 	return in->target.present && env_has_witnesses(env) &&
-	       replaced_is_on(env->disk.replaced) &&
-	       superseded_is_recreated(env_superseded(env), in) &&
+	       replaced_is_on(env->disk.replaced) && decide_has_returned(in) &&
 	       delete_can_hold_partial_loss(env);
 }
 

@@ -75,8 +75,9 @@ static struct state_row row_of_copy(const struct reconcile_in *in)
 	return row;
 }
 
-bool superseded_is_recreated(struct superseded_route route,
-			     const struct reconcile_in *in)
+/* Has the source created the key again since the route copied it? */
+static bool is_recreated(struct superseded_route route,
+			 const struct reconcile_in *in)
 {
 	struct state_row row = row_of_copy(in);
 
@@ -168,8 +169,7 @@ static bool is_outdated_copy(struct superseded_route route,
 bool superseded(struct superseded_route route, const struct reconcile_in *in,
 		const struct reconcile_out *out)
 {
-	return is_outdated_copy(route, in, out) &&
-	       !superseded_is_recreated(route, in);
+	return is_outdated_copy(route, in, out) && !is_recreated(route, in);
 }
 
 /* Is a doubt about the source's history the only reason to save the value? */

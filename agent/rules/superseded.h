@@ -40,11 +40,6 @@ bool superseded_by_change(struct superseded_route route,
 			  const struct state_row *row,
 			  struct superseded_change change);
 
-/* Has the source created the key again since the route copied it? False for
- * the exempt keys. This needs neither side's value. */
-bool superseded_is_recreated(struct superseded_route route,
-			     const struct reconcile_in *in);
-
 /* For a key that the target has, and a verdict that writes it. */
 bool superseded(struct superseded_route route, const struct reconcile_in *in,
 		const struct reconcile_out *out);

@@ -162,7 +162,7 @@ check "first copy" sync_tree part
 write_source numbered part/other 1 second
 lose_keys part 60
 refuse "after the loss" 1 sync_tree part
-said "3 values of the target were saved"
+said "2 values of the target were saved" # those of the recreated keys
 take_refill_way
 check "the change" key_is "$SOURCE" /part/other1 second
 check "a recreated key" key_is "$SOURCE" /part/k1 real

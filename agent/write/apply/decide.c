@@ -164,6 +164,12 @@ void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
 	it->conflict_target = in->target;
 }
 
+bool decide_has_returned(const struct reconcile_in *in)
+{
+	return state_row_is_ours(in->row) && !in->row->leased &&
+	       in->source_created > in->row->source_index;
+}
+
 /* Is the key of a put among the many that the source has lost? Otherwise its
  * new value may be an ordinary change, which the ways out of the hold must not
  * undo. */
@@ -173,7 +179,7 @@ static bool was_lost(const struct route_env *env, const struct reconcile_in *in,
 	if (!state_row_is_ours(in->row) || in->row->leased) {
 		return false;
 	}
-	if (superseded_is_recreated(env_superseded(env), in)) {
+	if (decide_has_returned(in)) {
 		return delete_came_with_loss(env, in->source_created);
 	}
 	return delete_came_with_loss(env, in->source.index) &&

@@ -42,6 +42,10 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
 		     const struct reconcile_out *out);
 
+/* Was a mirrored key created again? After a loss of many keys, that counts even
+ * if it has a lease: an application may write its default under a lock. */
+bool decide_has_returned(const struct reconcile_in *in);
+
 /* Would the verdict destroy a value that has to be saved first? `may_be_lost`:
  * see struct batch_item. */
 enum save_need decide_save_need(const struct route_env *env,

@@ -58,7 +58,7 @@ static void lose_one_and_edit_one(void)
 static void expect_only_the_lost_value(void)
 {
 	AWAIT(has(west, "/app/a", "default") && has(west, "/app/b", "edited"));
-	assert_int_equal(count_keys(disk, "/a", "1"), 1);
+	assert_int_equal(count_keys(disk, ".sqlite/a", "1"), 1);
 	assert_int_equal(count_keys(disk, "", ""), 1);
 }
 
@@ -146,6 +146,28 @@ static void the_route_is_paused(void **state KV_UNUSED)
 	expect_only_the_lost_value();
 }
 
+static void it_returns_while_the_route_resumes(void **state KV_UNUSED)
+{
+	char real[32];
+
+	begin_mirror(APP);
+	for (unsigned delay_ms = 0; delay_ms < 50; delay_ms++) {
+		struct process *resume;
+
+		(void)snprintf(real, sizeof real, "real-%u.", delay_ms);
+		put(east, "/app/a", real);
+		run(host_a, "wait app", 0, "");
+		run(host_a, "ctl pause app", 0, "");
+		erase(east, "/app/a");
+		resume = start(host_a, "ctl resume app");
+		pass_time(delay_ms);
+		put(east, "/app/a", "default");
+		ends(resume, 0, "");
+		AWAIT(has(west, "/app/a", "default"));
+		assert_int_equal(count_keys(disk, "", real), 1);
+	}
+}
+
 static void begin_slow_comparison(void)
 {
 	begin_mirror(APP_WITH("max_writes: 100"));
@@ -218,14 +240,16 @@ static void a_job_offers_it_back_with_a_hold(void **state KV_UNUSED)
 		erase(east, key);
 	}
 	lose_one_and_edit_one();
+	put(east, "/app/k00000", "locked^");
 	run_job(1, "");
-	expect_only_the_lost_value();
+	assert_int_equal(count_keys(disk, ".sqlite/a", "1"), 1);
+	assert_int_equal(count_keys(disk, "", ""), 2);
 	machine_write_conf(
 	    host_a, "routes:\n- {name: sync, source: 'fake://east:1/app', "
 		    "target: 'fake://west:1/app'}\n");
 	start_agent(host_a);
 	await_text(host_a, "HELD", 60 * SECONDS);
-	run(host_a, "status --json", 0, "\"hold_saved\":1,");
+	run(host_a, "status --json", 0, "\"hold_saved\":2,");
 }
 
 static uint64_t count_listed_pages_of_job(void)
@@ -262,6 +286,8 @@ int main(int argc, char **argv)
 	    FROM_SERVERS(edits_locks_and_equal_values_cost_no_read),
 	    FROM_SERVERS(a_delete_that_is_watched_saves_nothing),
 	    FROM_SERVERS(the_route_is_paused),
+	    FROM(consul, it_returns_while_the_route_resumes),
+	    FROM(zookeeper, it_returns_while_the_route_resumes),
 	    FROM(etcd, an_edit_overtakes_the_comparison),
 	    FROM(etcd, it_returns_behind_the_comparison),
 	    FROM_SERVERS(a_job_finds_one_key),

@@ -99,6 +99,25 @@ static void a_new_agent_doubts_a_reverse_route(void **state KV_UNUSED)
 	assert_true(has(east, "/app/a", "1"));
 }
 
+static void a_rollback_during_the_first_copy_waits(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	put(east, "/app/a", "1");
+	put_many(east, "/app/more", 200);
+	backup = east->index;
+	put(east, "/app/a", "newer");
+	machine_write_conf(host_a,
+			   APP_WITH("rollback: strict, max_writes: 10"));
+	start_agent(host_a);
+	AWAIT(has(west, "/app/more00020", "1"));
+	fake_restore(east, backup, false);
+	put_many(east, "/elsewhere/", 10); /* the index catches up */
+	pass_time(400 * SECONDS);
+	run(host_a, "status", 0, "went back or was replaced");
+	assert_true(has(west, "/app/a", "newer"));
+}
+
 static void an_interrupted_first_copy_continues(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
@@ -237,6 +256,7 @@ int main(int argc, char **argv)
 	    STORY(an_old_rehearsal_exempts_no_new_agent),
 	    STORY(a_key_that_the_source_lacks_is_enough),
 	    STORY(a_new_agent_doubts_a_reverse_route),
+	    STORY(a_rollback_during_the_first_copy_waits),
 	    STORY(an_interrupted_first_copy_continues),
 	    STORY(a_pair_does_not_wait),
 	    STORY(a_shared_target_does_not_wait),
