@@ -69,7 +69,8 @@ follow --delete never
 source_del /k1
 source_put /k2 passed
 await 30 target_is /k2 passed
-source_put /k1 again
+source_put /k1 three-1 # as before its delete
+source_put /k2 again
 await 30 same
 equal "files" 0 "$(n_files)"
 
