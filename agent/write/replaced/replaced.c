@@ -14,8 +14,10 @@
 
 #define STREAM_FILE_MS (3600U * 1000)
 #define IDLE_MS 1000 /* until the file is closed */
-/* The free space is measured again after this many bytes. */
+/* The free space is measured again after this many bytes, or this part of the
+ * room. On disk, a pair can take five times its estimated size. */
 #define ROOM_MAX ((uint64_t)8 << 20)
+#define ROOM_PARTS 8
 /* A pair takes about this much more than its value and four times its key. */
 #define PAIR_OVERHEAD 64
 
@@ -50,7 +52,8 @@ struct replaced {
 	struct scope_job measuring;
 	uint64_t today_ms; /* for that job */
 	struct kv_err measure_err;
-	uint64_t room; /* the job's result, less what was saved since */
+	uint64_t room;	     /* the job's result, less what was saved since */
+	bool is_today_large; /* likewise; see is_today_large() */
 	struct saving saving;
 	struct scope_work saves;
 
@@ -233,14 +236,15 @@ static void take_group(struct replaced *r)
 	} while (first != NULL && fits_group(r, request_of(first)));
 }
 
-static void warn_of_skipped(struct replaced *r, const struct kv_err *err)
+static void warn_of_skipped(struct replaced *r, size_t values,
+			    const char *reason)
 {
-	uint64_t n = env_log_due(r->env, &r->skipped, r->n);
+	uint64_t n = env_log_due(r->env, &r->skipped, values);
 
 	if (n > 0) {
 		LOG_WARN("replaced values are not saved",
 			 LOG_S("route", r->env->conf->name), LOG_U("values", n),
-			 LOG_S("reason", err->text));
+			 LOG_S("reason", reason));
 	}
 }
 
@@ -254,7 +258,7 @@ static void answer_group(struct replaced *r, const struct kv_err *err)
 	if (r->occasion != REPLACED_ROUTINE) {
 		r->err = answer = *err;
 	} else if (err->status != KV_OK) {
-		warn_of_skipped(r, err);
+		warn_of_skipped(r, r->n, err->text);
 	}
 	while ((first = list_pop_front(&r->group)) != NULL) {
 		request_of(first)->err = answer;
@@ -309,6 +313,29 @@ static void make_room(struct replaced *r)
 	arena_free(&arena);
 }
 
+/* Runs on the worker. Have today's routine files used half of all that the
+ * files may take? The rest is then kept for keys that they lack, so that a key
+ * which is constantly recreated leaves room for a lost tree. */
+static bool is_today_large(struct replaced *r)
+{
+	struct arena arena = {0};
+	struct saved_file *files = NULL;
+	uint64_t today = 0, rest = r->room;
+	size_t n = 0;
+
+	r->measure_err.status = saved_files_list(r->place.state, &arena, &files,
+						 &n, &r->measure_err);
+	for (size_t i = 0; i < n; i++) {
+		if (files[i].time_ms == r->today_ms) {
+			today += files[i].bytes;
+		} else if (files[i].is_routine) {
+			rest += files[i].bytes; /* make_room() would free it */
+		}
+	}
+	arena_free(&arena);
+	return today > rest;
+}
+
 static void measure_work(void *ctx)
 {
 	struct replaced *r = ctx;
@@ -324,6 +351,9 @@ static void measure_work(void *ctx)
 	    saved_files_room(r->place.state, &r->room, &r->measure_err);
 	if (r->measure_err.status == KV_OK && r->room < r->bytes) {
 		make_room(r);
+	}
+	if (r->measure_err.status == KV_OK) {
+		r->is_today_large = is_today_large(r);
 	}
 }
 
@@ -351,12 +381,15 @@ static void begin_save(struct replaced *r)
 	}
 	r->activity = SAVES;
 	r->room -= r->bytes;
-	r->saving = (struct saving){.file = r->store,
-				    .aside = REPLACED_EARLIER,
-				    .newest_wins = true,
-				    .pairs = r->pairs,
-				    .n = r->n,
-				    .cb = saved_cb};
+	r->saving =
+	    (struct saving){.file = r->store,
+			    .aside = REPLACED_EARLIER,
+			    .newest_wins = true,
+			    .skips_repeats = r->occasion == REPLACED_ROUTINE &&
+					     r->is_today_large,
+			    .pairs = r->pairs,
+			    .n = r->n,
+			    .cb = saved_cb};
 	scope_begin(&r->scope, &r->saves, NULL, NULL);
 	saving_start(&r->saving);
 }
@@ -373,7 +406,8 @@ static void conclude_measure(struct replaced *r)
 			      "the free space beside the state file");
 		answer_group(r, &err);
 	} else {
-		r->room = KV_MAX(KV_MIN(r->room, ROOM_MAX), r->bytes);
+		r->room =
+		    KV_MAX(KV_MIN(r->room / ROOM_PARTS, ROOM_MAX), r->bytes);
 		begin_save(r);
 	}
 }
@@ -431,6 +465,12 @@ static void conclude_save(struct replaced *r)
 		return;
 	}
 	POINT("apply.rescued");
+	if (s->skipped > 0) {
+		warn_of_skipped(
+		    r, s->skipped,
+		    "space is short, and today's file has an earlier value of "
+		    "each; exclude keys that are constantly recreated");
+	}
 	if (s->written > 0) {
 		count_values(r, s->written);
 	}

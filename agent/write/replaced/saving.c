@@ -159,7 +159,11 @@ static void plan_writes(struct saving *s, const struct store_page *page)
 		    slice_eq(page->pairs[at].key, s->pairs[first].key)) {
 			has = &page->pairs[at++];
 		}
-		plan_key(s, &s->pairs[first], end - first, has);
+		if (has != NULL && s->skips_repeats) {
+			s->skipped += end - first;
+		} else {
+			plan_key(s, &s->pairs[first], end - first, has);
+		}
 		first = end;
 	}
 }

@@ -31,11 +31,13 @@ struct saving {
 	struct store *file;	  /* [in] */
 	const char *aside;	  /* [in] a prefix, or "" */
 	bool newest_wins;	  /* [in] else a key keeps its first value */
+	bool skips_repeats;	  /* [in] saves only keys that the file lacks */
 	struct saved_pair *pairs; /* [in] oldest first; they get sorted */
 	size_t n;		  /* [in] 1 to SAVING_KEYS */
 	void (*cb)(struct saving *s); /* [in] called once, perhaps at once */
 	struct kv_err err;
 	size_t written; /* values that the file did not have */
+	size_t skipped; /* with `skips_repeats` */
 
 	/* private */
 	struct arena arena;
