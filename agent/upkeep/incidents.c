@@ -174,22 +174,32 @@ static void note_keys(struct incidents *c)
 				    keys + released, !c->follows);
 
 	c->follows = c->u->mode == UPKEEP_FOLLOWS;
-	if (before > 0 && env->follows && has_seen_deletes) {
+	/* In a single pass, `max_delete` watches over real deletes. */
+	if (before > 0 && has_seen_deletes && (env->follows || c->kept > 0)) {
 		c->lost_ms = sched_wall(c->u->env->sched);
 		c->u->env->counts.mass_deletes++;
-		LOG_WARN("more than half of the keys were deleted within ten "
-			 "minutes",
-			 LOG_S("route", c->u->env->conf->name),
-			 LOG_U("before", before - KV_MIN(before, released)),
-			 LOG_U("keys", keys));
+		LOG_WARN(
+		    env->follows
+			? "more than half of the keys were deleted within ten "
+			  "minutes"
+			: "more than half of the keys were deleted at the "
+			  "source since the last pass; the target keeps them",
+		    LOG_S("route", c->u->env->conf->name),
+		    LOG_U("before", before - KV_MIN(before, released)),
+		    LOG_U("keys", keys));
 	}
 }
 
 /* count_kept() needs the quarantine, which a reconcile builds anew. */
 static bool can_count_keys(const struct incidents *c)
 {
-	return c->u->mode == UPKEEP_FOLLOWS ||
-	       c->u->env->conf->delete_policy != CONF_DELETE_NEVER;
+	const struct route_env *env = c->u->env;
+
+	if (env->conf->delete_policy != CONF_DELETE_NEVER) {
+		return true;
+	}
+	return env->follows ? c->u->mode == UPKEEP_FOLLOWS
+			    : env->pos.cp.complete;
 }
 
 void incidents_update(struct incidents *c, uint64_t lag_ms)

@@ -99,7 +99,7 @@ class Loss(Case):
         return None if self.row.delete == "owned" or self.is_in_doubt else super().check_hold(is_held)
 
     def allowed_alarms(self):
-        if self.row.loss != "80_of_80" or self.row.way == "job" or self.is_in_doubt:
+        if self.row.loss != "80_of_80" or self.is_in_doubt:
             return [0]
         return [0, 1] if (self.row.defaults, self.row.timing) == ("all", "at_once") else [1]
 

@@ -44,4 +44,14 @@ lose_and_copy_back from_etcd e "$(store_uri z /copy)"
 lose_and_copy_back from_zk z "$(store_uri e /copy)"
 lose_and_copy_back backup z 'sqlite:backup.db?history=30d'
 
+note "a quiet job warns once"
+echo "{state: job.state, routes: [{name: app, source: '$(store_uri e /job)', target: 'sqlite:job.db', delete: never}]}" >job.yaml
+store_fill e /job 1 20 real
+check "first pass" kvmirror sync -c job.yaml --quiet
+seq -f "del /job/k%g" 19 | store_txn e || fail "delete"
+check "after the loss" kvmirror sync -c job.yaml --quiet
+said "more than half of the keys were deleted"
+check "the next pass" kvmirror sync -c job.yaml --quiet
+not_said "more than half"
+
 echo PASS
