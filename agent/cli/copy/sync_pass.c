@@ -345,8 +345,9 @@ static int check_stores(const struct sync_pass *s, struct kv_err *err)
 		return kv_fail(
 		    err, KV_REFUSED,
 		    "the target keeps %s that the source lacks, because the "
-		    "ledger was dropped; see kvmirror status %s%s --list "
-		    "foreign",
+		    "ledger was dropped; no later pass deletes or reports such "
+		    "keys, so delete the obsolete ones that kvmirror status "
+		    "%s%s --list foreign shows",
 		    summary_count(keys, sizeof keys, st->extra, "key", "keys"),
 		    ROUTE_WORD(s->route), suggest_options());
 	}
@@ -463,7 +464,9 @@ static void advise_state_for_each_site(const struct sync_pass *s)
 	    s->label, variables, variables,
 	    s->shot.last.doubts_first_copy
 		? ". Check the source first: with a new state file, only "
-		  "`rollback: strict` holds this copy"
+		  "`rollback: strict` holds this copy. Afterwards, delete the "
+		  "obsolete keys that `kvmirror diff` shows as extra at each "
+		  "site"
 		: "");
 }
 
