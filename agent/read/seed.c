@@ -482,8 +482,7 @@ void seed_start(struct seed *s, bool dry)
 	s->waits_for_owner = false;
 	s->made_persistent = (struct made_persistent){0};
 	s->skipped = 0;
-	s->has_source_key = false;
-	s->has_new_parent = false;
+	s->emptiness = (struct emptiness){0};
 	dropped_begin(&s->dropped);
 	begin_findings(s);
 	s->progress = (struct merge_progress){0};

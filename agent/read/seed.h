@@ -29,6 +29,7 @@
 #include "agent/read/made_persistent.h"
 #include "agent/read/merge/merge.h"
 #include "agent/read/pace.h"
+#include "agent/read/prefix/emptiness.h"
 #include "agent/write/apply/apply.h"
 
 #define SEED_UNOWNED_MAX 120
@@ -124,9 +125,8 @@ struct seed {
 	uint64_t foreign_deletes; /* not mirrored; `delete: all` takes them */
 	bool has_numbered_key;	  /* at the source: see store_name_number() */
 	struct made_persistent made_persistent;
-	uint64_t skipped;    /* keys that `leases: skip` has left out */
-	bool has_source_key; /* see shows_data() in seed_key.c */
-	bool has_new_parent; /* it does not count as such a key */
+	uint64_t skipped; /* keys that `leases: skip` has left out */
+	struct emptiness emptiness;
 	bool has_warned_of_nesting;
 	bool has_new_filters;	   /* the owner sets it: see merge_params */
 	struct filter_log filters; /* of a real run */

@@ -533,27 +533,6 @@ static void name_unowned(struct seed *s, struct slice key)
 	}
 }
 
-/* Does the key show that the source is not empty? A skipped one does not,
- * because clients register again after a loss. But a mirrored key that a
- * session has locked is still there. */
-static bool shows_data(const struct merge_item *item)
-{
-	return item->source != NULL || is_skipped_copy(item);
-}
-
-/* Members that register again first create their parents, without data. */
-static bool may_be_new_parent(const struct seed *s,
-			      const struct merge_item *item)
-{
-	if (item->source == NULL || item->source_is_bare ||
-	    !merge_is_mirrored(item)) {
-		return false;
-	}
-	return s->env->conf->leases == CONF_LEASES_SKIP &&
-	       item->source->value.n == 0 &&
-	       item->source_created > item->row->source_index;
-}
-
 static void count_item(struct seed *s, const struct merge_item *item)
 {
 	uint64_t next;
@@ -563,11 +542,7 @@ static void count_item(struct seed *s, const struct merge_item *item)
 	s->env->counts.scanned++;
 	s->at_target += item->target != NULL && !item->outside;
 	s->skipped += item->skipped;
-	if (may_be_new_parent(s, item)) {
-		s->has_new_parent = true;
-	} else if (shows_data(item)) {
-		s->has_source_key = true;
-	}
+	emptiness_note(&s->emptiness, item);
 	if (is_unowned(s, item)) {
 		name_unowned(s, item->key);
 		s->extra += !item->skipped && !item->target->leased &&

@@ -169,7 +169,7 @@ static bool scan_deletes_must_wait(struct route *r, char *reason, size_t cap)
 	if (!delete_judge_scan(&r->env, &load, reason, cap)) {
 		return false;
 	}
-	if (load.source_empty && r->seed.has_new_parent) {
+	if (load.source_empty && r->seed.emptiness.has_parent) {
 		delete_judge_emptied(&r->env, load.ours + load.foreign);
 	}
 	return true;
@@ -257,7 +257,7 @@ static void on_seed_end(struct seed *s)
 		return;
 	}
 	r->scan.end_index = seed_source_end(s);
-	r->held.source_empty = !s->has_source_key;
+	r->held.source_empty = emptiness_is_empty(&s->emptiness);
 	if (s->stopped) {
 		route_hold(r, WAIT_CONFLICT, s->stop_reason);
 		return;

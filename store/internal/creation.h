@@ -16,7 +16,8 @@
 /* A flag of store_open; backup.h and limits.h have the bits before it. */
 enum {
 	/* Consul's watch also sets store_change.inferred for a put, if the key
-	 * was deleted and created again between two of its rounds. */
+	 * was deleted and created again between two of its rounds. For
+	 * ZooKeeper's, see store_has_only_parents(). */
 	STORE_MARKS_RECREATED = 1 << 23
 };
 
@@ -52,6 +53,15 @@ static inline uint64_t store_pair_created(const struct store_pair *pair,
 static inline uint64_t store_put_created(const struct store_change *put)
 {
 	return put->inferred ? put->index : put->version.b;
+}
+
+/* For a batch that announces deletes: has ZooKeeper lost all known keys, and
+ * got back only skipped ephemeral znodes and their empty parents? This needs
+ * STORE_MARKS_RECREATED and STORE_HELD_IS_LEASED. */
+static inline bool store_has_only_parents(const struct store *st,
+					  const struct store_batch *b)
+{
+	return store_capabilities(st)->hierarchical && b->rewritten;
 }
 
 #endif /* KV_STORE_CREATION_H */

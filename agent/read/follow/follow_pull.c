@@ -284,28 +284,12 @@ void follow_on_backlog_put(struct backlog_put *put)
 
 /* ---- the pull -------------------------------------------------------------*/
 
-/* ZooKeeper does not count a known key that has returned as a mere parent. */
-static bool has_only_parents_left(const struct route_env *env,
-				  const struct store_batch *b)
-{
-	/* The watch is not given these keys of the ledger: see known.c. */
-	uint64_t unknown = env->lists.held +
-			   (env->conf->prefix_value == CONF_PREFIX_VALUE_COPY);
-
-	if (env->conf->leases != CONF_LEASES_SKIP ||
-	    !store_capabilities(env->source)->hierarchical) {
-		return false;
-	}
-	return b->inferred_deletes == b->known_keys &&
-	       b->known_keys + unknown < env->lists.keys;
-}
-
 /* A re-list reports how many keys are missing before it names the first one. */
 static void judge_missing_keys(struct follow *f, const struct store_batch *b)
 {
 	if (b->relisted && b->inferred_deletes > 0 &&
 	    f->env->conf->delete_policy != CONF_DELETE_NEVER) {
-		if (has_only_parents_left(f->env, b)) {
+		if (store_has_only_parents(f->env->source, b)) {
 			delete_judge_emptied(f->env, b->inferred_deletes);
 		} else {
 			delete_judge_list(f->env, b->inferred_deletes);

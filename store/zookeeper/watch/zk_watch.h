@@ -47,9 +47,9 @@ struct zk_watch;
  * queue that has turned over. */
 struct zk_arrivals {
 	uint64_t recreated; /* known keys that were deleted and created again */
-	uint64_t parents;   /* of them, mere parents: see shows_data() */
 	bool has_default;   /* one of them is persistent, and has a value */
 	bool has_data;	    /* a put of a key that shows_data() */
+	bool has_parent;    /* a put of an empty znode with children */
 };
 
 /* A way of finding changes: zk_fast_ops or zk_general_ops. */

@@ -6,6 +6,7 @@
  */
 #include <inttypes.h>
 
+#include "store/internal/creation.h"
 #include "store/zookeeper/tree/zk_run.h"
 #include "store/zookeeper/watch/zk_watch.h"
 
@@ -95,8 +96,6 @@ void zk_watch_note_known(struct zk_watch *zw, const struct zk_data *d)
 {
 	if ((uint64_t)d->stat.czxid > zw->w->after) {
 		zw->arrivals.recreated++;
-		zw->arrivals.parents +=
-		    d->data.n == 0 && d->stat.num_children > 0;
 		zw->arrivals.has_default |=
 		    d->stat.ephemeral_owner == 0 && d->data.n > 0;
 	}
@@ -112,6 +111,7 @@ bool zk_watch_put(struct zk_watch *zw, struct slice key,
 		return true;
 	}
 	zw->arrivals.has_data |= shows_data(zw->zk, d);
+	zw->arrivals.has_parent |= d->data.n == 0 && d->stat.num_children > 0;
 	arena_reset(&zw->scratch);
 	if (zk_watch_attrs(zw, d, slice_of(NULL, 0), &attrs)) {
 		change = zk_gather_put(&zw->gather, key, d->data, attrs, index,
@@ -256,6 +256,14 @@ void zk_watch_armed(struct zk_watch *zw, uint64_t zxid, const struct zk_data *d)
 	zk_watch_step_later(zw);
 }
 
+/* See store_has_only_parents(). */
+static bool marks_parents(const struct zk *zk)
+{
+	unsigned both = STORE_MARKS_RECREATED | STORE_HELD_IS_LEASED;
+
+	return (zk->st->flags & both) == both;
+}
+
 void zk_watch_resumed(struct zk_watch *zw, uint64_t known)
 {
 	struct zk_gather *g = &zw->gather;
@@ -271,11 +279,8 @@ void zk_watch_resumed(struct zk_watch *zw, uint64_t known)
 	if (zw->unbroken && (has_survivor || may_have_turned_over)) {
 		zk_gather_confirm_deletes(g, !has_survivor);
 	}
-	/* Parents that only hold skipped members do not count as known keys
-	 * that are left. */
-	if (!a->has_data) {
-		known -= a->parents;
-	}
+	g->has_only_parents = marks_parents(zw->zk) && !has_survivor &&
+			      a->has_parent && !a->has_data;
 	zk_gather_end_unit(g, zw->base, known);
 	zw->phase = ZK_WATCH_LIVE;
 	zw->resume_unreported = true;

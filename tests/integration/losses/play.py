@@ -179,15 +179,34 @@ class Members(Case):
 
 
 class MembersWithParent(Members):
-    """The members' parent znode has empty data, so it is mirrored. It returns with the first member."""
+    """The first member creates a parent znode with empty data, which is mirrored."""
 
     def fill(self):
         super().fill()
-        self.write({"members": ""})
+        if self.row.loss == "members_with_parent":
+            self.write({"members": ""})
 
     def second_change(self):
         self.write(dict.fromkeys([*self.present, "members"]))
         self.source.register(self.name, "members/one", make_parent="put")
+
+
+class Markers(Case):
+    """A deployment deletes an allow list of empty znodes, and creates all but one again."""
+
+    def __init__(self, row):
+        super().__init__(row, ())
+
+    def fill(self):
+        self.write(dict.fromkeys("abcd", ""))
+        self.source.register(self.name, "members/one")
+
+    def second_change(self):
+        self.write(dict.fromkeys("abcd"))
+        self.write(dict.fromkeys("abc", ""))
+
+    def check_saved(self, _):
+        return None  # a precaution is allowed
 
 
 class Locked(Case):
@@ -206,6 +225,7 @@ class Locked(Case):
 
 
 STORIES = {"edits": Control, "queue": Queue, "members": Members, "members_with_parent": MembersWithParent,
+           "members_with_new_parent": MembersWithParent, "markers": Markers,
            "new_name": NewName, "locked_only_key": Locked, "locked_last_key": Locked}
 
 

@@ -82,7 +82,7 @@ def other_stories_of(arrangement):
     if delete == "owned" and Row(*arrangement, "new_name").infers_total_loss:
         stories.append("new_name")
     if delete == "owned" and source.startswith("zk"):
-        stories.append("members_with_parent")
+        stories += ["members_with_parent", "members_with_new_parent", "markers"]
     if delete == "owned" and source == "consul":
         stories.append("locked_only_key")
         if way != "running":  # it may see the lock first, and then the loss of the only mirrored key
