@@ -302,6 +302,10 @@ for name in kvmirror mirror-kvmirror; do
 done
 
 step "status and ctl at the standby, and a rolling update"
+# A pod is ready before it knows the leader.
+for name in $(pod mirror-kvmirror .metadata.name); do
+	await 30 route_is "$name" '.ha.leader | type' string
+done
 leader=$(first_route deploy/mirror-kvmirror '.ha.leader | split("/")[0]')
 standby=$(pod mirror-kvmirror .metadata.name | grep -vxF "$leader")
 await 30 route_is "$standby" '"\(.phase) \(.ha.role)"' "STANDBY standby"
