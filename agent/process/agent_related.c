@@ -163,6 +163,11 @@ static const struct store *target_of(const struct agent_route *r)
 	return r->route != NULL ? r->target : r->named_target;
 }
 
+static struct route_tree written_by(const struct agent_route *r)
+{
+	return route_tree_at_target(&r->conf, target_of(r));
+}
+
 void agent_mark_overlaps(struct agent_route *r)
 {
 	struct tree_walk w = trees_walk(&r->end, TREE_WRITERS);
@@ -173,7 +178,7 @@ void agent_mark_overlaps(struct agent_route *r)
 		if (target_of(other) != NULL && other->pass.ended == NULL &&
 		    !(r->overlaps && other->overlaps) &&
 		    strcmp(other->conf.name, r->conf.name) != 0 &&
-		    store_overlap(target_of(r), target_of(other))) {
+		    route_trees_overlap(written_by(r), written_by(other))) {
 			other->overlaps = true;
 			r->overlaps = true;
 		}
@@ -262,7 +267,7 @@ static void find_others(struct agent_route *r, struct route_sharing *s)
 		if (other == r) {
 			s->n_before = s->n;
 		} else if (counts_for(r, other) &&
-			   shared_relate(r->target, target_of(other), o)) {
+			   shared_relate(written_by(r), written_by(other), o)) {
 			o->is_cut = other->cut;
 			o->env = is_running(other) ? route_env_of(other->route)
 						   : NULL;

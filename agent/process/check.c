@@ -187,11 +187,19 @@ int check_find_partners(const struct store_registry *registry,
 
 /* ---- the same target ---- */
 
+static bool share_target(const struct pair_end *a, const struct pair_end *b)
+{
+	struct shared_other how;
+
+	return shared_relate(route_tree_at_target(a->conf, a->target),
+			     route_tree_at_target(b->conf, b->target), &how);
+}
+
 /* What the search for shared targets notes of each route. */
 struct route_note {
 	bool paired; /* of a pair, which shares no target */
 	bool listed;
-	bool covered; /* a route before it has the same URI as its target */
+	bool covered; /* an earlier line names all that share its target */
 };
 
 static struct route_note *find_paired(const struct stores_of_conf *p)
@@ -222,6 +230,19 @@ static void append(struct text *t, const char *more)
 	t->n += n;
 }
 
+/* Do the route's filters leave out the target of one of these routes? */
+static bool leaves_out_any(const struct pair_end *end,
+			   const struct pair_ends *near)
+{
+	for (size_t i = 0; i < near->n; i++) {
+		if (store_overlap(end->target, near->at[i]->target) &&
+		    !share_target(end, near->at[i])) {
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Appends a line with route number `at` and all routes after it that write
  * keys of its target. Appends nothing if lines before it name them all. */
 static void add_shared_line(const struct stores_of_conf *p, size_t at,
@@ -229,20 +250,20 @@ static void add_shared_line(const struct stores_of_conf *p, size_t at,
 {
 	const struct pair_end *end = &p->ends[at];
 	struct pair_ends near = {0};
-	struct shared_other how;
 	size_t n = 0;
-	bool news = !notes[at].listed;
+	bool news = !notes[at].listed, names_all;
 
 	trees_list(end, TREE_WRITERS, &near);
+	names_all = !leaves_out_any(end, &near);
 	for (size_t i = 0; i < near.n; i++) {
 		struct pair_end *e = near.at[i];
 		struct route_note *note = &notes[e - p->ends];
 
-		if (e > end && !note->paired &&
-		    shared_relate(end->target, e->target, &how)) {
+		if (e > end && !note->paired && share_target(end, e)) {
 			news = news || !note->listed;
 			note->listed = true;
 			note->covered |=
+			    names_all &&
 			    strcmp(end->conf->target, e->conf->target) == 0;
 			near.at[n++] = e;
 		}
@@ -284,7 +305,6 @@ static char *find_shared(const struct stores_of_conf *p)
 static int check_ha_route(struct pair_end *end, struct kv_err *err)
 {
 	struct tree_walk w = trees_walk(end, TREE_WRITERS);
-	struct shared_other how;
 	struct pair_end *e;
 
 	if (store_uri(end->target)->path != NULL) {
@@ -302,7 +322,7 @@ static int check_ha_route(struct pair_end *end, struct kv_err *err)
 		    e->name);
 	}
 	while ((e = trees_next(&w)) != NULL) {
-		if (e != end && shared_relate(end->target, e->target, &how)) {
+		if (e != end && share_target(end, e)) {
 			return kv_fail(
 			    err, KV_BAD_ARGUMENT,
 			    "it shares its target with route '%s', and with "
@@ -361,14 +381,13 @@ int check_rollback_is_set(const struct conf_route *route,
 	    "`rollback: follow` to accept that");
 }
 
-static bool shares_target(const struct pair_end *end)
+static bool has_shared_target(const struct pair_end *end)
 {
 	struct tree_walk w = trees_walk(end, TREE_WRITERS);
-	struct shared_other how;
 	const struct pair_end *e;
 
 	while ((e = trees_next(&w)) != NULL) {
-		if (e != end && shared_relate(end->target, e->target, &how)) {
+		if (e != end && share_target(end, e)) {
 			return true;
 		}
 	}
@@ -386,7 +405,7 @@ static const char *why_not_strict(struct pair_end *end)
 	if (pair_find(end, NULL, &partner, NULL) == KV_OK && partner != NULL) {
 		return "in a pair";
 	}
-	return shares_target(end) ? "at a shared target" : NULL;
+	return has_shared_target(end) ? "at a shared target" : NULL;
 }
 
 static int warn_of_strict(const struct stores_of_conf *p,

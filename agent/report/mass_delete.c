@@ -7,16 +7,7 @@
 #include "agent/report/copy_back.h"
 #include "agent/route/health.h"
 #include "agent/rules/filter.h"
-
-/* Does the tree of `outer` contain that of `inner`? */
-static bool contains(const struct store *outer, const struct store *inner)
-{
-	size_t outer_n = 0, inner_n = 0;
-
-	kv_free(store_tree_prefix(outer, &outer_n));
-	kv_free(store_tree_prefix(inner, &inner_n));
-	return store_overlap(outer, inner) && outer_n <= inner_n;
-}
+#include "store/internal/nesting.h"
 
 static bool filters_out(const struct conf_route *conf,
 			const struct store *source, const struct store *tree)
@@ -42,7 +33,7 @@ static bool backs_up(const struct agent_route *r, const struct store *tree)
 	bool does = records_deletes(&r->conf) &&
 		    store_name(r->agent->p.registry, r->conf.source, &source,
 			       NULL) == KV_OK &&
-		    contains(source, tree) &&
+		    store_contains(source, tree) &&
 		    !filters_out(&r->conf, source, tree);
 
 	store_forget(source);

@@ -300,9 +300,7 @@ int route_open(const struct route_params *p, struct route **out,
 int route_check(const struct conf_route *conf, const struct store *source,
 		const struct store *target, struct kv_err *err) KV_MUSTCHECK;
 
-/* Could `reader` read from `source` a key that `writer` has put to `target`? No
- * if the stores do not overlap, or if the filters surely leave out the keys
- * that both have. The two may be one route. */
+/* Could `reader` read from `source` a key that `writer` has put to `target`? */
 bool route_leads_to(const struct conf_route *writer, const struct store *target,
 		    const struct conf_route *reader,
 		    const struct store *source);

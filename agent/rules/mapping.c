@@ -201,3 +201,17 @@ int mapping_to_source(enum mapping_mode mode, struct slice key,
 	}
 	return mapping_to_target(mode, key, arena, out, err);
 }
+
+bool mapping_keeps(struct slice key)
+{
+	struct arena arena;
+	struct slice encoded;
+	bool is_kept;
+
+	arena_init(&arena);
+	is_kept = mapping_to_target(MAPPING_ENCODE, key, &arena, &encoded,
+				    NULL) == KV_OK &&
+		  slice_eq(encoded, key);
+	arena_free(&arena);
+	return is_kept;
+}

@@ -49,4 +49,7 @@ int mapping_to_source(enum mapping_mode mode, struct slice key,
 		      struct arena *arena, struct slice *out,
 		      struct kv_err *err) KV_MUSTCHECK;
 
+/* Has the key the same name under every mapping? */
+bool mapping_keeps(struct slice key);
+
 #endif /* KV_MAPPING_H */

@@ -34,20 +34,21 @@ static bool tree_of(const struct store *st, struct slice *tree)
 	return true;
 }
 
-bool shared_relate(const struct store *target, const struct store *other,
+bool shared_relate(struct route_tree target, struct route_tree other,
 		   struct shared_other *out)
 {
 	struct slice a, b;
 
 	out->cut = slice_of(NULL, 0);
 	out->add = slice_of(NULL, 0);
-	if (store_same_tree(target, other)) {
+	if (store_same_tree(target.store, other.store)) {
 		return true;
 	}
-	if (!store_same_place(target, other) || !store_overlap(target, other)) {
+	if (!store_same_place(target.store, other.store) ||
+	    !route_trees_overlap(target, other)) {
 		return false;
 	}
-	return tree_of(target, &a) && tree_of(other, &b) &&
+	return tree_of(target.store, &a) && tree_of(other.store, &b) &&
 	       relate_trees(a, b, out);
 }
 

@@ -20,6 +20,7 @@
 #ifndef KV_SHARED_H
 #define KV_SHARED_H
 
+#include "agent/rules/switch/route_tree.h"
 #include "agent/write/apply/batch.h"
 #include "state/commit.h"
 
@@ -37,7 +38,7 @@ struct shared_other {
 
 /* Can two targets have keys in common? If so, fills in out->cut and out->add,
  * which point into the stores' URIs. */
-bool shared_relate(const struct store *target, const struct store *other,
+bool shared_relate(struct route_tree target, struct route_tree other,
 		   struct shared_other *out);
 
 /* Copies the texts of the others into the arena. */

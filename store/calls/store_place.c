@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "store/calls/store_impl.h"
+#include "store/internal/nesting.h"
 
 struct slice store_stored_key(const struct store *st, struct arena *a,
 			      struct slice key)
@@ -304,6 +305,15 @@ bool store_overlap(const struct store *a, const struct store *b)
 	kv_free(ap);
 	kv_free(bp);
 	return overlap;
+}
+
+bool store_contains(const struct store *outer, const struct store *inner)
+{
+	size_t outer_n = 0, inner_n = 0;
+
+	kv_free(tree_start(outer, inner, &outer_n));
+	kv_free(tree_start(inner, outer, &inner_n));
+	return outer_n <= inner_n && store_overlap(outer, inner);
 }
 
 char *store_inner_tree(const struct store *a, const struct store *b, size_t *n)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "agent/cutover/cutover_int.h"
+#include "agent/rules/switch/route_tree.h"
 
 /* A member's route, with its stores, which are not open. */
 struct named_route {
@@ -81,20 +82,12 @@ static void examine(struct agent *a, struct failover_member *m,
 
 /* ---- overlapping sources ---- */
 
-static bool reads_source_of(const struct named_route *r,
-			    const struct named_route *other)
-{
-	struct marks marks = {.conf = &r->route->conf,
-			      .tree[MARK_SOURCE] = r->source};
-
-	return marks_concern_source(&marks, other->source);
-}
-
 static bool are_rivals(const struct named_route *a, const struct named_route *b)
 {
-	return store_overlap(a->source, b->source) &&
-	       marks_can_turn(b->source, b->target) && reads_source_of(a, b) &&
-	       reads_source_of(b, a);
+	return marks_can_turn(b->source, b->target) &&
+	       route_trees_overlap(
+		   route_tree_at_source(&a->route->conf, a->source),
+		   route_tree_at_source(&b->route->conf, b->source));
 }
 
 static void find_rival(struct failover_set *set,

@@ -126,13 +126,42 @@ static void filters_keep_routes_apart(void **state)
 	route(w, "one", "plain://a:1", "plain://a:1/copy1");
 	route(w, "two", "plain://a:1", "plain://a:1/copy2");
 	assert_null(partner(w, 0));
+	/* "two" reads the copies of "one", but nothing leads back. That it also
+	 * reads its own is for route_check() to refuse. */
 	w->ends[0].conf = &conf;
-	assert_null(partner(w, 0));
+	assert_string_equal(partner(w, 0), "");
 	w->ends[1].conf = &conf;
 	assert_string_equal(partner(w, 0), "");
 	assert_string_equal(partner(w, 1), "");
 	/* Somebody who reads one copy is led on to. */
 	route(w, "back", "plain://a:1/copy1/x", "plain://a:1/y");
+	assert_null(partner(w, 0));
+}
+
+/* Only the outer route's filters can keep it apart from the inner one. */
+static void nested_routes_may_run_in_opposite_directions(void **state)
+{
+	struct world *w = *state;
+	char *exclude[] = {(char *)"/in/*", (char *)"/in/**", (char *)"/in"};
+	struct conf_route outer = {.exclude = exclude};
+	struct conf_route inner = {.exclude = exclude, .n_exclude = 3};
+
+	route(w, "outer", "plain://a:1/app", "plain://b:1/app");
+	route(w, "inner", "plain://b:1/app/in", "plain://a:1/app/in");
+	w->ends[0].conf = &outer;
+	w->ends[1].conf = &inner;
+	assert_null(partner(w, 0));
+	outer.n_exclude = 1;
+	assert_null(partner(w, 0));
+	outer.n_exclude = 2;
+	assert_string_equal(partner(w, 0), "");
+	assert_string_equal(partner(w, 1), "");
+	inner.prefix_value = CONF_PREFIX_VALUE_COPY;
+	assert_null(partner(w, 0));
+	assert_null(partner(w, 1));
+	outer.n_exclude = 3;
+	assert_string_equal(partner(w, 1), "");
+	route(w, "beside", "plain://b:1/app/inn", "plain://a:1/app/inn");
 	assert_null(partner(w, 0));
 }
 
@@ -187,10 +216,14 @@ int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 	const struct CMUnitTest tests[] = {
-	    T(opposite_directions_are_a_pair), T(other_prefixes_are_none),
-	    T(a_way_back_to_more_is_a_ring),   T(a_longer_way_round_is_a_ring),
-	    T(two_partners_are_too_many),      T(a_chain_behind_a_pair_is_fine),
+	    T(opposite_directions_are_a_pair),
+	    T(other_prefixes_are_none),
+	    T(a_way_back_to_more_is_a_ring),
+	    T(a_longer_way_round_is_a_ring),
+	    T(two_partners_are_too_many),
+	    T(a_chain_behind_a_pair_is_fine),
 	    T(filters_keep_routes_apart),
+	    T(nested_routes_may_run_in_opposite_directions),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
