@@ -259,6 +259,9 @@ bool agent_cut_matches(const struct agent_cut *cut,
 		       enum mark_side *side);
 /* Finds the newest cut row of these two stores, under any route's name. */
 void agent_marks_update(struct agent_marks *at, const struct conf_route *conf);
+/* Updates the other routes, for which the filters of a route that has switched
+ * decide whether they were left behind. */
+void agent_update_handovers(const struct agent_route *added);
 /* Replaces the cut row by a copy of `row`, and updates the routes that either
  * of them concerns. */
 void agent_replace_cut_row(struct agent *a, struct agent_cut *cut,

@@ -558,6 +558,7 @@ int agent_add(struct agent *a, struct conf_route *conf,
 		agent_remove(r, NULL, NULL);
 		return status;
 	}
+	agent_update_handovers(r);
 	agent_prune_soon(a);
 	*out = r;
 	return KV_OK;

@@ -162,7 +162,7 @@ bool filter_passes_all(const struct conf_route *route, bool but_own_meta)
 	return (!has_own || but_own_meta) && (!has_usual || is_usual);
 }
 
-static bool ends_in_stars(const char *glob)
+bool glob_ends_in_stars(const char *glob)
 {
 	struct glob_token t;
 	enum glob_kind last = GLOB_END;
@@ -204,7 +204,7 @@ bool filter_leaves_out_below(const struct conf_route *route, struct slice begin)
 	}
 	for (size_t i = 0; !out && i < route->n_exclude; i++) {
 		/* The last two stars match whatever follows `begin`. */
-		out = ends_in_stars(route->exclude[i]) &&
+		out = glob_ends_in_stars(route->exclude[i]) &&
 		      glob_match(route->exclude[i], begin);
 	}
 	return out;

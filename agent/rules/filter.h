@@ -23,6 +23,9 @@ bool glob_match(const char *glob, struct slice key);
 /* The same for a pattern of `exclude`. */
 bool glob_excludes(const char *glob, struct slice key);
 
+/* If so, it also matches whatever begins with a key that it matches. */
+bool glob_ends_in_stars(const char *glob);
+
 /* Does the route carry this key of the source? */
 bool filter_pass(const struct conf_route *route, struct slice source_key);
 

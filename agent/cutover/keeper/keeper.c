@@ -9,6 +9,7 @@ void keeper_read_marks(struct agent_route *r)
 	const char *name = agent_base_name(a, r->conf.name);
 	struct keeper *k = keeper_need(a, agent_need_cut(a, name));
 
+	k->runs_route = true;
 	/* The agent that leads may have switched the route. */
 	k->settled = k->settled && agent_leads(r);
 	keeper_wake(k);
@@ -59,9 +60,11 @@ int keeper_ask(struct agent *a, const char *name, struct keeper_ask *q,
 	    (k->stage == KEEPER_READ || k->stage == KEEPER_ENDS)) {
 		keeper_start_over(k);
 	}
-	/* Nor does it wait for a notice, whose store may just have died. */
+	/* Nor does it wait for a notice or an amendment, whose store may just
+	 * have died. */
 	if (k->ask == NULL && k->stage == KEEPER_WRITE &&
-	    k->decision.action == ACTION_NOTIFY) {
+	    (k->decision.action == ACTION_NOTIFY ||
+	     k->decision.action == ACTION_AMEND)) {
 		mark_write_cancel(&k->write);
 	}
 	return KV_OK;

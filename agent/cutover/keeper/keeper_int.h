@@ -7,6 +7,7 @@
  *   keeper_write.c   WRITE
  *   keeper_places.c  PREPARE, DROP_BACK, SAVE, CLOSE and START
  *   keeper_group.c   pending marks
+ *   keeper_excludes.c  the subtrees that a mark leaves out
  */
 #ifndef KV_KEEPER_INT_H
 #define KV_KEEPER_INT_H
@@ -78,6 +79,12 @@ struct keeper_group {
 	uint64_t leads_since_ms;
 };
 
+/* What the last switch has left out. See keeper_excludes.c. */
+struct keeper_excludes {
+	uint64_t generation; /* of that switch; 0: none is known */
+	struct excludes set; /* of keeper_stores.conf */
+};
+
 struct keeper {
 	struct agent *agent;
 	struct agent_cut *cut;
@@ -118,6 +125,8 @@ struct keeper {
 	char unmarked[KV_ERR_TEXT_MAX];
 	uint64_t restore_ms; /* no missing mark is written before this time */
 	struct keeper_group group;
+	struct keeper_excludes excludes;
+	bool runs_route; /* its process is an agent or a job, not a command */
 };
 
 static inline uint64_t keeper_now(const struct keeper *k)
@@ -178,6 +187,15 @@ void keeper_note_unmarked(const struct keeper *k, const char *verb, char *text);
 void keeper_note_written(struct keeper *k);
 /* Sets k->err: the old store does not take the journal of `ha`. */
 void keeper_refuse_journal(struct keeper *k);
+
+/* ---- keeper_excludes.c ---- */
+
+/* Updates k->excludes from what the round has read. */
+void keeper_learn_excludes(struct keeper *k);
+/* The excludes for a mark or notice that repeats the cut row. */
+struct excludes keeper_saved_excludes(const struct keeper *k);
+/* Sets the excludes of the requested mark. */
+void keeper_choose_excludes(struct keeper *k);
 
 /* ---- keeper_places.c ---- */
 

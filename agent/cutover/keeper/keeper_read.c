@@ -108,6 +108,8 @@ int keeper_open_stores(struct keeper *k, const struct agent_route *r)
 	if (s->fingerprint == NULL || !conf_route_eq(&s->conf, &r->conf)) {
 		int status;
 
+		k->excludes.set =
+		    excludes_after_edit(&k->excludes.set, &s->conf, &r->conf);
 		keeper_close_stores(k);
 		status = name_stores(k, r);
 		if (status != KV_OK) {
@@ -395,6 +397,15 @@ static bool may_notify(const struct keeper *k, enum mark_side side)
 	return keeper_now(k) >= k->side[side].notify_ms;
 }
 
+static bool may_amend(const struct keeper *k, enum mark_side side)
+{
+	uint64_t due_ms =
+	    side == k->needed ? k->restore_ms : k->side[side].notify_ms;
+
+	return k->runs_route && !k->stores.at.marks.cut_row_needs_proof &&
+	       keeper_now(k) >= due_ms;
+}
+
 /* The cut rows count only for the source. */
 static void note_other_primary(struct keeper *k)
 {
@@ -454,12 +465,14 @@ void keeper_decide(struct keeper *k)
 	    .may_restore = may_restore(k),
 	    .may_notify = {may_notify(k, MARK_SOURCE),
 			   may_notify(k, MARK_TARGET)},
+	    .may_amend = {may_amend(k, MARK_SOURCE), may_amend(k, MARK_TARGET)},
 	    .verdict = k->group.verdict};
 	enum direction_action action;
 
 	PRE(was_read(&k->side[k->needed]));
 	note_answers(k);
 	note_old_store(k);
+	keeper_learn_excludes(k);
 	k->decision = direction(&in);
 	k->highest = KV_MAX(k->highest, k->decision.highest);
 	action = k->decision.action;

@@ -53,6 +53,10 @@ static enum keeper_stage save(struct keeper *k, enum mark_side side,
 			      const struct mark *mark)
 {
 	keeper_plan_switch(k, side, mark);
+	if (mark != NULL) {
+		k->excludes =
+		    (struct keeper_excludes){mark->generation, mark->excludes};
+	}
 	return KEEPER_SAVE;
 }
 
@@ -374,6 +378,7 @@ static enum keeper_stage refuse_unknown(struct keeper *k)
 static enum keeper_stage begin_switch(struct keeper *k)
 {
 	complete_request(k);
+	keeper_choose_excludes(k);
 	if (k->ask->what != PRIMARY_PLEDGE) {
 		return KEEPER_PREPARE;
 	}
@@ -428,6 +433,7 @@ static enum keeper_stage after_read(struct keeper *k)
 		return keeper_has_stale_ledger(k) ? KEEPER_DROP_BACK
 						  : write_decided(k);
 	case ACTION_RESTORE:
+	case ACTION_AMEND:
 	case ACTION_COMPLETE:
 	case ACTION_TRY:
 		return KEEPER_ENDS;
@@ -654,6 +660,9 @@ static enum keeper_stage after_answer(struct keeper *k)
 	}
 	if (!has_work(k, r)) {
 		return KEEPER_IDLE;
+	}
+	if (!conf_route_eq(&k->stores.conf, &r->conf)) {
+		return rest(k, 0); /* a reload came during this round */
 	}
 	period_ms = expects_news(k) ? WAITING_ROUND_MS : ROUND_MS;
 	return rest(k, store_poll_delay(agent_sched(k->agent), period_ms));

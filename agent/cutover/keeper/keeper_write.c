@@ -45,11 +45,18 @@ void keeper_plan_write(struct keeper *k)
 		plan_requested(w, k->ask);
 	} else if (d->action == ACTION_RESTORE) {
 		w->mark = agent_cut_mark(k->cut);
+		w->mark.excludes = keeper_saved_excludes(k);
 		w->mark.is_forced = k->is_forced && w->mark.way == MARK_WAITING;
 	} else if (d->action == ACTION_NOTIFY) {
 		w->previous = found->notice;
 		w->mark = *d->mark;
 		w->mark.kind = MARK_NOTICE;
+		if (w->mark.way != MARK_FORGOTTEN) {
+			w->mark.excludes = keeper_saved_excludes(k);
+		}
+	} else if (d->action == ACTION_AMEND) {
+		w->previous = w->mark = *d->mark;
+		w->mark.excludes = k->side[k->needed].read.found.mark.excludes;
 	} else if (d->action == ACTION_COMPLETE) {
 		w->mark = *d->mark;
 		w->mark.way = MARK_RUNNING;
@@ -72,16 +79,24 @@ static void written_cb(struct mark_write *w)
 	(void)scope_end(&k->writing);
 }
 
-void keeper_begin_write(struct keeper *k)
+static void name_author(const struct keeper *k, struct mark *mark)
 {
-	struct mark_write *w = &k->write;
 	bool has_command = k->ask != NULL && k->ask->command != NULL;
 	char host[64] = "";
 
 	(void)gethostname(host, sizeof host - 1);
-	(void)snprintf(w->mark.by, sizeof w->mark.by, "%s %.40s on %s",
+	(void)snprintf(mark->by, sizeof mark->by, "%s %.40s on %s",
 		       has_command ? k->ask->command : BY_STATE_FILE,
 		       k->cut->name, host);
+}
+
+void keeper_begin_write(struct keeper *k)
+{
+	struct mark_write *w = &k->write;
+
+	if (k->decision.action != ACTION_AMEND) {
+		name_author(k, &w->mark);
+	}
 	w->marks = &k->stores.at.marks;
 	w->cb = written_cb;
 	w->data = k;
@@ -142,7 +157,9 @@ void keeper_note_written(struct keeper *k)
 		keeper_note_unmarked(k, "written", k->unmarked);
 	} else if (w->err.status == KV_OK) {
 		k->unmarked[0] = '\0';
-		LOG_INFO("missing primary mark written",
+		LOG_INFO(k->decision.action == ACTION_AMEND
+			     ? "exclude removed from the primary mark"
+			     : "missing primary mark written",
 			 LOG_S("route", k->cut->name));
 	}
 }

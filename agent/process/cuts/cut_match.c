@@ -229,6 +229,22 @@ static bool may_concern(const struct agent_cut *cut, const char *stores,
 	return !fingerprint_is_apart(stores, r->at.marks.tree[MARK_SOURCE]);
 }
 
+void agent_update_handovers(const struct agent_route *added)
+{
+	struct agent *a = added->agent;
+	const struct agent_cut *cut = agent_find_cut_row(a, added->conf.name);
+
+	if (cut == NULL || cut->row.stores == NULL) {
+		return;
+	}
+	for (struct agent_route *r = NULL; (r = agent_next(a, r)) != NULL;) {
+		if (r->at.agent != NULL &&
+		    may_concern(cut, cut->row.stores, r)) {
+			agent_find_handover(&r->at, &r->conf);
+		}
+	}
+}
+
 void agent_replace_cut_row(struct agent *a, struct agent_cut *cut,
 			   const struct state_cut *row)
 {

@@ -189,6 +189,20 @@ static const struct mark *find_not_understood(const struct direction_in *in)
 		     &in->side[MARK_SOURCE].found->not_understood[MARK_NOTICE]);
 }
 
+/* A switch to `side` has left out a subtree, which the route has since taken
+ * in. May that subtree's primary be the other side? The switch then cannot
+ * overrule the subtree's own mark, although it is newer. */
+static bool is_split(const struct direction_in *in, enum mark_side side)
+{
+	const struct mark_findings *here = in->side[side].found;
+	const struct mark_findings *there = in->side[mark_other(side)].found;
+	bool has_grown = here->mark.lists_removed_exclude ||
+			 there->notice.lists_removed_exclude;
+
+	return has_grown && there->near.is_inner &&
+	       outranks(&there->near, &here->near);
+}
+
 static void find_flow(const struct direction_in *in, struct direction_out *out)
 {
 	const struct mark *source = newest_for(in, MARK_SOURCE);
@@ -203,6 +217,9 @@ static void find_flow(const struct direction_in *in, struct direction_out *out)
 		out->flow = DIRECTION_UNDECIDED;
 	} else if (target->there && !source_wins) {
 		out->flow = DIRECTION_CUT;
+	} else if (is_split(in, MARK_SOURCE)) {
+		out->flow = DIRECTION_CUT;
+		out->newest = &in->side[MARK_TARGET].found->near;
 	} else if (find_not_understood(in)->there) {
 		out->flow = DIRECTION_NOT_UNDERSTOOD;
 		out->newest = find_not_understood(in);
@@ -356,12 +373,42 @@ static enum direction_action to_keep_mark(const struct direction_in *in)
 	return in->may_restore ? ACTION_RESTORE : ACTION_NONE;
 }
 
+/* An exclude that the route has lost leaves the mark, and the notice lists what
+ * the mark does. But while the tree is split, the old list protects it. */
+static bool find_amendment(const struct direction_in *in, struct choice *found)
+{
+	enum mark_side old = mark_other(in->needed);
+	const struct mark *mark = mark_at(in, in->needed);
+	const struct mark *notice = &in->side[old].found->notice;
+
+	if (is_split(in, in->needed)) {
+		return false;
+	}
+	if (mark->lists_removed_exclude) {
+		*found = (struct choice){ACTION_AMEND, in->needed, mark};
+		return in->may_amend[in->needed];
+	}
+	if (in->side[old].answer != DIRECTION_ANSWERED || !is_switch(notice) ||
+	    notice->generation != mark->generation) {
+		return false;
+	}
+	*found = (struct choice){ACTION_AMEND, old, notice};
+	return in->may_amend[old] &&
+	       (notice->lists_removed_exclude ||
+		!excludes_eq(&notice->excludes, &mark->excludes));
+}
+
 /* The mark comes first, and then the notices. */
 static struct choice to_keep(const struct direction_in *in)
 {
 	const struct mark *cut_row = in->side[in->needed].cut_row;
 	struct choice for_mark = {to_keep_mark(in), in->needed, NULL};
+	struct choice amendment;
 
+	if (for_mark.action == ACTION_IN_PLACE &&
+	    find_amendment(in, &amendment)) {
+		return amendment;
+	}
 	if (for_mark.action == ACTION_RESTORE || !in->owns_cut_row ||
 	    !cut_row->there) {
 		return for_mark;

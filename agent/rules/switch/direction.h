@@ -11,7 +11,8 @@
  *
  * If the newest of all is pending, neither direction runs. A notice or cut row
  * of --forget voids all older ones of the same two trees. A mark at the target
- * or a notice at the source that is not understood cuts the route.
+ * or a notice at the source that is not understood cuts the route. So does the
+ * mark of a subtree that the source's newer switch has left out.
  *
  * A route (agent/write/marks/marks.h) uses `flow` and `stranger`. Its keeper
  * (agent/cutover/keeper/keeper.h) carries out `action`.
@@ -82,6 +83,7 @@ struct direction_in {
 	bool may_follow;    /* the route can change places */
 	bool may_restore;   /* a missing mark may be written now */
 	bool may_notify[2]; /* so may a missing notice, at this side */
+	bool may_amend[2];  /* see ACTION_AMEND */
 	struct direction_verdict verdict;
 };
 
@@ -106,6 +108,7 @@ enum direction_action {
 	ACTION_NONE,
 	ACTION_IN_PLACE, /* `side` has the mark that the cut row expects */
 	ACTION_RESTORE,	 /* write the route's cut row as the mark at `side` */
+	ACTION_AMEND,	 /* bring the excludes of `mark` at `side` up to date */
 	ACTION_INQUIRE,	 /* ask the first route about the pending `mark` */
 	ACTION_COMPLETE, /* replace it by a real one */
 	ACTION_WITHDRAW, /* delete it */

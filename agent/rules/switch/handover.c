@@ -43,8 +43,3 @@ struct handover handovers_conclude(struct handovers *h)
 	*h = (struct handovers){0};
 	return worst;
 }
-
-bool handover_overlaps(const char *tree, const char *other)
-{
-	return strncmp(tree, other, KV_MIN(strlen(tree), strlen(other))) == 0;
-}

@@ -32,7 +32,4 @@ void handovers_add(struct handovers *h, const struct handover *event);
  * empties the list. */
 struct handover handovers_conclude(struct handovers *h);
 
-/* Do two prefixes, as in a mark, have keys in common? */
-bool handover_overlaps(const char *tree, const char *other);
-
 #endif /* KV_HANDOVER_H */

@@ -4,6 +4,7 @@
 #ifndef KV_MARK_H
 #define KV_MARK_H
 
+#include "agent/rules/switch/excludes.h"
 #include "agent/rules/switch/handover.h"
 #include "conf/conf.h"
 #include "store/store.h"
@@ -55,6 +56,10 @@ struct mark {
 	/* For writing only: the trees that switch with it, or NULL. See
 	 * mark_add_to_group. */
 	const char *group;
+	/* Those of the route's excludes that it lists. A cut row has none. */
+	struct excludes excludes;
+	bool lists_removed_exclude; /* one that the route does not have */
+	bool is_inner;		    /* its tree is below the route's prefix */
 	enum mark_kind kind;
 	char key[MARK_KEY_MAX]; /* "": it is a cut row of the state file */
 	struct store_version version;

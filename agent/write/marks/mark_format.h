@@ -12,6 +12,9 @@
  * keys begin with. Prefixes and paths are percent-encoded. A later version may
  * add members; these keep their meaning.
  *
+ * "exclude" is an optional array of the route's patterns, relative to "prefix".
+ * Their subtrees have not switched; see agent/rules/switch/excludes.h.
+ *
  * The mark that decides a cutover of several routes has "group": an array of
  * the other new trees, each like `from`, with its "route" and its own "from".
  * It is for people; no version reads it. A mark with "way_back":"pending" has
@@ -68,5 +71,9 @@ void mark_summarize(struct stored_mark *m, enum mark_kind kind,
 
 /* The "prefix" of a tree, for kv_free. */
 char *mark_prefix(const struct store *tree) KV_MUSTCHECK;
+/* route_trees_overlap() for two such prefixes of one store, each with the
+ * settings of its route or NULL. */
+bool mark_trees_overlap(const struct conf_route *a, const char *a_prefix,
+			const struct conf_route *b, const char *b_prefix);
 
 #endif /* KV_MARK_FORMAT_H */

@@ -10,7 +10,6 @@
 #include <stdio.h>
 
 #include "agent/context/escape.h"
-#include "agent/rules/filter.h"
 #include "agent/write/marks/mark_format.h"
 #include "store/internal/source.h"
 
@@ -368,28 +367,6 @@ const struct handover *marks_handover(const struct marks *m)
 		return &m->saved_handover;
 	}
 	return &m->handover;
-}
-
-bool marks_concern_source(const struct marks *m, const struct store *tree)
-{
-	const struct store *source = m->tree[MARK_SOURCE];
-	size_t n = 0, outer_n = 0, inner_n = 0;
-	char *inner;
-	bool is_left_out;
-
-	if (!store_overlap(source, tree)) {
-		return false;
-	}
-	kv_free(store_tree_prefix(source, &outer_n));
-	kv_free(store_tree_prefix(tree, &inner_n));
-	if (m->conf == NULL || inner_n <= outer_n) {
-		return true;
-	}
-	inner = store_inner_tree(source, tree, &n);
-	is_left_out = inner != NULL &&
-		      filter_leaves_out_below(m->conf, slice_of(inner, n));
-	kv_free(inner);
-	return !is_left_out;
 }
 
 /* ---- writing ---- */

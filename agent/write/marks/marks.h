@@ -99,8 +99,6 @@ void marks_note_former(struct marks *m, const struct mark *cut_row);
 
 /* Has the source handed over to another route's store? Never NULL. */
 const struct handover *marks_handover(const struct marks *m);
-/* Does the route read keys of this tree? */
-bool marks_concern_source(const struct marks *m, const struct store *tree);
 
 /* May the route write without another check? */
 bool marks_are_fresh(const struct marks *m);

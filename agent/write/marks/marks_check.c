@@ -85,8 +85,17 @@ static char *origin_of(const struct marks *m, const struct mark *mark)
 static char *remedy_for(const struct marks_check *c, const struct mark *mark)
 {
 	const struct marks *m = c->marks;
+	bool is_near = mark == &c->reads[MARK_TARGET].found.near;
 
-	if (mark == &c->reads[MARK_TARGET].found.near) {
+	if (is_near && !mark->is_inner && m->route[0] != '\0') {
+		return kv_asprintf(
+		    "these keys switched with that route. If their "
+		    "applications did too, run kvmirror failover %s%s "
+		    "--force%s",
+		    ROUTE_WORD(m->route), m->is_way_back ? " --back" : "",
+		    suggest_switch_options());
+	}
+	if (is_near) {
 		return kv_strdup("that mark is of a route with other prefixes: "
 				 "exclude its tree, or switch that route back");
 	}

@@ -251,6 +251,8 @@ static struct mark any_mark(enum way_back_state special)
 	struct mark mark =
 	    MARK(generation, way == 3 ? special : (enum way_back_state)way);
 
+	mark.excludes.bits[0] = (uint8_t)pick(2);
+	mark.lists_removed_exclude = pick(8) == 0;
 	return pick(2) == 0 ? mark : (struct mark){0};
 }
 
@@ -269,6 +271,7 @@ static void draw(struct side sides[2])
 		s->has.notice = any_mark(MARK_FORGOTTEN);
 		if (pick(4) == 0) {
 			s->has.near = any_mark(MARK_PENDING);
+			s->has.near.is_inner = pick(2) == 0;
 		}
 	}
 	if (!is_forgotten && pick(8) == 0) {
@@ -417,7 +420,8 @@ static struct direction_out decide(const struct side sides[2],
 				  .owns_cut_row = true,
 				  .may_follow = true,
 				  .may_restore = true,
-				  .may_notify = {true, true}};
+				  .may_notify = {true, true},
+				  .may_amend = {true, true}};
 
 	set_sides(&in, &sides[S], &sides[T]);
 	return direction(&in);
@@ -429,6 +433,7 @@ static bool carry_out(struct side sides[2], const struct direction_out *out)
 	struct side *at = &sides[out->side];
 	struct mark mark = out->mark == NULL ? at->cut_row : *out->mark;
 
+	mark.lists_removed_exclude = false; /* no write keeps one */
 	switch (out->action) {
 	case ACTION_FOLLOW:
 		RULE(rank(&mark) >=
@@ -445,6 +450,12 @@ static bool carry_out(struct side sides[2], const struct direction_out *out)
 		RULE(at->answer == ANSWERED);
 		RULE(rank(&mark) > rank(&at->has.notice));
 		at->has.notice = mark;
+		return true;
+	case ACTION_AMEND:
+		RULE(at->answer == ANSWERED && switch_rank(&mark) >= 0);
+		mark.excludes = sides[side_of_cut_row(sides)].has.mark.excludes;
+		*(out->mark == &at->has.mark ? &at->has.mark
+					     : &at->has.notice) = mark;
 		return true;
 	case ACTION_DELETE:
 		RULE(out->mark == &at->has.mark);
@@ -483,6 +494,8 @@ static void check_keep(struct side sides[2])
 	RULE(!out.has_news && switch_rank(&sides[primary].cut_row) == last);
 	if (last >= 0 && sides[primary].answer == ANSWERED) {
 		RULE(switch_rank(&sides[primary].has.mark) == last);
+		RULE(!sides[primary].has.mark.lists_removed_exclude ||
+		     old->has.near.is_inner);
 	}
 	if (old->answer == ANSWERED) {
 		RULE(rank(&old->has.notice) == rank(&sides[primary].cut_row));

@@ -185,6 +185,88 @@ static void a_tree_that_is_left_out_does_not_count(void **state)
 	assert_int_equal(read_excluding("/a b/*"), MARK_NEAR);
 }
 
+/* What a route below /app makes of version_1 with this "exclude". */
+static enum mark_relation read_listing(const char *list, const char *below,
+				       const struct conf_route *conf)
+{
+	char *text = kv_asprintf("{\"exclude\":%s,%s", list, version_1 + 1);
+	char *source = kv_asprintf(OLD "%s", below);
+	char *target = kv_asprintf(NEW "%s", below);
+	struct route_ends r;
+	enum mark_relation relation;
+
+	name_route(&r, source, target);
+	r.marks.conf = conf;
+	relation = mark_parse(&r.marks, MARK_TARGET, MARK_PRIMARY,
+			      slice_str(text), &found);
+	forget_route(&r);
+	kv_free(text);
+	kv_free(source);
+	kv_free(target);
+	return relation;
+}
+
+static void a_mark_leaves_out_the_subtrees_that_it_lists(void **state)
+{
+	static const struct conf_route plain;
+	static const struct conf_route with_top = {.prefix_value =
+						       CONF_PREFIX_VALUE_COPY};
+	static const struct {
+		const char *list, *below;
+		const struct conf_route *conf;
+		enum mark_relation relation;
+	} cases[] = {
+	    {"[\"/in/**\"]", "/in", &plain, MARK_UNRELATED},
+	    {"[\"/in/**\"]", "/in/deep", &with_top, MARK_UNRELATED},
+	    {"[\"/in/**\",\"/in\"]", "/in", &with_top, MARK_UNRELATED},
+	    {"[\"/a b/**\"]", "/a%20b", &plain, MARK_UNRELATED},
+	    {"[\"/in/**\"]", "/in", &with_top, MARK_NEAR},
+	    {"[\"/in/**\"]", "/inn", &plain, MARK_NEAR},
+	    {"[\"/in/*\"]", "/in", &plain, MARK_NEAR},
+	    {"[\"/in/deep/**\"]", "/in", &plain, MARK_NEAR},
+	    {"[\"/**\"]", "", &plain, MARK_EXACT},
+	    /* These lists are not understood. */
+	    {"\"/in/**\"", "/in", &plain, MARK_NEAR},
+	    {"[\"/in/**\",1]", "/in", &plain, MARK_NEAR},
+	    {"[\"/in/**\",\"/[\"]", "/in", &plain, MARK_NEAR},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < KV_COUNT(cases); i++) {
+		if (read_listing(cases[i].list, cases[i].below,
+				 cases[i].conf) != cases[i].relation) {
+			fail_msg("%s for %s", cases[i].list, cases[i].below);
+		}
+	}
+}
+
+static void assert_switch_lists(const struct conf_route *conf, const char *list)
+{
+	struct mark mark = {.generation = 1,
+			    .excludes = excludes_of_switch(conf)};
+	struct route_ends r;
+	char *text;
+
+	name_route(&r, OLD, NEW);
+	r.marks.conf = conf;
+	text = mark_format(&r.marks, MARK_TARGET, &mark);
+	assert_non_null(strstr(text, list));
+	kv_free(text);
+	forget_route(&r);
+}
+
+static void a_switch_lists_only_whole_subtrees(void **state)
+{
+	const char *globs[] = {"*.tmp", "/in", "/in/**", "/one", "/5%25/**"};
+	struct conf_route conf = {.exclude = (char **)globs,
+				  .n_exclude = KV_COUNT(globs)};
+
+	(void)state;
+	assert_switch_lists(&conf, "[\"/in\",\"/in/**\",\"/5%25/**\"]");
+	conf.escape = CONF_ESCAPE_PERCENT;
+	assert_switch_lists(&conf, "[\"/in\",\"/in/**\"]");
+}
+
 static void datacenters_differ_and_secrets_stay_out(void **state)
 {
 	static const char two[] = "consul://c:8500/app?dc=two";
@@ -264,6 +346,8 @@ int main(void)
 	    cmocka_unit_test(it_applies_to_routes_from_the_old_store),
 	    cmocka_unit_test(a_notice_cuts_only_by_its_address),
 	    cmocka_unit_test(a_tree_that_is_left_out_does_not_count),
+	    cmocka_unit_test(a_mark_leaves_out_the_subtrees_that_it_lists),
+	    cmocka_unit_test(a_switch_lists_only_whole_subtrees),
 	    cmocka_unit_test(what_is_not_understood_may_mean_the_route),
 	    cmocka_unit_test(datacenters_differ_and_secrets_stay_out),
 	    cmocka_unit_test(a_mark_does_not_cut_its_own_tree),
