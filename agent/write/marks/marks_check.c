@@ -89,9 +89,10 @@ static char *remedy_for(const struct marks_check *c, const struct mark *mark)
 
 	if (is_near && !mark->is_inner && m->route[0] != '\0') {
 		return kv_asprintf(
-		    "these keys switched with that route. If their "
-		    "applications did too, run kvmirror failover %s%s "
-		    "--force%s",
+		    "it covers this tree too. If this tree's applications have "
+		    "not "
+		    "moved, switch that route back and --forget it; otherwise "
+		    "run kvmirror failover %s%s --force%s",
 		    ROUTE_WORD(m->route), m->is_way_back ? " --back" : "",
 		    suggest_switch_options());
 	}

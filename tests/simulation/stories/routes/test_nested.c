@@ -44,7 +44,7 @@ static void assert_inner_is_protected(void)
 	start_with(host_b, "routes:\n" INNER);
 	pass_time(30 * SECONDS);
 	assert_true(has(west, "/app/in/a", "new"));
-	assert_true(says(host_b, "these keys switched with that route"));
+	assert_true(says(host_b, "it covers this tree too"));
 	stop_agent(host_b);
 }
 
