@@ -1,9 +1,7 @@
 /* conf.c: functions on a loaded configuration. load.c reads the file. */
 #include "conf/conf.h"
 
-#include "conf/suggest.h"
 #include "store/base/mem.h"
-#include "store/base/text/shell_word.h"
 
 void conf_drop_mistaken(struct conf *c)
 {
@@ -71,14 +69,9 @@ int conf_add_way_back(struct conf *c, const char *name, struct kv_err *err)
 	taken = conf_find_route(c, back.name);
 	if (taken != NULL) {
 		conf_route_clear(&back);
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "line %u: the name %s is taken: route %s was cut "
-		    "over, and its reverse route has that name; rename "
-		    "the other route, or remove the reverse route with "
-		    "kvmirror cutover %s --finish%s",
-		    taken->line, taken->name, name, ROUTE_WORD(name),
-		    suggest_switch_options());
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "line %u: the name %s is taken", taken->line,
+			       taken->name);
 	}
 	c->routes = kv_realloc(c->routes, (c->n_routes + 1) * sizeof back);
 	c->routes[c->n_routes++] = back;

@@ -5,34 +5,77 @@
 #include "agent/cli/cli.h"
 #include "agent/cli/out.h"
 #include "agent/process/check.h"
+#include "agent/process/cuts/clashes.h"
 #include "agent/route/fingerprint.h"
 #include "agent/rules/advice/ways_out.h"
 #include "conf/suggest.h"
 #include "state/orders.h"
+#include "state/summary.h"
 #include "store/base/files/path.h"
 #include "store/base/text/shell_word.h"
 #include "store/uri.h"
 
-/* Names the routes that were cut over, as far as the state file is there and
- * can be read, and checks the names of their ways back. */
-static int show_cuts(const struct cli *cli, const struct cli_args *args,
-		     struct conf *conf, struct out *o, struct kv_err *err)
+/* The switches in the state file, as far as it is there and can be read. */
+struct switches {
+	struct arena arena;
+	struct state_cut *rows;
+	size_t n;
+};
+
+static void load_switches(const struct cli *cli, const struct cli_args *args,
+			  const struct conf *conf, struct switches *s)
 {
 	struct kv_err ignored = {0};
-	struct state_cut *cuts = NULL;
 	struct state *st = NULL;
-	struct arena arena;
 	char *path = NULL;
-	size_t n = 0;
-	int status = KV_OK;
 
-	arena_init(&arena);
 	if (cli_state_path(cli, args, conf, &path, &ignored) == KV_OK &&
 	    state_open(path, STATE_READ, &st, &ignored) == KV_OK &&
-	    state_cuts_load(st, &arena, &cuts, &n, &ignored) != KV_OK) {
-		n = 0;
+	    state_cuts_load(st, &s->arena, &s->rows, &s->n, &ignored) !=
+		KV_OK) {
+		s->n = 0;
 	}
-	for (size_t i = 0; status == KV_OK && i < n; i++) {
+	/* A row of schema 8 does not name its stores, but the ledger does. */
+	for (size_t i = 0; i < s->n; i++) {
+		struct state_cut *row = &s->rows[i];
+		struct state_summary *ledger = NULL;
+
+		if (row->stores[0] == '\0' &&
+		    state_summary_of(st, row->name, &s->arena, &ledger,
+				     &ignored) == KV_OK &&
+		    ledger != NULL) {
+			row->stores = ledger->stores;
+		}
+	}
+	state_close(st);
+	kv_free(path);
+}
+
+static int check_switches(const struct cli *cli, const struct conf *conf,
+			  const struct switches *s, struct conf_mistakes *all,
+			  struct kv_err *err)
+{
+	struct clash *list = clashes_find(cli->registry, conf, s->rows, s->n);
+	int status = KV_OK;
+
+	for (const struct clash *c = list; c != NULL && status == KV_OK;
+	     c = c->next) {
+		if (c->next != NULL &&
+		    strcmp(c->next->err.text, c->err.text) == 0) {
+			continue; /* one mistake stops several routes */
+		}
+		status =
+		    conf_mistake(all, clash_refuse(c, all->path, err), err);
+	}
+	clashes_free(list);
+	return status;
+}
+
+/* Names the routes that were cut over. */
+static void show_cuts(const struct conf *conf, const struct state_cut *cuts,
+		      size_t n, struct out *o)
+{
+	for (size_t i = 0; i < n; i++) {
 		if (cuts[i].cut_ms == 0 ||
 		    conf_find_route(conf, cuts[i].name) == NULL) {
 			continue;
@@ -49,9 +92,6 @@ static int show_cuts(const struct cli *cli, const struct cli_args *args,
 			kv_free(ways);
 			continue;
 		}
-		if (cuts[i].finished_ms == 0) {
-			status = conf_add_way_back(conf, cuts[i].name, err);
-		}
 		out_text(o, "route %s was cut over and no longer writes; ",
 			 cuts[i].name);
 		if (cuts[i].finished_ms == 0) {
@@ -60,10 +100,6 @@ static int show_cuts(const struct cli *cli, const struct cli_args *args,
 			out_text(o, "remove it from the configuration\n");
 		}
 	}
-	state_close(st);
-	arena_free(&arena);
-	kv_free(path);
-	return status;
 }
 
 /* Prints all mistakes, in the order of their lines. */
@@ -196,6 +232,7 @@ int cmd_check(const struct cli *cli, struct cli_args *args)
 	struct conf_mistakes all = {.path = args->conf, .warnings = &warnings};
 	struct conf *conf = NULL;
 	struct kv_err err = {0};
+	struct switches switches = {0};
 	struct out o;
 	char *shared = NULL;
 	int code, status;
@@ -206,6 +243,10 @@ int cmd_check(const struct cli *cli, struct cli_args *args)
 				    "usage: kvmirror check FILE");
 	}
 	status = check_file(cli, args, &all, &conf, &shared, &err);
+	if (status == KV_OK && all.n == 0) {
+		load_switches(cli, args, conf, &switches);
+		status = check_switches(cli, conf, &switches, &all, &err);
+	}
 	(void)complain(&warnings);
 	if (status != KV_OK) {
 		code = cli_error(&err);
@@ -216,11 +257,10 @@ int cmd_check(const struct cli *cli, struct cli_args *args)
 		out_text(&o, "%s: ok, %zu route%s\n", args->conf,
 			 conf->n_routes, conf->n_routes == 1 ? "" : "s");
 		out_text(&o, "%s", shared);
-		code = show_cuts(cli, args, conf, &o, &err) == KV_OK
-			   ? CLI_OK
-			   : cli_error(&err);
-		code = out_finish(&o, code);
+		show_cuts(conf, switches.rows, switches.n, &o);
+		code = out_finish(&o, CLI_OK);
 	}
+	arena_free(&switches.arena);
 	kv_free(shared);
 	conf_free(conf);
 	conf_mistakes_clear(&all);

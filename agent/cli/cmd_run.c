@@ -47,6 +47,29 @@ static void unlisten_cb(void *ctx)
 	endpoint_close(run->endpoint);
 }
 
+/* Fails only for a mistake that the file has by itself, whatever was switched.
+ */
+static int add_routes(struct run *run, struct kv_err *err)
+{
+	struct agent *a = run->host.agent;
+	int status = KV_OK;
+
+	agent_note_clashes(a, run->conf);
+	agent_add_ways_back(a, run->conf);
+	for (size_t i = 0; status == KV_OK && i < run->conf->n_routes; i++) {
+		struct conf_route *route = &run->conf->routes[i];
+		struct agent_route *r;
+
+		if (route->way_back) {
+			r = agent_find(a, agent_base_name(a, route->name));
+			(void)agent_add_anyway(r, route);
+		} else {
+			status = run_add_route(run, route, &r, err);
+		}
+	}
+	return status;
+}
+
 static int start(struct run *run, struct kv_err *err)
 {
 	struct agent_params p = {
@@ -61,7 +84,6 @@ static int start(struct run *run, struct kv_err *err)
 	    .ctx = run,
 	};
 	struct agent_route *r = NULL;
-	size_t i;
 	int status;
 
 	PRE(run->conf != NULL);
@@ -79,10 +101,7 @@ static int start(struct run *run, struct kv_err *err)
 		status = host_open(&run->host, &p, err);
 	}
 	if (status == KV_OK) {
-		status = run_add_ways_back(run, run->conf, err);
-	}
-	for (i = 0; status == KV_OK && i < run->conf->n_routes; i++) {
-		status = run_add_route(run, &run->conf->routes[i], &r, err);
+		status = add_routes(run, err);
 	}
 	if (status != KV_OK) {
 		return status;

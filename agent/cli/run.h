@@ -39,9 +39,6 @@ void run_warn_of_rollback(const struct conf *conf);
 /* Call this before the agent takes the routes of `conf`. */
 int run_check_earlier_sync(const struct run *run, const struct conf *conf,
 			   struct kv_err *err);
-/* Routes that were cut over run in the other direction, which the file does not
- * have. */
-int run_add_ways_back(struct run *run, struct conf *conf, struct kv_err *err);
 int run_add_route(struct run *run, struct conf_route *conf,
 		  struct agent_route **out, struct kv_err *err);
 

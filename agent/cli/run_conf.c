@@ -15,6 +15,7 @@
 #include "agent/cli/run.h"
 #include "agent/context/topic.h"
 #include "agent/process/check.h"
+#include "agent/process/cuts/clashes.h"
 
 /* What a reload does with one route of the file. */
 struct step {
@@ -40,13 +41,6 @@ int run_add_route(struct run *run, struct conf_route *conf,
 			      name);
 	}
 	return status;
-}
-
-int run_add_ways_back(struct run *run, struct conf *conf, struct kv_err *err)
-{
-	int status = agent_add_ways_back(run->host.agent, conf, err);
-
-	return status == KV_OK ? status : kv_wrap(err, "%s", run->args->conf);
 }
 
 int run_check_earlier_sync(const struct run *run, const struct conf *conf,
@@ -193,14 +187,17 @@ static void flag_leaving(struct run *run, const struct step *steps, size_t n)
 	}
 }
 
-/* Opens the routes that are new or changed. After an error all of them are
- * closed again. */
+/* Opens the routes that are new, changed or stuck. After an error all of them
+ * are closed again. */
 static int open_fresh(struct run *run, struct conf *conf, struct step *steps,
 		      struct kv_err *err)
 {
+	struct clash *clashes = NULL;
 	int status = KV_OK;
 	size_t i;
 
+	/* Those of the old file apply again if this one is refused. */
+	agent_exchange_clashes(run->host.agent, &clashes);
 	for (i = 0; i < conf->n_routes; i++) {
 		struct conf_route *r = &conf->routes[i];
 
@@ -208,6 +205,7 @@ static int open_fresh(struct run *run, struct conf *conf, struct step *steps,
 			       r->name);
 		steps[i].old = agent_find(run->host.agent, r->name);
 		steps[i].same = steps[i].old != NULL &&
+				!agent_is_stuck(steps[i].old) &&
 				conf_route_eq(r, agent_conf(steps[i].old));
 	}
 	flag_leaving(run, steps, conf->n_routes);
@@ -224,7 +222,9 @@ static int open_fresh(struct run *run, struct conf *conf, struct step *steps,
 	}
 	if (status != KV_OK) {
 		flag_leaving(run, NULL, 0);
+		agent_exchange_clashes(run->host.agent, &clashes);
 	}
+	clashes_free(clashes);
 	return status;
 }
 
@@ -343,6 +343,18 @@ static int prepare_endpoint(struct run *run, const struct conf *conf,
 	return status;
 }
 
+static int check_switches(struct run *run, const struct conf *conf,
+			  struct kv_err *err)
+{
+	struct clash *clashes = agent_find_clashes(run->host.agent, conf);
+	int status = clashes == NULL
+			 ? KV_OK
+			 : clash_refuse(clashes, run->args->conf, err);
+
+	clashes_free(clashes);
+	return status;
+}
+
 /* Call this before the agent takes the routes of `conf`. */
 static int check_edits(struct run *run, const struct conf *conf,
 		       json_t *warnings, struct kv_err *err)
@@ -395,12 +407,13 @@ static int reload(struct run *run, struct kv_err *err)
 		status = run_check_earlier_sync(run, conf, err);
 	}
 	if (status == KV_OK) {
+		status = check_switches(run, conf, err);
+	}
+	if (status == KV_OK) {
 		status = check_edits(run, conf, warnings, err);
 	}
 	if (status == KV_OK) {
-		status = run_add_ways_back(run, conf, err);
-	}
-	if (status == KV_OK) {
+		agent_add_ways_back(run->host.agent, conf);
 		steps = kv_calloc(conf->n_routes, sizeof(*steps));
 		status = open_fresh(run, conf, steps, err);
 	}

@@ -51,6 +51,9 @@ static int check_direction(const struct cutover *c, struct kv_err *err)
 {
 	const struct agent_cut *cut = agent_find_cut(c->agent, c->name);
 
+	if (agent_check_frozen(c->agent, c->name, err) != KV_OK) {
+		return err->status;
+	}
 	if (agent_is_way_back(c->agent, c->name)) {
 		return refuse_way_back(c, err);
 	}
@@ -265,6 +268,18 @@ static int check_settings(const struct cutover *c, const struct agent_route *r,
 	store_forget(named[MARK_SOURCE]);
 	store_forget(named[MARK_TARGET]);
 	return status;
+}
+
+enum cutover_result cutover_recheck_settings(struct cutover *c)
+{
+	const struct agent_route *r =
+	    c->live != NULL ? c->live : agent_find(c->agent, c->name);
+	struct kv_err err = {0};
+
+	if (r != NULL && check_settings(c, r, &err) != KV_OK) {
+		return cutover_abort(c, CUTOVER_ABORTED, "%s", err.text);
+	}
+	return CUTOVER_PROCEED;
 }
 
 /* The error of a target that keeps the route back, or NULL. A failover to that

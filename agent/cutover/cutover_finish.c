@@ -53,6 +53,9 @@ static int check_direction(struct agent *a, const char *name,
 	const struct agent_cut *cut = agent_find_cut(a, name);
 	const struct cutover_status *st = cutover_status(a, name);
 
+	if (agent_check_frozen(a, name, err) != KV_OK) {
+		return err->status;
+	}
 	if (agent_is_way_back(a, name)) {
 		return cutover_refuse_way_back(a, name, "cutover", "--finish",
 					       err);

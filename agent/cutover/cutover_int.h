@@ -409,6 +409,9 @@ int cutover_check_live(const struct cutover *c,
 		       struct kv_err *err) KV_MUSTCHECK;
 /* Waits for a route that is starting, as it is right after another switch. */
 enum cutover_result cutover_await_route(struct cutover *c);
+/* Can the reverse route still run? Since the command began, a reload may have
+ * added a route, or a secret may have become unreadable. */
+enum cutover_result cutover_recheck_settings(struct cutover *c);
 /* The configuration of the route that runs afterwards. */
 int cutover_next_conf(const struct cutover *c, struct conf_route *out,
 		      struct kv_err *err) KV_MUSTCHECK;

@@ -50,6 +50,7 @@ static const struct cutover_stage cutover_stages[] = {
     {CUTOVER_VERIFY, AWAITS, cutover_begin_judge,    cutover_check_judge},
     {CUTOVER_VERIFY, AWAITS, NULL,                   cutover_check_findings},
     {CUTOVER_VERIFY, AWAITS, NULL,                   cutover_check_verdict},
+    {CUTOVER_VERIFY, AWAITS, NULL,                   cutover_recheck_settings},
     {CUTOVER_SWITCH, POLLS,  cutover_begin_silence,  cutover_check_silence},
     /* It is committed. A single route passes the next two at once. */
     {CUTOVER_SWITCH, AWAITS, cutover_begin_pledge,   cutover_check_pledge},
@@ -99,6 +100,7 @@ static const struct cutover_stage rejoin_stages[] = {
     {CUTOVER_VERIFY, QUEUES, rejoin_begin_save,      rejoin_check_save},
     {CUTOVER_DRAIN,  AWAITS, NULL,                   rejoin_await_file},
     {CUTOVER_DRAIN,  POLLS,  NULL,                   rejoin_await_client},
+    {CUTOVER_DRAIN,  AWAITS, NULL,                   cutover_recheck_settings},
     {CUTOVER_DRAIN,  QUEUES, rejoin_begin_copy,      cutover_check_pass},
     {CUTOVER_SWITCH, AWAITS, rejoin_begin_switch,    cutover_check_switch},
 };

@@ -6,6 +6,7 @@
  *              --> after the last one: worker_close --> state_close
  */
 #include "agent/process/agent_int.h"
+#include "agent/process/cuts/clashes.h"
 #include "agent/process/ha/lag_proof.h"
 #include "state/summary.h"
 
@@ -287,6 +288,7 @@ void agent_free(struct agent *a)
 	PRE(a->stopping && a->state == NULL && a->worker == NULL);
 	a->p.hooks->closed(a);
 	agent_clear_cuts(a);
+	clashes_free(a->clashes);
 	team_free(a->team);
 	key_table_clear(&a->journaled);
 	key_table_clear(&a->snapshot_days);

@@ -20,6 +20,7 @@
 struct agent;
 struct agent_route;
 struct agent_command;
+struct clash;
 
 /* A cutover, failover, --finish or similar command that is under way. */
 struct agent_switch {
@@ -112,16 +113,35 @@ struct sched *agent_sched(struct agent *a);
 int agent_add(struct agent *a, struct conf_route *conf,
 	      struct agent_route **out, struct kv_err *err) KV_MUSTCHECK;
 
+/* As agent_add, where nobody could act on an error: a route that cannot be
+ * opened stays in the agent, shows why, and is tried again. `conf` is a copy or
+ * the reverse of that of `origin`, which may just have been removed. */
+struct agent_route *agent_add_anyway(const struct agent_route *origin,
+				     struct conf_route *conf);
+/* Why the route could not be opened, or NULL. */
+const struct kv_err *agent_open_error(const struct agent_route *r);
+/* Is that an error which only a person can remove? */
+bool agent_is_stuck(const struct agent_route *r);
+
 /* agent_add does not open a route with conf->is_file_pass, because those run
  * one at a time. This opens one that is not cut. Errors are those of agent_add,
  * but the route stays in the agent. */
 int agent_open_route(struct agent_route *r, struct kv_err *err) KV_MUSTCHECK;
 
+/* Where the configuration contradicts the agent's switches (cuts/clashes.h). */
+struct clash *agent_find_clashes(struct agent *a,
+				 const struct conf *conf) KV_MUSTCHECK;
+/* Finds them, and keeps their routes from running. Call this before agent_add.
+ */
+void agent_note_clashes(struct agent *a, const struct conf *conf);
+/* KV_BAD_ARGUMENT: a noted clash stops this route, or freezes its switch. */
+int agent_check_clash(struct agent *a, const char *name,
+		      struct kv_err *err) KV_MUSTCHECK;
+/* Exchanges the noted clashes with *list. */
+void agent_exchange_clashes(struct agent *a, struct clash **list);
 /* Adds to the configuration, for each of its routes that was cut over and not
- * finished, the route in the other direction. Call this before agent_add.
- * KV_BAD_ARGUMENT: another route has its name. */
-int agent_add_ways_back(struct agent *a, struct conf *conf,
-			struct kv_err *err) KV_MUSTCHECK;
+ * finished, the route in the other direction, unless its name is taken. */
+void agent_add_ways_back(struct agent *a, struct conf *conf);
 
 /* Says that the route will be removed soon, or will not after all. Routes that
  * are added before that are checked as if it were gone: they may not form a
@@ -188,6 +208,8 @@ struct agent_route *agent_find_running(struct agent *a, const char *name);
 struct agent_route *agent_way_back(const struct agent_route *r);
 /* Is it the way back of a route that was cut over? */
 bool agent_is_way_back(struct agent *a, const char *name);
+/* ROUTE for such a ROUTE-back; otherwise `name`. */
+const char *agent_base_name(struct agent *a, const char *name);
 
 /* Does a switch, or `cut: yes`, keep the route from writing? */
 bool agent_is_barred_by_switch(const struct agent_route *r);
@@ -216,7 +238,7 @@ bool agent_store_differs(const struct agent_route *a,
 /* What the files of replaced values are named after, or NULL. */
 const char *agent_saves_beside(const struct agent *a);
 /* As route_status. A route whose stores are not open yet is in BACKOFF, with
- * the reason; or FAILED, see agent_route.refused. */
+ * the reason; or FAILED, see agent_route.refused and agent_is_stuck. */
 void agent_status(const struct agent_route *r, struct route_status *out);
 /* AGENT_ALONE: the route has no lock, as it has no `ha` or is cut. */
 enum agent_role { AGENT_ALONE, AGENT_LEADER, AGENT_STANDBY };

@@ -91,7 +91,8 @@ struct agent_route {
 	/* Of store_name(), after a failover and until the route can be opened.
 	 */
 	struct store *named_target;
-	bool refused; /* by agent_check_cut */
+	bool
+	    refused; /* by agent_check_cut, or if `cut` by agent_check_frozen */
 	struct agent_pass pass;
 	/* Of a ROUTE-back: its watch of the old store, or NULL, and the keys
 	 * that clients have changed there. Set by agent/cutover/old_store.c.
@@ -157,6 +158,7 @@ struct agent {
 	struct list closing;	/* removed routes that have not ended yet */
 	struct list passes;	/* see struct agent_pass */
 	struct list cuts;	/* struct agent_cut, as they are saved */
+	struct clash *clashes;	/* see agent_note_clashes */
 	struct list mark_polls; /* see agent/upkeep/mark_poll.h */
 	struct list mark_dirs;	/* see agent/write/marks/mark_scan.h */
 	struct list cutovers;	/* the last one of each route, see cutover.h */
@@ -179,11 +181,12 @@ struct agent {
 	struct sched_task stop_task;
 };
 
-/* Looks for the other direction of an open route among the agent's routes. If
- * there is one and `link` is set, makes the two a pair. KV_BAD_ARGUMENT: the
- * route closes a ring, or the settings of the two contradict each other. */
-int agent_find_pair(struct agent_route *r, bool link,
-		    struct kv_err *err) KV_MUSTCHECK;
+/* Checks a route whose stores are open against the open routes.
+ * KV_BAD_ARGUMENT: it closes a ring, or its settings contradict those of its
+ * other direction. */
+int agent_check_pair(struct agent_route *r, struct kv_err *err) KV_MUSTCHECK;
+/* The same for an open route, which it pairs with its other direction. */
+int agent_find_pair(struct agent_route *r, struct kv_err *err) KV_MUSTCHECK;
 /* If the configuration has the other direction of the route, and it is not open
  * yet, makes the route wait for it. Alone it would take what the other
  * direction has written for somebody else's keys. */
@@ -238,8 +241,6 @@ struct agent_cut *agent_next_cut(struct agent *a, const struct agent_cut *cut);
 /* The cut row as a mark. */
 struct mark agent_row_mark(const struct state_cut *row);
 struct mark agent_cut_mark(const struct agent_cut *cut);
-/* ROUTE for such a ROUTE-back; otherwise `name`. */
-const char *agent_base_name(struct agent *a, const char *name);
 
 /* ---- cuts/cut_load.c ---- */
 
@@ -247,9 +248,13 @@ const char *agent_base_name(struct agent *a, const char *name);
  * half made. Runs on the worker while the agent opens. */
 int agent_load_cuts(struct agent *a, struct kv_err *err) KV_MUSTCHECK;
 /* KV_DENIED: the configuration says that the route was cut over, and the state
- * does not. The route must not run. */
+ * does not. KV_BAD_ARGUMENT: it has a clash. The route must not run. */
 int agent_check_cut(struct agent *a, const struct conf_route *conf,
 		    struct kv_err *err) KV_MUSTCHECK;
+/* KV_BAD_ARGUMENT: a clash freezes the switch of this ROUTE or ROUTE-back.
+ * `err` may be NULL. */
+int agent_check_frozen(struct agent *a, const char *name,
+		       struct kv_err *err) KV_MUSTCHECK;
 
 /* ---- cuts/cut_match.c ---- */
 
@@ -292,6 +297,8 @@ void agent_close_lead(struct agent_route *r, void (*closed)(void *r));
 
 /* ---- agent_status.c ---- */
 
+/* May this error in opening a route pass without a person's help? */
+bool agent_can_wait_out(int status);
 /* Call this when a command that switches the route may have begun or ended. */
 void agent_announce(struct agent *a, const char *name);
 

@@ -51,7 +51,12 @@ static bool source_wins(const struct agent_route *a,
 	return a->rank < b->rank;
 }
 
-int agent_find_pair(struct agent_route *r, bool link, struct kv_err *err)
+int agent_check_pair(struct agent_route *r, struct kv_err *err)
+{
+	return pair_check_route(&r->end, may_pair, err);
+}
+
+int agent_find_pair(struct agent_route *r, struct kv_err *err)
 {
 	struct pair_end *partner = NULL;
 	int status = may_pair(&r->end)
@@ -62,7 +67,7 @@ int agent_find_pair(struct agent_route *r, bool link, struct kv_err *err)
 		struct agent_route *p = route_of(partner);
 
 		status = pair_check(&r->conf, &p->conf, err);
-		if (status == KV_OK && link && !route_is_paired(p->route) &&
+		if (status == KV_OK && !route_is_paired(p->route) &&
 		    !route_is_paired(r->route)) {
 			route_pair(r->route, p->route, source_wins(r, p));
 		}

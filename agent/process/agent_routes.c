@@ -341,13 +341,16 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 		status = open_stores(r, err);
 	}
 	if (status == KV_OK) {
+		trees_add(&a->trees, a->p.registry, &r->end);
+		r->end.source = p.source = r->source;
+		r->end.target = p.target = r->target;
+		status = !is_pass(r) ? agent_check_pair(r, err) : KV_OK;
+	}
+	if (status == KV_OK) {
 		status = agent_open_lead(r, &p.journal, err);
 	}
 	if (status == KV_OK) {
-		trees_add(&a->trees, a->p.registry, &r->end);
 		agent_measure(r);
-		r->end.source = p.source = r->source;
-		r->end.target = p.target = r->target;
 		if (!marks_can_turn(r->source, r->target)) {
 			r->at.marks.checked = true; /* there can be none */
 			p.source_marks = source_marks_of(
@@ -386,14 +389,6 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 	return status;
 }
 
-/* May an error pass without a change of the configuration? */
-static bool can_wait(int status)
-{
-	return status != KV_BAD_ARGUMENT &&
-	       status != KV_BACKEND_NOT_SUPPORTED &&
-	       status != KV_CALL_NOT_SUPPORTED;
-}
-
 static void wait_and_retry(struct agent_route *r)
 {
 	struct sched *s = r->agent->p.sched;
@@ -425,7 +420,7 @@ static void run(struct agent_route *r)
 /* Starts a route that is open. False: it has to wait, as r->error says. */
 static bool start_route(struct agent_route *r)
 {
-	if (agent_find_pair(r, true, &r->error) != KV_OK) {
+	if (agent_find_pair(r, &r->error) != KV_OK) {
 		return false;
 	}
 	/* Otherwise it could take a key from a route that comes before it. */
@@ -445,8 +440,14 @@ static void retry_fire(struct sched_timer *timer)
 
 	kv_err_clear(&r->error);
 	r->agent->shared_is_known = false;
-	if ((r->route == NULL && open_route(r, &r->error) != KV_OK) ||
-	    (r->started && !start_route(r))) {
+	if (r->route == NULL && open_route(r, &r->error) != KV_OK) {
+		wait_and_retry(r);
+		return;
+	}
+	if (r->seat == NULL) {
+		agent_take_seat(r); /* that needs its secrets, too */
+	}
+	if (!start_route(r)) {
 		wait_and_retry(r);
 	}
 }
@@ -511,8 +512,9 @@ static void hide_own_keys(struct agent_route *r)
 	store_forget(target);
 }
 
-int agent_add(struct agent *a, struct conf_route *conf,
-	      struct agent_route **out, struct kv_err *err)
+/* `must_stay`: the route is kept after any error. */
+static int add_route(struct agent *a, struct conf_route *conf, bool must_stay,
+		     struct agent_route **out, struct kv_err *err)
 {
 	struct agent_route *r = new_route(a, conf);
 	int status;
@@ -523,7 +525,10 @@ int agent_add(struct agent *a, struct conf_route *conf,
 		    &r->conf);
 	hide_own_keys(r);
 	r->cut = agent_find_cut(a, r->conf.name) != NULL;
-	if (a->p.idle) {
+	if (r->cut && agent_check_frozen(a, r->conf.name, err) != KV_OK) {
+		status = err->status;
+		r->refused = must_stay = true;
+	} else if (a->p.idle) {
 		status = KV_OK;
 	} else if (r->cut) {
 		status = refuse_cut(r, err);
@@ -536,7 +541,10 @@ int agent_add(struct agent *a, struct conf_route *conf,
 	} else {
 		status = open_route(r, err);
 	}
-	if (status != KV_OK && !(a->p.patient && can_wait(status))) {
+	if (a->p.patient && (r->refused || agent_can_wait_out(status))) {
+		must_stay = true;
+	}
+	if (status != KV_OK && !must_stay) {
 		free_conf(r);
 		kv_free(r);
 		return status;
@@ -553,15 +561,43 @@ int agent_add(struct agent *a, struct conf_route *conf,
 		       &r->by_name);
 	r->rank = a->next_rank++;
 	a->shared_is_known = false;
-	if (agent_find_pair(r, false, err) != KV_OK) {
-		status = err->status;
-		agent_remove(r, NULL, NULL);
-		return status;
-	}
 	agent_update_handovers(r);
 	agent_prune_soon(a);
 	*out = r;
 	return KV_OK;
+}
+
+int agent_add(struct agent *a, struct conf_route *conf,
+	      struct agent_route **out, struct kv_err *err)
+{
+	return add_route(a, conf, false, out, err);
+}
+
+/* A store cannot be named while its secret is unreadable. */
+static void inherit_uris(struct agent_route *r,
+			 const struct agent_route *origin)
+{
+	bool is_reversed = r->conf.way_back != origin->conf.way_back;
+
+	for (int side = AGENT_SOURCE; side <= AGENT_TARGET; side++) {
+		const char *uri = origin->uris[is_reversed ? 1 - side : side];
+
+		if (r->uris[side] == NULL && uri != NULL) {
+			r->uris[side] = kv_strdup(uri);
+		}
+	}
+}
+
+struct agent_route *agent_add_anyway(const struct agent_route *origin,
+				     struct conf_route *conf)
+{
+	struct agent_route *r = NULL;
+	struct kv_err err = {0};
+	int status = add_route(origin->agent, conf, true, &r, &err);
+
+	POST(status == KV_OK);
+	inherit_uris(r, origin);
+	return r;
 }
 
 int agent_open_route(struct agent_route *r, struct kv_err *err)
@@ -655,7 +691,9 @@ void agent_start(struct agent_route *r)
 		return; /* a cutover and a reload may both start it */
 	}
 	r->started = true;
-	if (!r->removed) {
+	/* A seat is a key in the target, which may be the wrong store. */
+	if (!r->removed &&
+	    agent_check_frozen(r->agent, r->conf.name, NULL) == KV_OK) {
 		agent_take_seat(r);
 	}
 	if (!r->removed &&

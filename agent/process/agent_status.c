@@ -36,6 +36,24 @@ bool agent_is_barred_by_switch(const struct agent_route *r)
 	       r->at.marks.proof == SAMENESS_NEW;
 }
 
+bool agent_can_wait_out(int status)
+{
+	return status != KV_BAD_ARGUMENT &&
+	       status != KV_BACKEND_NOT_SUPPORTED &&
+	       status != KV_CALL_NOT_SUPPORTED;
+}
+
+const struct kv_err *agent_open_error(const struct agent_route *r)
+{
+	return r->route == NULL && r->error.status != KV_OK ? &r->error : NULL;
+}
+
+bool agent_is_stuck(const struct agent_route *r)
+{
+	return agent_open_error(r) != NULL &&
+	       !agent_can_wait_out(r->error.status);
+}
+
 enum sameness agent_proof(const struct agent_route *back)
 {
 	return back->at.marks.proof;
@@ -101,6 +119,21 @@ static void add_lead(const struct agent_route *r, uint64_t wall,
 	out->health = route_health(out, wall);
 }
 
+static void fill_unopened(const struct agent_route *r, uint64_t wall,
+			  struct route_status *out)
+{
+	bool has_failed = r->refused || agent_is_stuck(r);
+
+	*out = (struct route_status){.name = r->conf.name,
+				     .phase = has_failed ? ROUTE_FAILED
+							 : ROUTE_BACKOFF,
+				     .lag_ms = agent_age_ms(r),
+				     .error = r->error};
+	out->phase_since_ms = wall - KV_MIN(out->lag_ms, wall);
+	route_orders_status(&r->orders, wall, out);
+	out->health = route_health(out, wall);
+}
+
 static void fill_status(const struct agent_route *r, struct route_status *out)
 {
 	uint64_t wall = sched_wall(r->agent->p.sched);
@@ -134,16 +167,15 @@ static void fill_status(const struct agent_route *r, struct route_status *out)
 		out->client_changes = back == NULL ? 0 : back->client_changes;
 		out->health.since_ms = cut->cut_ms;
 		out->health = route_health(out, wall);
+		if (back != NULL && agent_open_error(back) != NULL) {
+			struct route_status of_back;
+
+			fill_unopened(back, wall, &of_back);
+			out->health = of_back.health;
+		}
 		return;
 	}
-	*out = (struct route_status){.name = r->conf.name,
-				     .phase = r->refused ? ROUTE_FAILED
-							 : ROUTE_BACKOFF,
-				     .lag_ms = agent_age_ms(r),
-				     .error = r->error};
-	out->phase_since_ms = wall - KV_MIN(out->lag_ms, wall);
-	route_orders_status(&r->orders, wall, out);
-	out->health = route_health(out, wall);
+	fill_unopened(r, wall, out);
 }
 
 void agent_status(const struct agent_route *r, struct route_status *out)

@@ -16,17 +16,6 @@ struct stores_of_conf {
 	struct trees trees;
 };
 
-/* Checks a route with the one in the other direction, if there is one. */
-static int check_pair(struct pair_end *at, struct kv_err *err)
-{
-	struct pair_end *partner;
-	int rv = pair_find(at, NULL, &partner, err);
-
-	return rv == KV_OK && partner != NULL
-		   ? pair_check(at->conf, partner->conf, err)
-		   : rv;
-}
-
 static int check_file_outside(const char *kind, const char *file,
 			      const struct store *folder, struct kv_err *err)
 {
@@ -154,7 +143,7 @@ static int check_each(const struct conf *conf, const struct stores_of_conf *p,
 		rv = take_mistake(all, r, rv, err);
 	}
 	for (size_t i = 0; i < p->n && rv == KV_OK && all->n == before; i++) {
-		rv = check_pair(&p->ends[i], err);
+		rv = pair_check_route(&p->ends[i], NULL, err);
 		rv = take_mistake(all, &conf->routes[i], rv, err);
 	}
 	return rv;

@@ -127,3 +127,15 @@ int pair_check(const struct conf_route *a, const struct conf_route *b,
 	}
 	return leases_check_pair(a, b, err);
 }
+
+int pair_check_route(struct pair_end *at,
+		     bool (*counts)(const struct pair_end *end),
+		     struct kv_err *err)
+{
+	struct pair_end *partner;
+	int rv = pair_find(at, counts, &partner, err);
+
+	return rv == KV_OK && partner != NULL
+		   ? pair_check(at->conf, partner->conf, err)
+		   : rv;
+}

@@ -21,4 +21,9 @@ int pair_find(struct pair_end *at, bool (*counts)(const struct pair_end *end),
 int pair_check(const struct conf_route *a, const struct conf_route *b,
 	       struct kv_err *err) KV_MUSTCHECK;
 
+/* pair_find, and pair_check if the route has a partner. */
+int pair_check_route(struct pair_end *at,
+		     bool (*counts)(const struct pair_end *end),
+		     struct kv_err *err) KV_MUSTCHECK;
+
 #endif /* KV_FIND_PAIRS_H */

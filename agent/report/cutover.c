@@ -162,6 +162,23 @@ static void next_of_failover(struct agent *a, const struct cutover_status *st,
 	}
 }
 
+/* Why the route that the switch should have started is not open, or NULL. */
+static const char *open_error_of(struct agent *a,
+				 const struct cutover_status *st)
+{
+	const struct agent_route *r = agent_find_running(a, st->name);
+
+	if (st->end != CUTOVER_DONE || st->order.kind == CUTOVER_FAILOVER) {
+		return NULL;
+	}
+	/* `cut: yes` stops the route on purpose, and has its own advice. */
+	if (r == NULL || agent_open_error(r) == NULL ||
+	    agent_conf(r)->cut == CONF_CUT_YES) {
+		return NULL;
+	}
+	return agent_open_error(r)->text;
+}
+
 /* What a person does next, or NULL. */
 static const char *next_of(struct agent *a, const struct cutover_status *st,
 			   const char *target, char *text, size_t cap)
@@ -174,7 +191,12 @@ static const char *next_of(struct agent *a, const struct cutover_status *st,
 	if (st->end != CUTOVER_LOOKED && st->end != CUTOVER_DONE) {
 		return NULL;
 	}
-	if (st->order.kind != CUTOVER_PLANNED) {
+	if (open_error_of(a, st) != NULL) {
+		(void)snprintf(text, cap,
+			       "the applications must use %s; nothing is "
+			       "mirrored until the route can be opened",
+			       cutover_new_label(st));
+	} else if (st->order.kind != CUTOVER_PLANNED) {
 		next_of_failover(a, st, target, text, cap);
 	} else if (st->end == CUTOVER_LOOKED) {
 		bool warns = false;
@@ -379,6 +401,9 @@ static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 		      st->reason[0] == '\0' ? NULL : st->reason);
 	if (strcmp(st->names, LONG_ROUTE_WORD(st->name)) != 0) {
 		json_add_bool(object, "by_other_route", st->by_peer);
+	}
+	if (open_error_of(a, st) != NULL) {
+		json_add_text(object, "open_error", open_error_of(a, st));
 	}
 	json_add_bool(object, "contested", st->is_contested);
 	json_add_bool(object, "outcome_unknown", st->is_unsure);

@@ -113,6 +113,10 @@ static bool start_route(struct agent *a, struct sync_pass *pass)
 {
 	struct agent_route *r = agent_find(a, pass->route);
 
+	/* A clash is a mistake in the file, and has the exit code of one. */
+	if (agent_check_clash(a, pass->route, &pass->err) != KV_OK) {
+		return false;
+	}
 	if (check_switch(a, r, &pass->err) != KV_OK) {
 		pass->is_left_out = true;
 		return false;
@@ -282,9 +286,8 @@ static int open_agent(struct job *j, struct kv_err *err)
 	if (host_open(&j->host, &p, err) != KV_OK) {
 		return err->status;
 	}
-	if (agent_add_ways_back(j->host.agent, j->conf, err) != KV_OK) {
-		return kv_wrap(err, "%s", j->args->conf);
-	}
+	agent_note_clashes(j->host.agent, j->conf);
+	agent_add_ways_back(j->host.agent, j->conf);
 	if (j->only != NULL && conf_find_route(j->conf, j->only) == NULL) {
 		return kv_fail(
 		    err, KV_BAD_ARGUMENT,

@@ -39,6 +39,7 @@ static int add_routes(struct agent *a, const struct conf *conf,
 {
 	int status = KV_OK;
 
+	agent_note_clashes(a, conf);
 	for (size_t i = 0; status == KV_OK && i < conf->n_routes; i++) {
 		struct agent_route *r;
 		struct conf_route copy;

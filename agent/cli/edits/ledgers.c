@@ -15,7 +15,6 @@ struct known_ledger {
 	bool has_keys;
 	bool is_cut;
 	bool has_cut_row;
-	bool runs_back;
 	bool is_configured;
 };
 
@@ -69,7 +68,6 @@ static void note_cut(struct ledgers *l, const struct state_cut *cut)
 	const struct known_ledger *back = find_way_back(l, cut->name);
 
 	k->has_cut_row = true;
-	k->runs_back = state_cut_runs_back(cut);
 	k->is_cut = cut->cut_ms != 0;
 	if (!state_cut_runs_back(cut) || back == NULL || cut->stores == NULL) {
 		return;
@@ -119,7 +117,6 @@ static void note_running(struct ledgers *l, const struct agent_route *r,
 	agent_status(r, &st);
 	k->used_ms = wall_ms;
 	k->is_cut = st.phase == ROUTE_CUT;
-	k->runs_back = agent_way_back(r) != NULL;
 	if (st.keys + st.held_keys > 0 || k->is_cut) {
 		route_ends_free(&k->ends);
 		k->has_keys =
@@ -326,51 +323,6 @@ static int check_relatives(const struct ledgers *l, const struct conf *conf,
 	return status;
 }
 
-/* ---- a route that is turned around after its cutover ---- */
-
-static enum ledger_fit fit_of(const struct ledgers *l,
-			      const struct known_ledger *own,
-			      const struct conf_route *route)
-{
-	struct route_ends ends;
-	enum ledger_fit fit;
-
-	if (!route_ends_of_conf(&ends, l->registry, route)) {
-		return LEDGER_DOES_NOT_FIT;
-	}
-	fit = fingerprint_ledger_fit(own->ends.stores, ends.stores);
-	route_ends_free(&ends);
-	return fit;
-}
-
-/* With one backend and prefix at both ends, the same edit follows two stores
- * that have exchanged their addresses. So it leaves open which of them is
- * primary. */
-static int check_swap(const struct ledgers *l, const struct conf_route *route,
-		      struct kv_err *err)
-{
-	const struct known_ledger *own = find(l, route->name);
-	struct conf_route swapped = *route;
-
-	if (own == NULL || !own->runs_back || own->ends.stores == NULL) {
-		return KV_OK;
-	}
-	swapped.source = route->target;
-	swapped.target = route->source;
-	if (fit_of(l, own, route) != LEDGER_MAY_FIT ||
-	    fit_of(l, own, &swapped) != LEDGER_FITS) {
-		return KV_OK;
-	}
-	return kv_fail(
-	    err, KV_BAD_ARGUMENT,
-	    "route '%s': source and target were swapped after its cutover; "
-	    "swap them back, "
-	    "because its reverse route already copies in that direction. If "
-	    "the stores have exchanged their addresses, "
-	    "name them by other addresses instead",
-	    route->name);
-}
-
 /* ---- all routes ---- */
 
 int ledgers_check(struct ledgers *l, const struct conf *conf,
@@ -393,8 +345,7 @@ int ledgers_check(struct ledgers *l, const struct conf *conf,
 		if (r != NULL && conf_route_eq(route, agent_conf(r))) {
 			continue;
 		}
-		if (check_swap(l, route, err) != KV_OK ||
-		    check_relatives(l, conf, route, warnings, err) != KV_OK) {
+		if (check_relatives(l, conf, route, warnings, err) != KV_OK) {
 			return err->status;
 		}
 		check_route(l, route, r, warnings);

@@ -27,8 +27,7 @@ bool ledgers_have_switch(const struct ledgers *l, const char *route);
 
 /* Adds a warning (warnings.h) for each route of `conf` that is certain to leave
  * a ledger behind. `agent` has the previous routes, or is NULL at the start.
- * Also warns or fails if only one of two related routes gets a new address, and
- * fails if an edit leaves open which store is primary. */
+ * Also warns or fails if only one of two related routes gets a new address. */
 int ledgers_check(struct ledgers *l, const struct conf *conf,
 		  struct agent *agent, json_t *warnings,
 		  struct kv_err *err) KV_MUSTCHECK;

@@ -224,11 +224,6 @@ static bool is_in_target_outage(const json_t *r)
 	       number(outage, "ended_ms") == 0;
 }
 
-static bool has_changed_old_store(const json_t *r)
-{
-	return number(json_object_get(r, "old_store"), "changed") > 0;
-}
-
 static bool is_behind(const struct status_brief *b)
 {
 	if (is_state(b, "copying")) {

@@ -403,11 +403,15 @@ static int add_ways_back(struct file *f)
 
 	for (size_t i = 0; conf != NULL && i < f->saved.n_cuts; i++) {
 		const struct state_cut *cut = &f->saved.cuts[i];
+		char *back = kv_asprintf("%s-back", cut->name);
 
+		/* If that name is taken, the agent reports the clash. */
 		if (status == KV_OK && state_cut_runs_back(cut) &&
+		    conf_find_route(conf, back) == NULL &&
 		    conf_find_route(conf, cut->name) != NULL) {
 			status = conf_add_way_back(conf, cut->name, &f->s->err);
 		}
+		kv_free(back);
 	}
 	return status;
 }

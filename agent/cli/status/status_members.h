@@ -112,4 +112,9 @@ static inline bool is_stopped_by_edit(const json_t *r)
 		      "reverse_stopped") == 0;
 }
 
+static inline bool has_changed_old_store(const json_t *r)
+{
+	return number(json_object_get(r, "old_store"), "changed") > 0;
+}
+
 #endif /* KV_STATUS_MEMBERS_H */

@@ -40,7 +40,11 @@ static const char *trouble_of(const json_t *r)
 		return is_stopped_by_edit(r) ? "reverse route stopped"
 					     : "failed over";
 	}
-	return is_phase(r, "CUT") ? "old store changed" : phase_of(r);
+	if (is_phase(r, "CUT")) {
+		return has_changed_old_store(r) ? "old store changed"
+						: "reverse route stopped";
+	}
+	return phase_of(r);
 }
 
 /* "needs attention: app (HELD), db (degraded)". A route that does

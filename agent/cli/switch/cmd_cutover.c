@@ -6,6 +6,7 @@
 #include "agent/cli/switch/cutover_finish.h"
 #include "agent/cli/switch/cutover_wait.h"
 #include "agent/cli/switch/interrupt.h"
+#include "agent/cli/switch/result_text.h"
 #include "agent/cli/switch/saved_values.h"
 #include "store/base/files/path.h"
 #include "store/base/text/shown.h"
@@ -97,6 +98,18 @@ static int find_agent(struct watch *w, bool optional, struct kv_err *err)
 	return status;
 }
 
+static int check_routes_are_open(struct watch *w)
+{
+	int code = CLI_OK;
+
+	for (size_t i = 0; i < w->args->n_args; i++) {
+		if (result_report_open_error(&w->out, watch_cutover(w, i))) {
+			code = CLI_FAILED;
+		}
+	}
+	return code;
+}
+
 /* `is_last`: no other route follows, so one wait covers all of them. */
 static int run(struct watch *w, bool is_last)
 {
@@ -140,6 +153,9 @@ static int run(struct watch *w, bool is_last)
 	status = watch_wait_for_end(w);
 	if (status == CLI_OK && is_last) {
 		watch_outwait_other_agents(w);
+	}
+	if (status == CLI_OK) {
+		status = check_routes_are_open(w);
 	}
 	if (status == CLI_OK &&
 	    saved_values_are_expected(watch_cutover(w, 0))) {

@@ -318,20 +318,20 @@ const char *watch_advice(const struct watch *w)
 
 static void print_switched(struct out *o, const json_t *c)
 {
-	bool is_removed = json_is_null(json_object_get(c, "primary"));
+	bool runs = !json_is_null(json_object_get(c, "primary")) &&
+		    result_has(c, "open_error", "");
 	char stood[DURATION_TEXT_MAX];
 
-	out_text(o,
-		 "switched: %s is cut, %s is %s; %" PRIu64
-		 " key%s equal, index %" PRIu64
-		 ", writers were stopped for %s\n",
-		 json_text_of(c, "from"), json_text_of(c, "to"),
-		 is_removed ? "not running" : "running",
-		 json_number_of(c, "equal_keys"),
-		 json_number_of(c, "equal_keys") == 1 ? " is" : "s are",
-		 json_number_of(c, "index"),
-		 duration_about(stood, sizeof stood,
-				json_number_of(c, "writers_stood_ms")));
+	out_text(
+	    o,
+	    "switched: %s is cut, %s is %s; %" PRIu64
+	    " key%s equal, index %" PRIu64 ", writers were stopped for %s\n",
+	    json_text_of(c, "from"), json_text_of(c, "to"),
+	    runs ? "running" : "not running", json_number_of(c, "equal_keys"),
+	    json_number_of(c, "equal_keys") == 1 ? " is" : "s are",
+	    json_number_of(c, "index"),
+	    duration_about(stood, sizeof stood,
+			   json_number_of(c, "writers_stood_ms")));
 }
 
 static void print_success(struct watch *w)

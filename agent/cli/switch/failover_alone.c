@@ -189,8 +189,10 @@ static int load_conf(const struct cli *cli, const struct cli_args *args,
 static int add_routes(struct agent *a, struct conf *conf, struct kv_err *err)
 {
 	struct agent_route *r;
-	int status = agent_add_ways_back(a, conf, err);
+	int status = KV_OK;
 
+	agent_note_clashes(a, conf);
+	agent_add_ways_back(a, conf);
 	for (size_t i = 0; status == KV_OK && i < conf->n_routes; i++) {
 		status = agent_add(a, &conf->routes[i], &r, err);
 	}

@@ -152,6 +152,12 @@ int many_end(struct many_results *m)
 			code = results[i].code;
 		}
 	}
+	for (size_t i = 0; i < json_array_size(m->routes); i++) {
+		if (result_report_open_error(m->out,
+					     json_array_get(m->routes, i))) {
+			code = CLI_FAILED;
+		}
+	}
 	if (m->args->json) {
 		out_json(m->out, json_pack("{s:s, s:O?}", "result", worst,
 					   "routes", m->routes));

@@ -181,3 +181,17 @@ void result_print_findings(struct out *o, const json_t *c)
 		}
 	}
 }
+
+bool result_report_open_error(struct out *o, const json_t *c)
+{
+	if (result_has(c, "open_error", "")) {
+		return false;
+	}
+	out_flush(o);
+	(void)cli_complain(CLI_FAILED,
+			   "route %s has switched, but nothing is mirrored "
+			   "until this is corrected: %s",
+			   json_text_of(c, "route"),
+			   json_text_of(c, "open_error"));
+	return true;
+}

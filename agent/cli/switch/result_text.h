@@ -34,4 +34,8 @@ void result_print_unmarked(struct out *o, const struct cli_args *args,
 void result_print_restart(struct out *o, const json_t *c, const char *lead);
 void result_print_findings(struct out *o, const json_t *c);
 
+/* Prints an error and returns true if the route that the switch should have
+ * started cannot be opened. The switch stands, but the command has failed. */
+bool result_report_open_error(struct out *o, const json_t *c);
+
 #endif /* KV_CLI_RESULT_TEXT_H */

@@ -7,8 +7,12 @@ void keeper_read_marks(struct agent_route *r)
 {
 	struct agent *a = r->agent;
 	const char *name = agent_base_name(a, r->conf.name);
-	struct keeper *k = keeper_need(a, agent_need_cut(a, name));
+	struct keeper *k;
 
+	if (agent_check_frozen(a, name, NULL) != KV_OK) {
+		return;
+	}
+	k = keeper_need(a, agent_need_cut(a, name));
 	k->runs_route = true;
 	/* The agent that leads may have switched the route. */
 	k->settled = k->settled && agent_leads(r);
@@ -49,6 +53,9 @@ int keeper_ask(struct agent *a, const char *name, struct keeper_ask *q,
 	PRE(!q->decided || q->what == PRIMARY_SWITCH);
 	if (a->stopping) {
 		return kv_fail(err, KV_CANCELED, "the agent is shutting down");
+	}
+	if (agent_check_frozen(a, name, err) != KV_OK) {
+		return KV_BAD_ARGUMENT;
 	}
 	k = keeper_need(a, agent_need_cut(a, name));
 	q->began_ms = keeper_now(k);

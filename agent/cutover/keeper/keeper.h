@@ -135,7 +135,8 @@ struct keeper_ask {
 	bool lost_lock;
 };
 
-/* KV_CANCELED: the agent is stopping, and `done` is not called. */
+/* After an error, `done` is not called. KV_CANCELED: the agent is stopping.
+ * KV_BAD_ARGUMENT: see agent_check_frozen. */
 int keeper_ask(struct agent *a, const char *name, struct keeper_ask *q,
 	       struct kv_err *err) KV_MUSTCHECK;
 /* While one store of a route answers, the other gets this long. */

@@ -433,20 +433,6 @@ static void close_route(struct keeper *k, struct agent_route *r,
 	}
 }
 
-/* NULL: the route cannot be opened. Takes over `conf`. */
-static struct agent_route *add_route(struct keeper *k, struct conf_route *conf)
-{
-	struct agent_route *r = NULL;
-	struct kv_err err = {0};
-
-	if (agent_add(k->agent, conf, &r, &err) != KV_OK) {
-		LOG_ERROR("route cannot be opened; restart the agent",
-			  LOG_S("route", k->cut->name),
-			  LOG_S("reason", err.text));
-	}
-	return r;
-}
-
 /* --forget is the only switch with `ha` that makes no new ledger. */
 static bool is_forgotten_with_ha(const struct keeper *k, bool was_cut)
 {
@@ -477,13 +463,11 @@ static void reopen_routes(struct keeper *k, struct agent_route *r, bool was_cut,
 		close_route(k, agent_find(k->agent, cut->back),
 			    &k->next.closing[1]);
 	}
-	r = add_route(k, &forward);
-	if (r != NULL) {
-		agent_rank(r, rank);
-		r->reconciles = is_forgotten_with_ha(k, was_cut);
-	}
+	r = agent_add_anyway(r, &forward);
+	agent_rank(r, rank);
+	r->reconciles = is_forgotten_with_ha(k, was_cut);
 	if (runs_back) {
-		(void)add_route(k, &back);
+		(void)agent_add_anyway(r, &back);
 	}
 }
 

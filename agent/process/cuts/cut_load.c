@@ -1,6 +1,7 @@
 /* cut_load.c: reads the cut rows from the state file, and applies them to a
  * configuration that is being loaded. */
 #include "agent/process/agent_int.h"
+#include "agent/process/cuts/clashes.h"
 #include "state/summary.h"
 #include "store/base/log.h"
 
@@ -66,9 +67,73 @@ int agent_load_cuts(struct agent *a, struct kv_err *err)
 
 /* ---- the configuration ---- */
 
+struct clash *agent_find_clashes(struct agent *a, const struct conf *conf)
+{
+	struct state_cut *rows = NULL;
+	struct clash *list;
+	size_t n = 0, cap = 0;
+
+	for (struct agent_cut *cut = NULL;
+	     (cut = agent_next_cut(a, cut)) != NULL;) {
+		if (cut->row.cut_ms != 0) {
+			mem_grow((void **)&rows, &cap, n + 1, sizeof *rows);
+			rows[n++] = cut->row;
+		}
+	}
+	list = clashes_find(a->p.registry, conf, rows, n);
+	kv_free(rows);
+	return list;
+}
+
+void agent_note_clashes(struct agent *a, const struct conf *conf)
+{
+	PRE(a->clashes == NULL && list_empty(&a->routes));
+	a->clashes = agent_find_clashes(a, conf);
+}
+
+void agent_exchange_clashes(struct agent *a, struct clash **list)
+{
+	struct clash *noted = a->clashes;
+
+	a->clashes = *list;
+	*list = noted;
+}
+
+/* A clash ends with its reverse route, as after --finish. */
+static bool still_holds(struct agent *a, const struct clash *c)
+{
+	return state_cut_runs_back(&agent_find_cut_row(a, c->switched)->row);
+}
+
+int agent_check_frozen(struct agent *a, const char *name, struct kv_err *err)
+{
+	const char *base = agent_base_name(a, name);
+
+	for (const struct clash *c = a->clashes; c != NULL; c = c->next) {
+		if (c->freezes_switch && strcmp(c->switched, base) == 0 &&
+		    still_holds(a, c)) {
+			return kv_fail(err, KV_BAD_ARGUMENT, "%s", c->err.text);
+		}
+	}
+	return KV_OK;
+}
+
+int agent_check_clash(struct agent *a, const char *name, struct kv_err *err)
+{
+	for (const struct clash *c = a->clashes; c != NULL; c = c->next) {
+		if (strcmp(c->stopped, name) == 0 && still_holds(a, c)) {
+			return kv_fail(err, KV_BAD_ARGUMENT, "%s", c->err.text);
+		}
+	}
+	return agent_check_frozen(a, name, err);
+}
+
 int agent_check_cut(struct agent *a, const struct conf_route *conf,
 		    struct kv_err *err)
 {
+	if (agent_check_clash(a, conf->name, err) != KV_OK) {
+		return KV_BAD_ARGUMENT;
+	}
 	if (conf->cut == CONF_CUT_NO || agent_find_cut(a, conf->name) != NULL) {
 		return KV_OK;
 	}
@@ -85,16 +150,17 @@ static bool is_former(const struct agent_cut *cut)
 	return strstr(cut->name, STATE_CUT_FORMER) != NULL;
 }
 
-int agent_add_ways_back(struct agent *a, struct conf *conf, struct kv_err *err)
+void agent_add_ways_back(struct agent *a, struct conf *conf)
 {
-	int status = KV_OK;
-
 	for (struct agent_cut *cut = NULL;
-	     status == KV_OK && (cut = agent_next_cut(a, cut)) != NULL;) {
+	     (cut = agent_next_cut(a, cut)) != NULL;) {
 		bool configured = conf_find_route(conf, cut->name) != NULL;
 
 		if (state_cut_runs_back(&cut->row) && configured) {
-			status = conf_add_way_back(conf, cut->name, err);
+			/* A name that is taken is reported as a clash. */
+			int status = conf_add_way_back(conf, cut->name, NULL);
+
+			POST(status == KV_OK || status == KV_BAD_ARGUMENT);
 		} else if (state_cut_runs_back(&cut->row) && !is_former(cut)) {
 			LOG_WARN(
 			    "the reverse route is not running: its original "
@@ -106,5 +172,4 @@ int agent_add_ways_back(struct agent *a, struct conf *conf, struct kv_err *err)
 				 LOG_S("route", cut->name));
 		}
 	}
-	return status;
 }

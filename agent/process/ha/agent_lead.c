@@ -71,7 +71,6 @@ void agent_reopen(struct agent_route *r)
 	struct agent_route *next;
 	struct conf_route conf = {0};
 	struct lead_sharing sharing = {0};
-	struct kv_err err = {0};
 
 	PRE(r->pass.ended == NULL);
 	if (r->lead != NULL) {
@@ -81,12 +80,7 @@ void agent_reopen(struct agent_route *r)
 	memcpy(again->name, r->conf.name, n);
 	conf_route_copy(&r->conf, &conf);
 	agent_remove(r, start_again, again);
-	if (agent_add(r->agent, &conf, &next, &err) != KV_OK) {
-		LOG_ERROR("route cannot be opened; restart the agent",
-			  LOG_S("route", r->conf.name),
-			  LOG_S("reason", err.text));
-		return;
-	}
+	next = agent_add_anyway(r, &conf);
 	(void)conf_route_take_live(&next->file, &next->file, &r->file);
 	agent_rank(next, r->rank);
 	if (next->lead != NULL) {

@@ -236,7 +236,7 @@ put_key sqlite:b.db /1 new
 write_job 'name: app, source: "sqlite:b.db", target: "sqlite:a.db"'
 job_ends 2
 said "swap them back"
-refuse "run" 2 timeout 60 "$KVMIRROR" run -c run.yaml
+refuse "check" 2 kv_here check
 write_job "$APP"
 job_ends 0 app-back
 check "the primary's value" key_is sqlite:a.db /1 new
