@@ -1,6 +1,8 @@
 /* cutover_advice.c: what a refusal says about the state of a route's switch. */
 #include "agent/cutover/cutover_advice.h"
 
+#include "agent/cutover/cutover.h"
+#include "agent/cutover/failover/route_relation.h"
 #include "agent/cutover/keeper/keeper.h"
 #include "agent/process/agent_int.h"
 #include "agent/rules/advice/ways_out.h"
@@ -107,4 +109,50 @@ int cutover_refuse_way_back(struct agent *a, const char *back,
 		       "kvmirror %s %s %s%s",
 		       back, command, ROUTE_WORD(agent_base_name(a, back)),
 		       option, suggest_switch_options());
+}
+
+bool cutover_has_failed_over(const struct agent_route *r)
+{
+	enum wait_reason reason = cutover_wait_reason(r->agent, r->conf.name);
+
+	return reason == WAIT_FAILED_OVER || reason == WAIT_FORCED_FAILOVER;
+}
+
+/* As in a chain whose next link has rejoined. */
+static bool is_target_of_reverse_route(const struct agent_route *r)
+{
+	struct tree_walk walk = trees_walk(&r->end, TREE_WRITERS);
+	const struct agent_route *other;
+
+	while ((other = agent_next_near(&walk)) != NULL) {
+		if (agent_is_way_back(r->agent, other->conf.name) &&
+		    route_relation_of(r, other).writes_target) {
+			return true;
+		}
+	}
+	return false;
+}
+
+char *cutover_rejoin_obstacle(const struct agent_route *r, bool back)
+{
+	bool is_shared = cutover_target_is_shared(r);
+	struct kv_err err = {0};
+
+	if (back && is_shared) {
+		return kv_strdup("because it would delete the keys of other "
+				 "routes. Use `cutover --forget` instead");
+	}
+	if (back) {
+		return NULL;
+	}
+	if (route_has_twin(r)) {
+		return kv_strdup("until you " MERGE_TWINS);
+	}
+	if (is_shared && !is_target_of_reverse_route(r)) {
+		return kv_strdup(UNTIL_UNSHARED);
+	}
+	if (cutover_check_rejoin(r, &err) != KV_OK) {
+		return kv_asprintf("because %s", err.text);
+	}
+	return NULL;
 }

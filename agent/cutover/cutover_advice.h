@@ -10,6 +10,17 @@
 /* WAIT_NONE, unless the route awaits a rejoin. */
 enum wait_reason cutover_wait_reason(struct agent *a, const char *name);
 
+/* Is its target primary, while its source has yet to rejoin? */
+bool cutover_has_failed_over(const struct agent_route *r);
+
+#define UNTIL_UNSHARED                                                       \
+	"until you remove the other routes of this target. It copies their " \
+	"keys to the old store too, within its filters"
+
+/* Completes "A rejoin is refused ...", as a new string. NULL: the configuration
+ * allows it. `back`: after `failover --back`. */
+char *cutover_rejoin_obstacle(const struct agent_route *r, bool back);
+
 /* Refuses a command that does not fit the state of route `name`: "route NAME
  * PROBLEM; ", and the command that does fit. Returns KV_REFUSED. */
 int cutover_refuse(struct agent *a, const char *name, const char *problem,

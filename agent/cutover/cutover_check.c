@@ -4,6 +4,7 @@
 
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
+#include "agent/cutover/failover/route_relation.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/rules/filter.h"
@@ -83,6 +84,61 @@ static int check_direction(const struct cutover *c, struct kv_err *err)
 	return KV_OK;
 }
 
+static int refuse_sharer(const struct agent_route *r,
+			 const struct agent_route *o, struct kv_err *err)
+{
+	if (routes_are_twins(r, o)) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "route %s shares its target with route %s; "
+			       "first " MERGE_TWINS,
+			       r->conf.name, o->conf.name);
+	}
+	if (agent_is_way_back(r->agent, o->conf.name)) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "route %s shares its target with route %s: "
+			       "first switch route %s back",
+			       r->conf.name, o->conf.name,
+			       agent_base_name(r->agent, o->conf.name));
+	}
+	return kv_fail(
+	    err, KV_BAD_ARGUMENT,
+	    "route %s shares its target with other routes, so kvmirror "
+	    "cannot tell which source a change should be copied back "
+	    "to; give each route its own prefix first",
+	    r->conf.name);
+}
+
+static int refuse_feeder(const struct agent_route *r,
+			 const struct agent_route *o, struct kv_err *err)
+{
+	const struct agent_route *base =
+	    agent_find(r->agent, agent_base_name(r->agent, o->conf.name));
+
+	/* Only a route of the file can be removed, and no reverse route. */
+	if (base == NULL || base == o) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "route %s writes to the source of route %s, and "
+			       "would overwrite the changes that are copied "
+			       "back: remove it first",
+			       o->conf.name, r->conf.name);
+	}
+	/* A later rejoin would overwrite what the other primary has written. */
+	if (cutover_has_failed_over(r) &&
+	    route_relation_of(r, base).sharing == SHARING_RIVAL) {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "route %s writes to the source of route %s, from another "
+		    "primary: if the applications use that one, run `kvmirror "
+		    "cutover %s --forget%s` (overwrites this route's target)",
+		    o->conf.name, r->conf.name, ROUTE_WORD(r->conf.name),
+		    suggest_switch_options());
+	}
+	return kv_fail(err, KV_BAD_ARGUMENT,
+		       "route %s writes to the source of route %s: first "
+		       "switch route %s back",
+		       o->conf.name, r->conf.name, base->conf.name);
+}
+
 /* Would another route be in the way of the one that runs afterwards? */
 static int check_other(const struct agent_route *r,
 		       struct store *const stores[2],
@@ -97,20 +153,11 @@ static int check_other(const struct agent_route *r,
 
 	if (status == KV_OK && cutover_share_keys(&o->conf, target, &r->conf,
 						  stores[MARK_TARGET])) {
-		status = kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "route %s shares its target with other routes, so kvmirror "
-		    "cannot tell which source a change should be copied back "
-		    "to; give each route its own prefix first",
-		    r->conf.name);
+		status = refuse_sharer(r, o, err);
 	} else if (status == KV_OK && !o->cut &&
 		   route_leads_to(&o->conf, target, &r->conf,
 				  stores[MARK_SOURCE])) {
-		status = kv_fail(err, KV_BAD_ARGUMENT,
-				 "route %s writes to the source of route "
-				 "%s, and would overwrite the changes "
-				 "that are copied back: remove it first",
-				 o->conf.name, r->conf.name);
+		status = refuse_feeder(r, o, err);
 	}
 	store_forget(named);
 	return status;

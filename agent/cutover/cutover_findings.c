@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "agent/cutover/cutover_int.h"
+#include "agent/cutover/failover/route_relation.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shell_word.h"
 #include "store/base/text/shown.h"
@@ -50,6 +51,21 @@ void cutover_take_forecast(struct cutover *c, const struct forecast *f)
 	}
 }
 
+/* Not if it fails over too, or reads none of the keys that move. */
+static bool is_left_behind(const struct agent_route *reader, const void *ctx)
+{
+	const struct cutover *c = ctx;
+	enum source_sharing sharing;
+
+	if (c->st.order.kind != CUTOVER_FAILOVER || c->st.order.back) {
+		return true;
+	}
+	sharing =
+	    route_relation_of(agent_find(c->agent, c->name), reader).sharing;
+	return sharing != SHARING_TWIN && sharing != SHARING_SPLIT &&
+	       !failover_forces_too(c, reader);
+}
+
 enum cutover_result cutover_check_neighbours(struct cutover *c)
 {
 	const struct agent_route *r = agent_find(c->agent, c->name);
@@ -64,7 +80,7 @@ enum cutover_result cutover_check_neighbours(struct cutover *c)
 	if (r != NULL) {
 		left->n = agent_name_readers(
 		    r, c->st.order.back ? AGENT_TARGET : AGENT_SOURCE,
-		    left->text, sizeof left->text);
+		    is_left_behind, c, left->text, sizeof left->text);
 	}
 	return CUTOVER_PROCEED;
 }

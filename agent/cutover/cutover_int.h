@@ -204,6 +204,8 @@ struct cutover_failover {
 	int64_t ledger;		     /* likewise; 0: there is none */
 	struct forecast_saved saved; /* likewise */
 	bool is_seeded; /* likewise: the route's first comparison has ended */
+	/* Equal for the routes of one failover_set; 0: it is in none. */
+	uint64_t set;
 };
 
 /* failover_all.c: the journal of a route that another agent leads. */
@@ -365,6 +367,10 @@ const struct cutover_plan *cutover_plan_for(const struct cutover_order *o,
 struct cutover *cutover_next(struct agent *a, const struct cutover *c);
 /* The last cutover of the route, or NULL. */
 struct cutover *cutover_named(struct agent *a, const char *name);
+/* Does the same command fail over `other`, with --force? Without that option,
+ * a route of the command may yet be refused or skipped. */
+bool failover_forces_too(const struct cutover *c,
+			 const struct agent_route *other);
 
 /* ---- cutover_end.c ----
  *
@@ -658,6 +664,11 @@ void failover_preview_counters(struct cutover *c);
 void failover_begin_old(struct cutover *c);
 enum cutover_result failover_check_old(struct cutover *c);
 void failover_clear_old(struct cutover_old *old);
+
+/* ---- failover_others.c ---- */
+
+/* Warns of the other routes of both stores. */
+enum cutover_result failover_note_others(struct cutover *c);
 
 /* ---- rejoin.c ---- */
 

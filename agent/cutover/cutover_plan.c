@@ -75,6 +75,7 @@ static const struct cutover_stage failover_stages[] = {
     {CUTOVER_LOOK,   QUEUES, failover_begin_old,     failover_check_old},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_note_servers},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_note_shared_target},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   failover_note_others},
     {CUTOVER_LOOK,   AWAITS, failover_preview_counters, end_dry_run},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_check_force},
     {CUTOVER_SWITCH, AWAITS, failover_begin_switch,  failover_check_switch},

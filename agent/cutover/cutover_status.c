@@ -107,3 +107,15 @@ const struct cutover_status *cutover_in_progress(struct agent *a,
 		   ? &c->st
 		   : NULL;
 }
+
+bool failover_forces_too(const struct cutover *c,
+			 const struct agent_route *other)
+{
+	const struct cutover *theirs;
+
+	if (!c->st.order.force || c->failover.set == 0) {
+		return false;
+	}
+	theirs = cutover_named(c->agent, other->conf.name);
+	return theirs != NULL && theirs->failover.set == c->failover.set;
+}

@@ -4,12 +4,14 @@
 #include "agent/context/command_text.h"
 #include "agent/context/env.h"
 #include "agent/cutover/cutover_advice.h"
+#include "agent/cutover/failover/route_relation.h"
 #include "agent/cutover/refill/refill.h"
 #include "agent/process/agent_int.h"
 #include "agent/report/copy_back.h"
 #include "agent/report/replaced.h"
 #include "agent/rules/advice/store_label.h"
 #include "agent/rules/advice/ways_out.h"
+#include "agent/rules/switch/route_tree.h"
 #include "conf/suggest.h"
 
 /* ---- the object ---- */
@@ -236,29 +238,14 @@ static bool has_sibling_resumed(const struct agent_route *r,
 	return false;
 }
 
-#define UNTIL_UNSHARED                                                       \
-	"until you remove the other routes of this target. It copies their " \
-	"keys to the old store, too"
-
 /* Returns situation.obstacle as a new string, or NULL. */
 static char *find_obstacle(const struct agent_route *r, enum wait_reason reason)
 {
-	struct kv_err err = {0};
-
-	if (reason == WAIT_FAILED_BACK && cutover_target_is_shared(r)) {
-		return kv_strdup("because it would delete the keys of other "
-				 "routes. Use `cutover --forget` instead");
-	}
-	if (reason != WAIT_FAILED_OVER && reason != WAIT_FORCED_FAILOVER) {
+	if (reason != WAIT_FAILED_OVER && reason != WAIT_FORCED_FAILOVER &&
+	    reason != WAIT_FAILED_BACK) {
 		return NULL;
 	}
-	if (cutover_target_is_shared(r)) {
-		return kv_strdup(UNTIL_UNSHARED);
-	}
-	if (cutover_check_rejoin(r, &err) != KV_OK) {
-		return kv_asprintf("because %s", err.text);
-	}
-	return NULL;
+	return cutover_rejoin_obstacle(r, reason == WAIT_FAILED_BACK);
 }
 
 static void note_obstacle(struct situation *s, const char *obstacle)
@@ -381,32 +368,51 @@ static bool is_between_servers(const struct conf *conf, const char *name)
 	return false;
 }
 
-/* Does `inner` name the tree of `outer`, or a part of it? */
-static bool is_within(const char *inner, const char *outer)
+/* The URI without its options, and with a final slash, as a new string. */
+static char *uri_as_prefix(const char *uri)
 {
-	size_t n = strcspn(outer, "?");
+	size_t n = strcspn(uri, "?");
 
-	return strncmp(inner, outer, n) == 0 && strchr("/?", inner[n]) != NULL;
+	if (n > 0 && uri[n - 1] == '/') {
+		n--;
+	}
+	return kv_asprintf("%.*s/", (int)n, uri);
 }
 
-static bool has_overlapping_target(const struct conf *conf, const char *name)
+static bool targets_overlap(const struct conf_route *a,
+			    const struct conf_route *b)
 {
-	const char *target = NULL;
+	char *a_prefix = uri_as_prefix(a->target);
+	char *b_prefix = uri_as_prefix(b->target);
+	bool overlap = route_trees_overlap_at(
+	    route_tree_at_target(a, NULL), slice_str(a_prefix),
+	    route_tree_at_target(b, NULL), slice_str(b_prefix));
 
-	for (size_t i = 0; conf != NULL && i < conf->n_routes; i++) {
-		if (strcmp(conf->routes[i].name, name) == 0) {
-			target = conf->routes[i].target;
-		}
-	}
-	for (size_t i = 0; target != NULL && i < conf->n_routes; i++) {
-		const char *other = conf->routes[i].target;
+	kv_free(a_prefix);
+	kv_free(b_prefix);
+	return overlap;
+}
 
-		if (other != target &&
-		    (is_within(other, target) || is_within(target, other))) {
-			return true;
+/* What the URIs alone show of situation.obstacle, or NULL. */
+static const char *obstacle_in_conf(const struct conf *conf, const char *name)
+{
+	const struct conf_route *r =
+	    conf == NULL ? NULL : conf_find_route(conf, name);
+	const char *obstacle = NULL;
+
+	for (size_t i = 0; r != NULL && i < conf->n_routes; i++) {
+		const struct conf_route *other = &conf->routes[i];
+
+		if (other == r || !targets_overlap(r, other)) {
+			continue;
 		}
+		if (strcmp(other->source, r->source) == 0 &&
+		    strcmp(other->target, r->target) == 0) {
+			return "until you " MERGE_TWINS;
+		}
+		obstacle = UNTIL_UNSHARED;
 	}
-	return false;
+	return obstacle;
 }
 
 void advice_from_file(json_t *route, const struct report_file *f)
@@ -418,8 +424,8 @@ void advice_from_file(json_t *route, const struct report_file *f)
 	note(&s, FACT_HAS_NO_AGENT, !f->in_use);
 	note(&s, FACT_CAN_FAIL_OVER,
 	     !f->in_use && is_between_servers(f->conf, s.route));
-	if (has_overlapping_target(f->conf, s.route)) {
-		note_obstacle(&s, UNTIL_UNSHARED);
+	if (s.reason != WAIT_NONE) {
+		note_obstacle(&s, obstacle_in_conf(f->conf, s.route));
 	}
 	if (f->conf == NULL) {
 		s.switch_options = options; /* needed without an agent */

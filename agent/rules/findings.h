@@ -20,6 +20,9 @@
 	X(OTHER_PRIMARY, "other_primary",  false) \
 	X(LEFT_BEHIND,  "left_behind",     false) \
 	X(SHARED_TARGET, "shared_target",  false) \
+	X(SAME_SOURCE,  "same_source",     false) \
+	X(FEEDER,       "feeder",          false) \
+	X(NO_REJOIN,    "no_rejoin",       false) \
 	X(LEASES,       "leases",          false) \
 	X(REVISION,     "revision",        false) \
 	X(EXCLUDED,     "excluded",        false) \

@@ -165,6 +165,15 @@ void result_print_restart(struct out *o, const json_t *c, const char *lead)
 	result_print_sentence(o, lead, brief_of(result_finding(c, "revision")));
 }
 
+/* By result_print_restart, or among the ways out. */
+static bool is_shown_later(const json_t *c, const json_t *finding)
+{
+	if (result_has(finding, "kind", "no_rejoin")) {
+		return result_has(c, "result", "done");
+	}
+	return result_has(finding, "kind", "revision");
+}
+
 void result_print_findings(struct out *o, const json_t *c)
 {
 	const json_t *finding;
@@ -176,7 +185,7 @@ void result_print_findings(struct out *o, const json_t *c)
 			out_text(o, "  Blocking: %s\n", brief_of(finding));
 		} else if (result_has(finding, "level", "accepted")) {
 			out_text(o, "  Accepted: %s\n", brief_of(finding));
-		} else if (!result_has(finding, "kind", "revision")) {
+		} else if (!is_shown_later(c, finding)) {
 			result_print_sentence(o, "  ", brief_of(finding));
 		}
 	}

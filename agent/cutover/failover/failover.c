@@ -4,6 +4,7 @@
 
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
+#include "agent/cutover/failover/route_relation.h"
 #include "agent/rules/switch/doubt.h"
 #include "state/summary.h"
 #include "store/base/text/shell_word.h"
@@ -153,6 +154,39 @@ enum cutover_result failover_check_force(struct cutover *c)
 	return CUTOVER_PROCEED;
 }
 
+static enum cutover_result refuse_rival(struct cutover *c)
+{
+	const char *name = c->st.order.rival;
+	const struct agent_route *r = agent_find(c->agent, c->name);
+	const struct agent_route *rival = agent_find(c->agent, name);
+	enum source_sharing sharing = SHARING_RIVAL;
+
+	if (r != NULL && rival != NULL) {
+		sharing = route_relation_of(r, rival).sharing;
+	}
+	if (sharing == SHARING_TWIN) {
+		return cutover_abort(
+		    c, CUTOVER_ABORTED,
+		    "route %s has the same source and target, so neither can "
+		    "rejoin until you merge them; `kvmirror failover %s%s` "
+		    "switches both",
+		    name, ROUTE_WORD(c->name), c->options);
+	}
+	if (sharing == SHARING_SPLIT) {
+		return cutover_abort(
+		    c, CUTOVER_ABORTED,
+		    "route %s reads other keys of the same prefix, so only one "
+		    "can rejoin at a time; fail over each by itself: kvmirror "
+		    "failover %s%s",
+		    name, ROUTE_WORD(c->name), c->options);
+	}
+	return cutover_abort(
+	    c, CUTOVER_ABORTED,
+	    "its source overlaps that of route %s, which would make "
+	    "two primaries; name only one of them",
+	    name);
+}
+
 enum cutover_result failover_check_rival(struct cutover *c)
 {
 	const struct cutover_order *o = &c->st.order;
@@ -170,11 +204,7 @@ enum cutover_result failover_check_rival(struct cutover *c)
 	}
 	/* Routes that return to one source make one primary. */
 	if (o->rival[0] != '\0' && !o->back) {
-		return cutover_abort(
-		    c, CUTOVER_ABORTED,
-		    "its source overlaps that of route %s, which would make "
-		    "two primaries; name only one of them",
-		    o->rival);
+		return refuse_rival(c);
 	}
 	return CUTOVER_PROCEED;
 }

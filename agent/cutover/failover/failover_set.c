@@ -5,13 +5,7 @@
 #include <stdio.h>
 
 #include "agent/cutover/cutover_int.h"
-#include "agent/rules/switch/route_tree.h"
-
-/* A member's route, with its stores, which are not open. */
-struct named_route {
-	const struct agent_route *route;
-	struct store *source, *target;
-};
+#include "agent/cutover/failover/route_relation.h"
 
 static void add_member(struct failover_set *set, const char *name,
 		       const struct cutover_order *order)
@@ -24,30 +18,12 @@ static void add_member(struct failover_set *set, const char *name,
 
 /* ---- routes that --all never takes ---- */
 
-static bool is_sqlite(const struct store *store)
-{
-	return strcmp(store_uri(store)->scheme, "sqlite") == 0;
-}
-
-/* A server's clients cannot move to a file, with or without a history. */
-static bool is_backup(const struct named_route *r)
-{
-	const struct uri *target = store_uri(r->target);
-
-	for (size_t i = 0; i < target->n_options; i++) {
-		if (strcmp(target->options[i].name, "history") == 0) {
-			return true;
-		}
-	}
-	return is_sqlite(r->target) && !is_sqlite(r->source);
-}
-
 static const char *why_never_taken(const struct named_route *r)
 {
 	if (!marks_can_turn(r->source, r->target)) {
 		return "it has a file or folder at one end";
 	}
-	if (is_backup(r)) {
+	if (named_route_is_backup(r)) {
 		return "it is a backup";
 	}
 	if (!r->route->cut &&
@@ -82,14 +58,6 @@ static void examine(struct agent *a, struct failover_member *m,
 
 /* ---- overlapping sources ---- */
 
-static bool are_rivals(const struct named_route *a, const struct named_route *b)
-{
-	return marks_can_turn(b->source, b->target) &&
-	       route_trees_overlap(
-		   route_tree_at_source(&a->route->conf, a->source),
-		   route_tree_at_source(&b->route->conf, b->source));
-}
-
 static void find_rival(struct failover_set *set,
 		       const struct named_route *routes, size_t i)
 {
@@ -97,7 +65,7 @@ static void find_rival(struct failover_set *set,
 
 	for (size_t k = 0; k < set->n; k++) {
 		if (k != i && set->members[k].err.status == KV_OK &&
-		    are_rivals(&routes[i], &routes[k])) {
+		    named_routes_share_source(&routes[i], &routes[k])) {
 			(void)snprintf(order->rival, sizeof order->rival, "%s",
 				       set->members[k].name);
 			return;
@@ -145,6 +113,10 @@ static int begin_member(struct agent *a, struct failover_member *m)
 
 	/* A rejoin checks only the reverse routes that run already. */
 	if (m->order.kind == CUTOVER_REJOIN && m->order.rival[0] != '\0') {
+		if (route_has_twin(r)) {
+			return kv_fail(&m->err, KV_REFUSED,
+				       "first " MERGE_TWINS);
+		}
 		return kv_fail(&m->err, KV_REFUSED,
 			       "its source overlaps that of route %s, so they "
 			       "cannot rejoin in one command",
@@ -153,13 +125,28 @@ static int begin_member(struct agent *a, struct failover_member *m)
 	return agent_cutover(&r, 1, &m->order, &m->err);
 }
 
+static uint64_t unused_set_number(struct agent *a)
+{
+	uint64_t highest = 0;
+
+	for (struct cutover *c = NULL; (c = cutover_next(a, c)) != NULL;) {
+		highest = KV_MAX(highest, c->failover.set);
+	}
+	return highest + 1;
+}
+
 void failover_set_begin(struct failover_set *set, struct agent *a)
 {
+	uint64_t number = unused_set_number(a);
+
 	for (size_t i = 0; i < set->n; i++) {
 		struct failover_member *m = &set->members[i];
 
 		if (m->err.status == KV_OK) {
 			m->err.status = begin_member(a, m);
+		}
+		if (m->err.status == KV_OK) {
+			cutover_named(a, m->name)->failover.set = number;
 		}
 	}
 }

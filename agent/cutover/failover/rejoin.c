@@ -6,6 +6,7 @@
 
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
+#include "agent/cutover/failover/route_relation.h"
 #include "store/base/point.h"
 #include "store/base/text/shell_word.h"
 #include "store/base/text/shown.h"
@@ -63,16 +64,47 @@ static bool is_contested(const struct cutover *c, enum mark_side side)
 	       shown.way == MARK_WAITING;
 }
 
-/* Either direction would be a guess. */
-static enum cutover_result refuse_two_primaries(struct cutover *c)
+/* The route before this one in a chain, if it awaits its rejoin too. */
+static const struct agent_route *waiting_previous_link(const struct cutover *c)
 {
+	const struct agent_route *r = agent_find(c->agent, c->name);
+	struct agent_route *other = NULL;
+
+	while ((other = agent_next(c->agent, other)) != NULL) {
+		if (cutover_has_failed_over(other) &&
+		    route_relation_of(r, other).writes_source) {
+			return other;
+		}
+	}
+	return NULL;
+}
+
+/* Either direction would be a guess. The stranger's mark at `side` may be that
+ * of another route, even another agent's, or of this one at another address.
+ * So the message only repeats what the mark says. */
+static enum cutover_result refuse_two_primaries(struct cutover *c,
+						enum mark_side side)
+{
+	const char *from = c->keeper.ask.stranger_from[side];
+	const struct agent_route *previous = waiting_previous_link(c);
+	char order[KV_ERR_TEXT_MAX] = "";
+
+	/* Our reverse route would share its target, and forbid its rejoin. */
+	if (previous != NULL) {
+		(void)snprintf(
+		    order, sizeof order,
+		    ", beginning with route %s if its source is back",
+		    previous->conf.name);
+	}
 	return cutover_abort(
 	    c, CUTOVER_ABORTED,
-	    "both stores have taken over, and an address has changed. If "
+	    "both stores have taken over, the %s from %.100s. If "
 	    "the applications use the target, first run `kvmirror failover %s "
 	    "--force%s`. If they use the source, add --back to that. Then "
-	    "rejoin",
-	    ROUTE_WORD(c->name), c->options);
+	    "rejoin%s",
+	    side == MARK_SOURCE ? "source" : "target",
+	    from[0] != '\0' ? from : "another address", ROUTE_WORD(c->name),
+	    c->options, order);
 }
 
 enum cutover_result rejoin_check_cut_row(struct cutover *c)
@@ -89,7 +121,7 @@ enum cutover_result rejoin_check_cut_row(struct cutover *c)
 		now = (struct primary_status){
 		    .side = mirror_side(cut_row_of(c)), .way = MARK_WAITING};
 		if (is_contested(c, now.side)) {
-			return refuse_two_primaries(c);
+			return refuse_two_primaries(c, now.side);
 		}
 	} else if (!primary_status_of(cut_row_of(c), &now) ||
 		   now.way == MARK_FINISHED) {

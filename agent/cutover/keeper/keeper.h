@@ -118,6 +118,7 @@ struct keeper_ask {
 	/* LOOK: the generation of each side's mark_findings.stranger; 0: none.
 	 */
 	uint64_t stranger[2];
+	char stranger_from[2][HANDOVER_TEXT]; /* its mark.from, or "" */
 	/* LOOK: the old store has handed over to this one already, or "". */
 	char other_primary[HANDOVER_TEXT];
 	char unmarked[KV_ERR_TEXT_MAX]; /* why no mark can be used, or "" */

@@ -482,6 +482,8 @@ void keeper_decide(struct keeper *k)
 
 		k->ask->stranger[side] =
 		    stranger->there ? stranger->generation : 0;
+		memcpy(k->ask->stranger_from[side], stranger->from,
+		       sizeof stranger->from);
 	}
 	if (in.request == PRIMARY_LOOK) {
 		note_other_primary(k);

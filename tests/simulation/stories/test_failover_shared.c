@@ -1,5 +1,5 @@
 /* test_failover_shared.c: a failover, a rejoin and --forget at a target that
- * other routes write too. */
+ * other routes write too, or from a source that they use. */
 #include "story.h"
 
 #define INNER                                                   \
@@ -268,6 +268,124 @@ static void a_rejoin_that_turns_is_checked_again(void **state KV_UNUSED)
 	run(host_a, "failover app --rejoin", 3, "writes to the source");
 }
 
+/* ---- warnings of other routes ---- */
+
+#define ONLY_B(target)                                                         \
+	"- {name: other, source: 'fake://east:1/app', target: 'fake://" target \
+	"', include: [/b]}\n"
+
+/* The command succeeds, and prints `text`, but not `untruth`. */
+static void expect_truth(const char *command, const char *text,
+			 const char *untruth)
+{
+	struct process *p = start(host_a, command);
+
+	ends(p, 0, text);
+	if (strstr(p->output, untruth) != NULL) {
+		fail_msg("did not expect \"%s\" in:\n%s", untruth, p->output);
+	}
+}
+
+static void begin_with_other(const char *conf)
+{
+	begin_mirror(conf);
+	run(host_a, "wait other", 0, "");
+}
+
+static void routes_of_the_same_trees_rejoin_when_merged(void **state KV_UNUSED)
+{
+	const char *merge = "merge the routes";
+
+	begin_with_other(APP_WITH("include: [/a, /c]") ONLY_B("west:1/app"));
+	expect_truth("failover app other --force --dry-run", merge,
+		     "primaries");
+	take_down(east);
+	run(host_a, "failover --all", 1, "switches both");
+	expect_truth("failover app --dry-run", merge, "will keep writing");
+	expect_truth("failover app", "also switches route 'other'",
+		     "reads the old store");
+	put(west, "/app/b", "2");
+	repair(east);
+	run(host_a, "status app", 0, merge);
+	run(host_a, "failover app --rejoin", 2, merge);
+	run(host_a, "failover app other --rejoin", 1, merge);
+	reload(host_a, APP_WITH("include: [/a, /b, /c]"));
+	run(host_a, "failover app --rejoin", 0, "");
+	assert_true(has(east, "/app/b", "2"));
+}
+
+static void routes_that_split_a_source_rejoin_in_turn(void **state KV_UNUSED)
+{
+	const char *in_turn = "can rejoin at a time";
+
+	begin_with_other(APP_WITH("include: ['/a*', /c]") ONLY_B("west:1/x"));
+	run(host_a, "failover app other --dry-run", 1, in_turn);
+	expect_truth("failover app --dry-run", in_turn, "reads the old store");
+	expect_truth("failover app other --force", in_turn, "primaries");
+	put(west, "/x/b", "2");
+	run(host_a, "failover app --rejoin", 0, "");
+	run(host_a, "failover other --rejoin", 2, "switch route app back");
+	run(host_a, "cutover app --back", 0, "");
+	run(host_a, "failover other --rejoin", 0, "");
+	assert_true(has(east, "/app/b", "2"));
+}
+
+static void a_route_into_the_old_store_is_named(void **state KV_UNUSED)
+{
+	const char *text = "'other' writes to the old store";
+
+	begin_with_other(APP OTHER("west:1/x", "east:1/app/x"));
+	take_down(east);
+	run(host_a, "failover app --dry-run", 0, text);
+	run(host_a, "failover app --dry-run --json", 0, "\"no_rejoin\"");
+	kill_agent(host_a);
+	run(host_a, "failover --all", 0, text);
+}
+
+static void two_standbys_make_two_primaries(void **state KV_UNUSED)
+{
+	const char *text = "route 'other' too makes two primaries";
+
+	begin_with_other(APP_AND_CFG OTHER("east:1/app", "west:1/x"));
+	run(host_a, "failover app other --force --dry-run", 0, text);
+	expect_truth("failover app cfg --force --dry-run",
+		     "reads the old store", "primaries");
+	expect_truth("failover app other --force", text, "reads the old store");
+	put(west, "/app/a", "2");
+	run(host_a, "failover app --rejoin", 0, "");
+	run(host_a, "failover other --rejoin", 2, "cutover other --forget");
+	run(host_a, "cutover other --forget", 0, "");
+	AWAIT(has(west, "/x/a", "2"));
+}
+
+static void both_links_of_a_chain_rejoin(void **state KV_UNUSED)
+{
+	const char *text = "this chain has two primaries";
+
+	begin_with_other(APP OTHER("west:1/app", "stray:1/app"));
+	expect_truth("failover app --force --dry-run", "", "primaries");
+	expect_truth("failover app other --force --dry-run", text, "writes to");
+	run(host_a, "failover other --force", 0, "");
+	run(host_a, "failover app --force", 0, text);
+	run(host_a, "failover other --rejoin", 1,
+	    "taken over, the source from fake://east:1/app");
+	run(host_a, "failover other --rejoin", 1, "beginning with route app");
+	run(host_a, "failover other --force", 0, "");
+	run(host_a, "failover app --rejoin", 0, "");
+	run(host_a, "failover other --rejoin", 0, "");
+}
+
+static void a_route_in_an_excluded_tree_is_not_named(void **state KV_UNUSED)
+{
+	put(east, "/app/in/a", "1");
+	begin_with_other(APP_WITH("exclude: [/in, '/in/**']")
+			     OTHER("east:1/app/in", "west:1/app/in"));
+	expect_truth("failover app --dry-run", "", "other");
+	expect_truth("failover other --dry-run", "", "rejoin");
+	expect_truth("failover app other --force", "", "primaries");
+	expect_truth("status app", "--rejoin", "refused");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -291,6 +409,12 @@ int main(int argc, char **argv)
 	    STORY(routes_of_one_source_get_a_rejoin_each),
 	    STORY(a_shared_target_does_not_rejoin),
 	    STORY(a_rejoin_that_turns_is_checked_again),
+	    STORY(routes_of_the_same_trees_rejoin_when_merged),
+	    STORY(routes_that_split_a_source_rejoin_in_turn),
+	    STORY(a_route_into_the_old_store_is_named),
+	    STORY(two_standbys_make_two_primaries),
+	    STORY(both_links_of_a_chain_rejoin),
+	    STORY(a_route_in_an_excluded_tree_is_not_named),
 	};
 
 	story_take_arguments(argc, argv);
