@@ -155,6 +155,15 @@ void agent_remove(struct agent_route *r, void (*gone)(void *ctx), void *ctx)
 	sched_post(r->agent->p.sched, &r->close_task);
 }
 
+/* A paused route does not read them, and one whose target is down does not get
+ * as far as the source's. */
+static bool cannot_read_marks(const struct agent_route *r,
+			      const struct route_status *st)
+{
+	return st->paused ||
+	       (st->phase == ROUTE_BACKOFF && !r->at.marks.checked);
+}
+
 static void changed_cb(struct route *route, void *ctx)
 {
 	struct agent_route *r = ctx;
@@ -167,8 +176,7 @@ static void changed_cb(struct route *route, void *ctx)
 		}
 		return;
 	}
-	/* A paused route does not read the marks itself. */
-	if (st.paused && !r->removed) {
+	if (cannot_read_marks(r, &st) && !r->removed) {
 		r->agent->p.hooks->check_marks(r);
 	}
 	if (r->agent->p.changed != NULL) {

@@ -467,6 +467,19 @@ static void a_cancel_that_comes_too_late_fails(void **state KV_UNUSED)
 	ends(cutover, 0, "switched");
 }
 
+static void
+a_new_agent_reads_the_source_while_the_target_is_down(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	take_down(west);
+	run(host_a, "failover app --back", 0, "");
+	kill_agent(host_a);
+	start_agent(host_b);
+	pass_time(60 * SECONDS);
+	run(host_b, "status", 0, "--rejoin");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -503,6 +516,7 @@ int main(int argc, char **argv)
 	    STORY(a_cutover_that_loses_the_lead_to_a_failover_says_so),
 	    STORY(forget_with_ha_needs_its_mark_at_the_source),
 	    STORY(a_cancel_that_comes_too_late_fails),
+	    STORY(a_new_agent_reads_the_source_while_the_target_is_down),
 	};
 
 	story_take_arguments(argc, argv);
