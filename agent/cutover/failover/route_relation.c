@@ -115,6 +115,19 @@ static bool leads_to(const struct named_route *writer,
 			      &reader->route->conf, reader->source);
 }
 
+static bool is_below_mark(const struct named_route *r,
+			  const struct named_route *other)
+{
+	struct conf_route without_includes = r->route->conf;
+
+	without_includes.n_include = 0;
+	return store_overlap(r->source, other->source) &&
+	       !share_target(r, other) &&
+	       route_trees_overlap(
+		   route_tree_at_target(&without_includes, r->target),
+		   route_tree_at_target(&other->route->conf, other->target));
+}
+
 struct route_relation route_relation_of(const struct agent_route *r,
 					const struct agent_route *other)
 {
@@ -129,6 +142,7 @@ struct route_relation route_relation_of(const struct agent_route *r,
 		relation.is_backup = named_route_is_backup(&theirs);
 		relation.writes_source = leads_to(&theirs, &ours);
 		relation.writes_target = share_target(&ours, &theirs);
+		relation.is_below_mark = is_below_mark(&ours, &theirs);
 		relation.reads_target = leads_to(&ours, &theirs);
 	}
 	forget_stores(&ours);

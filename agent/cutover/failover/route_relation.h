@@ -25,6 +25,10 @@ struct route_relation {
 	bool writes_source;
 	bool writes_target;
 	bool reads_target;
+	/* The routes share no keys, but only `include` keeps them apart. A
+	 * primary mark lists no includes, so it covers the other route's tree.
+	 */
+	bool is_below_mark;
 };
 
 /* A route is not related to itself, or to its reverse route. */

@@ -21,8 +21,8 @@ write_nested() {
 	[ -z "${3:-}" ] ||
 		echo "  - {name: inner, source: '$(etcd_uri old "/$1/$3")', target: '$(consul_uri new "/$1/$3")'}" >>run.yaml
 }
-at_new() { "$KVMIRROR_RELEASE" store "$1" "$(consul_uri new)" "${@:2}"; }
-new_has() { [ "$(at_new get "$1")" = "$2" ]; }
+consul_store() { "$KVMIRROR_RELEASE" store "$1" "$(consul_uri new)" "${@:2}"; }
+new_has() { [ "$(consul_store get "$1")" = "$2" ]; }
 old_has() { [ "$(ectl old get "$1" --print-value-only)" = "$2" ]; }
 copy_subtree() { "$KVMIRROR" sync "$(etcd_uri old "$1")" "$(consul_uri new "$1")" "${@:2}"; }
 is_protected() {
@@ -74,14 +74,14 @@ drop_lists "$(consul_uri new)"
 drop_lists "$(etcd_uri old)"
 start_here
 for key in /older/{,in/}key; do
-	check "put $key" at_new put "$key" 2
+	check "put $key" consul_store put "$key" 2
 	await 30 old_has "$key" 2
 done
 
 note "and they return one by one"
 check "the outer one" kv_here cutover outer --back --quiet 0.1
 is_protected /older/in
-check "put" at_new put /older/in/key 3
+check "put" consul_store put /older/in/key 3
 await 30 old_has /older/in/key 3
 check "the inner one" kv_here cutover inner --back --quiet 0.1
 check "put" ectl old put /older/in/key 4

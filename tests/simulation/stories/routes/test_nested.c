@@ -108,6 +108,17 @@ static void a_late_mark_has_the_list_of_the_notice(void **state KV_UNUSED)
 	assert_inner_goes_on();
 }
 
+static void an_include_does_not_replace_the_exclude(void **state KV_UNUSED)
+{
+	begin_nested(APP_WITH("include: [/a, /b, /c]") INNER);
+	run(host_a, "cutover app/in --dry-run", 0, "");
+	run(host_a, "failover app --dry-run", 0, "app/in stops unless");
+	run(host_a, "cutover app", 1, "would stop route app/in");
+	reload(host_a, APP_WITH("include: [/a, /b, /c], " EXCLUDE) INNER);
+	run(host_a, "cutover app", 0, "");
+	assert_inner_goes_on();
+}
+
 /* ---- it never grows ---- */
 
 static void a_later_exclude_stays_protected(void **state KV_UNUSED)
@@ -241,6 +252,7 @@ int main(int argc, char **argv)
 	    STORY(a_late_notice_has_the_list),
 	    STORY(a_notice_gets_the_list_when_the_mark_can_be_read),
 	    STORY(a_late_mark_has_the_list_of_the_notice),
+	    STORY(an_include_does_not_replace_the_exclude),
 	    STORY(a_later_exclude_stays_protected),
 	    STORY(a_subtree_can_stay_when_the_rest_switches_back),
 	    STORY(a_removed_exclude_leaves_the_mark_for_good),
