@@ -6,8 +6,6 @@
 #include "agent/route/fingerprint.h"
 #include "agent/route/route.h"
 #include "agent/route/route_lease.h"
-#include "conf/suggest.h"
-#include "store/base/text/shell_word.h"
 
 /* A route that would run. */
 struct runner {
@@ -126,46 +124,6 @@ static void check_alone(struct search *s, struct runner *back)
 
 /* ---- a reverse route beside the others ---- */
 
-static bool is_duplicate(const struct runner *r, const struct runner *back)
-{
-	char *stores, *filters;
-	bool has_same_filters;
-
-	if (!store_same_tree(r->source, back->source) ||
-	    !store_same_tree(r->target, back->target)) {
-		return false;
-	}
-	route_fingerprint(&r->conf, r->source, r->target, &stores, &filters);
-	has_same_filters = fingerprint_has_filters_of(filters, &back->conf);
-	kv_free(stores);
-	kv_free(filters);
-	return has_same_filters;
-}
-
-/* The reverse route would report such a route's writes as those of a client
- * that was left at the old store. */
-static void stop_duplicates(struct search *s, const struct runner *back)
-{
-	struct tree_walk w = trees_walk(&back->end, TREE_WRITERS);
-
-	for (const struct pair_end *e; (e = trees_next(&w)) != NULL;) {
-		struct runner *r = runner_of(e);
-		struct kv_err err = {0};
-
-		if (!r->runs || r->row != NULL || !is_duplicate(r, back)) {
-			continue;
-		}
-		(void)kv_fail(
-		    &err, KV_BAD_ARGUMENT,
-		    "route %s copies the same keys as the reverse "
-		    "route %s; remove route %s and reload, or end the "
-		    "reverse route with kvmirror cutover %s --finish%s",
-		    r->conf.name, back->conf.name, r->conf.name,
-		    ROUTE_WORD(back->row->name), suggest_switch_options());
-		(void)add_clash(s, back, r, &err);
-	}
-}
-
 /* The file does not show which route of a cycle is wrong, and the applications
  * may use either store for its keys. So neither store is written. */
 static void break_cycles(struct search *s, struct runner *back)
@@ -262,7 +220,6 @@ struct clash *clashes_find(const struct store_registry *registry,
 	}
 	for (size_t i = 0; i < n; i++) {
 		if (runs_back(&s.runners[i])) {
-			stop_duplicates(&s, &s.runners[i]);
 			break_cycles(&s, &s.runners[i]);
 		}
 	}

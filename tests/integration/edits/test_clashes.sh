@@ -114,13 +114,11 @@ mv away.db a.db
 proc_thaw agent
 recovers_by_reload
 
-note "the swapped route is added beside the old one"
+note "a swapped route beside the old one is no clash"
 with_routes "app a b" "new b a"
-expect_clash new "copies the same keys"
-check "wait" kv_here wait app-back
-run_printed "the advice" "$(kv_here check 2>&1 | sed -n "s|.* with kvmirror |'$KVMIRROR' |p")"
 check "reload" kv_here ctl reload
 carries_a_change b a
+check "finish" kv_here cutover app --finish --accept-differences
 
 note "after --finish, the ends may be swapped"
 with_routes "app b a"
