@@ -8,6 +8,9 @@
  *   open intents --> one batch, every key of it is read at both stores
  *     --> resume: FOLLOW      --> reconcile: WATCH, then the scan
  *
+ * A delete that waits in quarantine has an intent, too (unchecked.h). The batch
+ * only saves that again, and asks neither store.
+ *
  * Intents flagged `to_reread` are no writes: other routes ask this one to
  * re-read a key (reread.h). They go to the stream in a batch of their own.
  */
@@ -84,7 +87,7 @@ static void add_theirs(const struct route *r, struct batch *b,
 
 /* Why may the key of an open delete be deleted? The intent does not say it. But
  * it was saved after the delete was allowed: either the source's watch had
- * reported it, or the key was absent. An absent key counts for the fuse again.
+ * reported it, or the key was absent.
  * If the intent is settled, nothing allows another delete of the key. */
 static enum delete_why recover_why(struct route *r, const struct batch_item *it,
 				   bool settled)
@@ -92,13 +95,7 @@ static enum delete_why recover_why(struct route *r, const struct batch_item *it,
 	if (!it->is_delete || settled) {
 		return DELETE_NOT;
 	}
-	if (route_reports_deletes(r)) {
-		return DELETE_REPORTED;
-	}
-	if (it->why != DELETE_ABSENT) {
-		delete_add_pending(&r->env, 1);
-	}
-	return DELETE_ABSENT;
+	return route_reports_deletes(r) ? DELETE_REPORTED : DELETE_ABSENT;
 }
 
 /* Adds the key of intent i to the batch: a write that was left open is read at
@@ -126,10 +123,6 @@ static void recover_item(struct route *r, struct batch *b, size_t i)
 	}
 	it = batch_item(b, in.key, source_key, &found);
 	it->relevance = source_key.n == 0 ? ITEM_EXCLUDED : ITEM_RELEVANT;
-	if (env_doubts_source(&r->env)) {
-		/* An index of the old source must not be saved again. */
-		in.source_index = 0;
-	}
 	add_theirs(r, b, it);
 	it->step = ITEM_READ;
 	it->is_delete = in.is_delete;
@@ -161,6 +154,32 @@ static struct batch *recover_batch(struct route *r, bool rereads)
 		}
 	}
 	return b;
+}
+
+/* Ends the items whose deletes only wait, and prepares the others for their
+ * read. Returns the number of those. */
+static size_t choose_reads(struct route_env *env, struct batch *b)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < b->n; i++) {
+		struct batch_item *it = &b->items[i];
+
+		if (unchecked_carry_over(env, it)) {
+			continue;
+		}
+		if (env_doubts_source(env)) {
+			/* An index of the old source must not be saved again.
+			 */
+			it->source_index = 0;
+			tries_forget_indexes(it);
+		}
+		if (it->why == DELETE_ABSENT) {
+			delete_add_pending(env, 1); /* for the fuse */
+		}
+		n++;
+	}
+	return n;
 }
 
 /* Other routes wait for a batch that has one of their keys, so these batches
@@ -199,6 +218,9 @@ static void recovered(struct route *r)
 
 void route_begin_recover(struct route *r)
 {
+	struct batch *b;
+	size_t n_reads;
+
 	unchecked_clear(&r->env); /* they are among those that were loaded */
 	if (shared_is(&r->env)) {
 		queue_handed_keys(r);
@@ -210,14 +232,18 @@ void route_begin_recover(struct route *r)
 		recovered(r);
 		return;
 	}
-	LOG_INFO("checking unconfirmed writes of the last run",
-		 LOG_S("route", r->p.conf->name),
-		 LOG_U("keys", r->load.n - r->load.n_rereads));
+	b = recover_batch(r, false);
+	n_reads = choose_reads(&r->env, b);
+	if (n_reads > 0) {
+		LOG_INFO("checking unconfirmed writes of the last run",
+			 LOG_S("route", r->p.conf->name),
+			 LOG_U("keys", n_reads));
+	}
 	/* A scan does not know of open writes, so all of them must be settled
 	 * before it. Otherwise those that need time may wait in the park. */
 	r->recover.park =
 	    r->p.follow && !r->restart.reconciles ? &r->follow.park : NULL;
-	apply_start(&r->recover, recover_batch(r, false));
+	apply_start(&r->recover, b);
 }
 
 static void recover_written(struct apply *a)

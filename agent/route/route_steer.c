@@ -16,6 +16,7 @@
 
 #include "agent/context/position.h"
 #include "agent/route/route_int.h"
+#include "agent/write/apply/unchecked.h"
 #include "agent/write/reverse.h"
 #include "conf/suggest.h"
 #include "state/commit.h"
@@ -433,11 +434,22 @@ void route_begin_paused(struct route *r)
 	reverse_rests(&r->env, r->load.intents, r->load.n);
 }
 
+static bool has_open_writes(const struct route_load *l)
+{
+	for (size_t i = 0; i < l->n; i++) {
+		if (!unchecked_is_unsent(&l->intents[i])) {
+			return true;
+		}
+	}
+	return false;
+}
+
 void route_steer_loaded(struct route *r)
 {
 	if (!r->p.dry_run) {
 		r->u.orders = r->load.orders;
-		r->steer.no_intents = r->steer.no_intents || r->load.n == 0;
+		r->steer.no_intents =
+		    r->steer.no_intents || !has_open_writes(&r->load);
 		await_end(r); /* also of a pause that ended while nobody ran */
 	} else if (r->p.conf->is_file_pass) {
 		r->u.orders.paused_ms = r->load.orders.paused_ms;

@@ -1,6 +1,7 @@
 /* reverse.c: coordinates the two routes of a pair. */
 #include "agent/write/reverse.h"
 
+#include "agent/write/apply/unchecked.h"
 #include "agent/write/reread.h"
 
 /* The applies in the list try again whether they are admitted. */
@@ -77,7 +78,8 @@ void reverse_rests(struct route_env *env, const struct state_intent *intents,
 {
 	key_table_clear(&env->pair.open_keys);
 	for (size_t i = 0; env->pair.reverse != NULL && i < n; i++) {
-		if (!intents[i].to_reread) {
+		if (!intents[i].to_reread &&
+		    !unchecked_is_unsent(&intents[i])) {
 			key_table_add(&env->pair.open_keys, intents[i].key);
 		}
 	}

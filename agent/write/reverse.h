@@ -45,7 +45,8 @@ void reverse_loaded(struct route_env *env);
 void reverse_recovered(struct route_env *env);
 
 /* The route is paused, and does not settle these open intents. The
- * reverse route goes on, but leaves their keys alone. */
+ * reverse route goes on, but leaves alone the keys of writes that may have been
+ * sent. */
 void reverse_rests(struct route_env *env, const struct state_intent *intents,
 		   size_t n);
 

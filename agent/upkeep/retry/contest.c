@@ -210,6 +210,10 @@ void contest_follow(struct contest_retries *c)
 {
 	c->stage = CONTEST_RESTS;
 	c->handed = NULL;
+	if (keys_of(c)->n > 0) {
+		end_round(
+		    c); /* the source's changes go before the first look */
+	}
 }
 
 bool contest_has_tried(struct contest_retries *c, uint64_t since_ms)

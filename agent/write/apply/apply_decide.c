@@ -532,7 +532,7 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	struct reconcile_in in;
 	struct state_row row;
 
-	unchecked_recall(env, a->batch, it);
+	unchecked_recall(env, a->batch, it, read.source != NULL);
 	decide_input(env, &read, &in);
 	in.target.released = named_is_released(&a->read[APPLY_TARGET], it->key);
 	in.is_read_by_name = true;

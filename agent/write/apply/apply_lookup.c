@@ -282,7 +282,7 @@ static bool decide_special_case(const struct route_env *env,
 {
 	if (may_follow_delete(env, it)) {
 		it->step = ITEM_READ;
-	} else if (is_too_old(env, it)) {
+	} else if (is_too_old(env, it) || unchecked_repeats_delete(env, it)) {
 		it->relevance = ITEM_REPEATED;
 		batch_item_done(it);
 	} else if (lacks_version(&it->row) || unchecked_has(env, it->key) ||

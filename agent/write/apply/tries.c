@@ -31,6 +31,10 @@ bool tries_need_intent(const struct batch_item *it)
 	    (!it->is_delete && !kv_hash_eq(&last->hash, &it->hash))) {
 		return true;
 	}
+	if (it->step == ITEM_WRITE && it->is_delete && !last->versioned) {
+		/* That intent says that the delete is not on its way. */
+		return it->guard == STORE_GUARD_VERSION;
+	}
 	if (it->step == ITEM_WRITE && it->tries.open_puts > 0 &&
 	    !last->versioned && it->guard == STORE_GUARD_VERSION) {
 		/* Else this write, if it is done, would show after a crash as
@@ -87,13 +91,31 @@ void tries_recover(struct batch *b, struct batch_item *it,
 	}
 }
 
+void tries_carry_over(struct batch_item *it)
+{
+	struct state_intent *last = &it->tries.intents[it->tries.n_intents - 1];
+
+	it->tries = (struct tries){
+	    .check = TRIES_CARRIED_OVER, .intents = last, .n_intents = 1};
+}
+
+void tries_unguard_deletes(struct batch_item *it)
+{
+	for (size_t i = 0; i < it->tries.n_intents; i++) {
+		if (it->tries.intents[i].is_delete) {
+			it->tries.intents[i].versioned = false;
+		}
+	}
+}
+
 void tries_recall(struct batch *b, struct batch_item *it,
-		  const struct state_intent *intents, size_t n)
+		  const struct state_intent *intents, size_t n, bool may_land)
 {
 	for (size_t i = 0; i < n; i++) {
 		tries_add_intent(b, it, &intents[i]);
 	}
-	it->tries.earlier = WRITES_UNKNOWN;
+	tries_unguard_deletes(it);
+	it->tries.earlier = may_land ? WRITES_OPEN : WRITES_UNKNOWN;
 	it->tries.check = TRIES_RECALLED;
 }
 
@@ -129,6 +151,13 @@ void tries_forget_overtaken(struct batch_item *it)
 		}
 	}
 	t->n_intents = n;
+}
+
+void tries_forget_indexes(struct batch_item *it)
+{
+	for (size_t i = 0; i < it->tries.n_intents; i++) {
+		it->tries.intents[i].source_index = 0;
+	}
 }
 
 void tries_forget_intents(struct batch_item *it)

@@ -24,6 +24,7 @@ enum item_writes {
 enum tries_check {
 	TRIES_CHECKED, /* or there are none */
 	TRIES_UNCHECKED,
+	TRIES_CARRIED_OVER, /* it was not asked: see unchecked_carry_over() */
 	TRIES_RECALLED /* no, and they are an earlier item's: see unchecked.h */
 };
 
@@ -71,9 +72,13 @@ void tries_add_intent(struct batch *b, struct batch_item *it,
  * to be over. The item must have its row. */
 void tries_recover(struct batch *b, struct batch_item *it,
 		   const struct state_intent *intent, bool settled);
+/* Keeps only the last of the recovered intents, for a later item. */
+void tries_carry_over(struct batch_item *it);
+/* Notes in the item's intents that no delete is on its way (unchecked.h). */
+void tries_unguard_deletes(struct batch_item *it);
 /* Adds the intents that an earlier item could not check. */
 void tries_recall(struct batch *b, struct batch_item *it,
-		  const struct state_intent *intents, size_t n);
+		  const struct state_intent *intents, size_t n, bool may_land);
 /* The item's intents outlast it, although a read may have checked them. */
 void tries_leave_unchecked(struct batch_item *it, enum tries_check check);
 /* Does the ledger's row show that the intent's write is over? It does if the
@@ -82,6 +87,8 @@ bool tries_intent_is_over(const struct state_intent *intent,
 			  const struct state_row *row);
 /* Forgets the intents for which the item's row shows that. */
 void tries_forget_overtaken(struct batch_item *it);
+/* The source may have another history: sets the indexes of the intents to 0. */
+void tries_forget_indexes(struct batch_item *it);
 /* No write of ours was done: forgets all intents. */
 void tries_forget_intents(struct batch_item *it);
 

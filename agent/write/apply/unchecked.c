@@ -10,7 +10,8 @@
 /* A value of env->open.unchecked.keys. */
 struct unchecked_key {
 	const struct state_intent *intents;
-	uint32_t n;	     /* 0: they are checked */
+	uint16_t n;	     /* 0: they are checked */
+	bool is_waiting;     /* the key is in quarantine for its delete */
 	enum delete_why why; /* of the key's delete, if that was allowed */
 };
 _Static_assert(sizeof(struct unchecked_key) <= KEY_TABLE_VALUE_MAX,
@@ -30,6 +31,11 @@ bool unchecked_has(const struct route_env *env, struct slice key)
 	return find(env, key) != NULL;
 }
 
+bool unchecked_is_unsent(const struct state_intent *intent)
+{
+	return intent->is_delete && !intent->versioned;
+}
+
 static bool is_allowed(enum delete_why why)
 {
 	return why != DELETE_NOT && why != DELETE_DOUBTED &&
@@ -46,8 +52,75 @@ static bool is_waiting_delete(const struct batch_item *it)
 	       is_allowed(it->why) && state_row_is_ours(&it->row);
 }
 
+bool unchecked_repeats_delete(const struct route_env *env,
+			      const struct batch_item *it)
+{
+	const struct unchecked_key *entry = find(env, it->key);
+
+	if (entry == NULL || !entry->is_waiting) {
+		return false;
+	}
+	return it->is_delete && !it->released && it->tries.n_intents == 0 &&
+	       it->row.kind == STATE_ROW_STALE;
+}
+
+static bool has_only_unsent_deletes(const struct tries *t)
+{
+	for (size_t i = 0; i < t->n_intents; i++) {
+		if (!unchecked_is_unsent(&t->intents[i])) {
+			return false;
+		}
+	}
+	return t->n_intents > 0;
+}
+
+/* Version 0.8 kept the intent as it was sent. The refusal shows in the stale
+ * row, which has the delete's index. Held and contested deletes get such a row
+ * without an intent, so theirs may be that of a retry. */
+static bool was_refused_before_upgrade(const struct route_env *env,
+				       const struct batch_item *it)
+{
+	const struct state_intent *in = it->tries.intents;
+
+	if (env->lists.held > 0 || env->pos.cp.hold.cause != STATE_HOLD_NONE ||
+	    contested_has(&env->contested, it->source_key)) {
+		return false;
+	}
+	return it->tries.n_intents == 1 && in->is_delete &&
+	       in->source_index == it->row.source_index;
+}
+
+bool unchecked_carry_over(const struct route_env *env, struct batch_item *it)
+{
+	bool has_copy = it->row.kind == STATE_ROW_STALE &&
+			it->relevance == ITEM_RELEVANT &&
+			!env_has_replaced_store(env) && env->adopt == NULL;
+
+	if (!has_copy || !is_allowed(it->why) || it->tries.open_puts > 0) {
+		return false;
+	}
+	if (!has_only_unsent_deletes(&it->tries) &&
+	    !was_refused_before_upgrade(env, it)) {
+		return false;
+	}
+	tries_carry_over(it);
+	it->relevance = ITEM_REPEATED;
+	it->look_again = false;
+	batch_item_done(it);
+	return true;
+}
+
+/* Version 0.8 did not save an intent for every retry, so one may have been on
+ * its way. That matters only if the source has the key again. */
+static bool may_still_delete(const struct route_env *env,
+			     const struct unchecked_key *entry)
+{
+	return entry->intents[0].is_delete && entry->intents[0].versioned &&
+	       sched_now(env->sched) < env->open.lands_until_ms;
+}
+
 void unchecked_recall(const struct route_env *env, struct batch *b,
-		      struct batch_item *it)
+		      struct batch_item *it, bool source_has_key)
 {
 	const struct unchecked_key *entry = find(env, it->key);
 
@@ -55,7 +128,8 @@ void unchecked_recall(const struct route_env *env, struct batch *b,
 		return;
 	}
 	if (it->tries.n_intents == 0) {
-		tries_recall(b, it, entry->intents, entry->n);
+		tries_recall(b, it, entry->intents, entry->n,
+			     source_has_key && may_still_delete(env, entry));
 	}
 	if (it->why == DELETE_FOUND && is_allowed(entry->why)) {
 		it->why = entry->why;
@@ -81,11 +155,6 @@ void unchecked_note_delete(const struct route_env *env, struct batch *b,
 	if (!is_waiting_delete(it)) {
 		return;
 	}
-	/* During a pause, the intent would stop the other route of a pair at
-	 * the client's next write. */
-	if (env->pair.active && contested_is_reason(it->refused)) {
-		return;
-	}
 	entry = find(env, it->key);
 	if (entry != NULL && is_allowed(entry->why)) {
 		/* A newer row would mean that the saved intent is over. */
@@ -103,39 +172,54 @@ void unchecked_note_delete(const struct route_env *env, struct batch *b,
 		    &(struct state_intent){.is_delete = true,
 					   .source_index = it->source_index});
 	}
+	tries_unguard_deletes(it);
 	tries_leave_unchecked(it, TRIES_UNCHECKED);
 }
 
 bool unchecked_is_new(const struct batch_item *it)
 {
+	if (it->tries.check == TRIES_CARRIED_OVER) {
+		return true;
+	}
 	return it->step == ITEM_DONE && it->listed == LISTED_QUARANTINED &&
 	       it->tries.check == TRIES_UNCHECKED && it->tries.n_intents > 0;
 }
 
-static void remember(struct env_unchecked *all, const struct batch_item *it)
+static void remember(struct route_env *env, const struct batch_item *it)
 {
+	struct env_unchecked *all = &env->open.unchecked;
 	struct unchecked_key *entry = key_table_add(&all->keys, it->key);
 
 	all->n_keys += entry->n == 0 ? 1 : 0;
 	all->n_added++;
-	entry->n = (uint32_t)it->tries.n_intents;
-	entry->why = is_waiting_delete(it) ? it->why : DELETE_NOT;
+	entry->n = (uint16_t)KV_MIN(it->tries.n_intents, (size_t)UINT16_MAX);
+	if (it->tries.check == TRIES_CARRIED_OVER) {
+		/* A reconcile has emptied the quarantine. */
+		entry->is_waiting = !env->pos.cp.hold.reconciling;
+		entry->why = it->why;
+	} else {
+		entry->is_waiting = is_waiting_delete(it);
+		entry->why = entry->is_waiting ? it->why : DELETE_NOT;
+	}
 	entry->intents = arena_memdup(&all->arena, it->tries.intents,
 				      entry->n * sizeof *entry->intents);
 }
 
-static void forget(struct env_unchecked *all, struct slice key)
+/* A later item of a remembered key is done. */
+static void update(struct env_unchecked *all, const struct batch_item *it)
 {
-	struct unchecked_key *entry = key_table_add(&all->keys, key);
+	struct unchecked_key *entry = key_table_add(&all->keys, it->key);
 
-	entry->n = 0;
-	all->n_keys--;
+	entry->is_waiting = is_waiting_delete(it) && is_allowed(entry->why);
+	if (it->tries.check == TRIES_CHECKED) {
+		entry->n = 0;
+		all->n_keys--;
+	}
 }
 
-static bool is_checked(const struct batch_item *it)
+static bool is_decided(const struct batch_item *it)
 {
-	return it->step == ITEM_DONE && it->relevance == ITEM_RELEVANT &&
-	       it->tries.check == TRIES_CHECKED;
+	return it->step == ITEM_DONE && it->relevance == ITEM_RELEVANT;
 }
 
 /* All keys are checked. Their intents end with one more read of the last. */
@@ -168,9 +252,9 @@ void unchecked_note_saved(struct route_env *env, const struct batch *b,
 		const struct batch_item *it = &b->items[i];
 
 		if (unchecked_is_new(it)) {
-			remember(all, it);
-		} else if (is_checked(it) && unchecked_has(env, it->key)) {
-			forget(all, it->key);
+			remember(env, it);
+		} else if (is_decided(it) && unchecked_has(env, it->key)) {
+			update(all, it);
 			last = it;
 		}
 	}

@@ -6,8 +6,12 @@
  *   A delete was allowed, and the target refuses it or hides the key. Without
  *   the intent, its retry would be an inferred delete, and could trip the fuse.
  *
- * Every later item of the key is given these intents. After a restart they are
- * found in the state, like any others. */
+ * Every later item of the key is given these intents.
+ *
+ * A start finds them in the state, among those of writes that were on their
+ * way. A delete is always sent with a version as its guard, so the intent of
+ * one that only waits is saved without `versioned`, and each retry saves
+ * another. */
 #ifndef KV_UNCHECKED_H
 #define KV_UNCHECKED_H
 
@@ -15,9 +19,22 @@
 
 bool unchecked_has(const struct route_env *env, struct slice key);
 
+/* Is it the saved intent of a delete that is not on its way? */
+bool unchecked_is_unsent(const struct state_intent *intent);
+
+/* Is the change a delete that already waits in quarantine? A watch that
+ * compares lists reports those again whenever it is opened. */
+bool unchecked_repeats_delete(const struct route_env *env,
+			      const struct batch_item *it);
+
+/* At a start: if the item's recovered intents are those of a waiting delete,
+ * ends it without a request, and returns true. The key is left to the usual
+ * retries of the quarantine. */
+bool unchecked_carry_over(const struct route_env *env, struct batch_item *it);
+
 /* Gives an item of `b` the unchecked intents of its key, if there are any. */
 void unchecked_recall(const struct route_env *env, struct batch *b,
-		      struct batch_item *it);
+		      struct batch_item *it, bool source_has_key);
 
 /* Before a save: gives the item an intent if it is an allowed delete that waits
  * in quarantine. */
