@@ -1,0 +1,104 @@
+#!/usr/bin/env bash
+# test_one_by_one.sh: types "Applications that move one by one" of
+# deploy/docs/migrate-zookeeper.md. Billing is split from the running route, and moves
+# to etcd while the shop keeps writing to ZooKeeper. Nothing that happens to its old
+# znodes, or to the shop's route, may cost it a key.
+# shellcheck source=tests/fixtures/lib.sh
+. "$(dirname "$0")/../../fixtures/lib.sh"
+# shellcheck source=tests/lib/shell/typed.bash
+. "$(dirname "$0")/../../lib/shell/typed.bash"
+need jq script
+need_etcd
+need_zk
+KVMIRROR=$KVMIRROR_RELEASE
+PAGE=deploy/docs/migrate-zookeeper.md
+SECTION="Applications that move one by one"
+cd "$T" || exit 1
+
+append_settings() {
+	save_block block.yaml "$PAGE" "$1" 1 yaml
+	sed "s/:2181\b/:${ZK_PORT[z]}/" block.yaml >>app.yaml
+}
+
+# These print "/NAME VALUE" for each key below /app/APPLICATION.
+application_in_zk() { zk_do z <<<"dump /app/$1" | sort; }
+application_in_etcd() { etcdctl get --prefix "/app/$1/" | paste -d ' ' - - | sed "s|^/app/$1||" | sort; }
+application_is_mirrored() { [ "$(application_in_zk "$1")" = "$(application_in_etcd "$1")" ]; }
+
+take_orders() {
+	local n=0
+
+	until [ -e stop ]; do
+		n=$((n + 1))
+		printf '%s\n' "put /app/shop/order$n paid" "del /app/shop/order$((n - 3))"
+		sleep 0.1 # the pace of the orders
+	done | zk_do z
+}
+
+no_route_is_troubled() {
+	"$KVMIRROR" status -c app.yaml --json | jq -e 'all(.routes[]; .health.level == "fine")'
+}
+restart_with_file() {
+	check "the file" "$KVMIRROR" check app.yaml
+	interrupt_follower
+	play "$PAGE" "3. Copy and follow" 1 console
+	await 30 no_route_is_troubled
+}
+switch_quickly() { check "cutover $*" "$KVMIRROR" cutover "$@" -c app.yaml --quiet 200ms; }
+
+zk_start z
+etcd_start e
+HERE=$(client_port e)
+check "the znodes" zk_do z <<END
+put /app/shop/db host=db1
+put /app/billing v1
+$(printf 'put /app/billing/k%s old\n' {1..25})
+END
+take_orders &
+PROC_PID[shop]=$!
+append_settings "2. Choose the settings"
+play "$PAGE" "3. Copy and follow" 1 console
+await 30 application_is_mirrored billing
+
+note "billing moves, and its changes are copied back"
+append_settings "$SECTION"
+check "its last changes" zk_do z <<<$'del /app/billing/k25\nput /app/billing/k1 last'
+play "$PAGE" "$SECTION" 1 console
+check "billing has all its keys" application_is_mirrored billing
+check "a change of its own znode" etcdctl put /app/billing v2
+check "a change" etcdctl put /app/billing/k2 new
+check "a delete" etcdctl del /app/billing/k3
+billing=$(application_in_etcd billing)
+restart_with_file
+check "a full comparison" "$KVMIRROR" ctl reconcile app -c app.yaml
+check "the reverse route" "$KVMIRROR" wait billing-back -c app.yaml
+equal "billing in ZooKeeper" "$billing" "$(application_in_zk billing)"
+equal "its own znode" v2 "$(zk_do z <<<"get /app/billing")"
+
+note "it returns alone, and moves again"
+switch_quickly billing --back
+check "a change" zk_do z <<<"put /app/billing/k4 back"
+billing=$(application_in_zk billing)
+switch_quickly billing
+
+note "it finishes, its route is removed, and somebody deletes its old znodes"
+check "finishing" "$KVMIRROR" cutover billing -c app.yaml --finish
+check "some deletes" zk_do z < <(printf 'del /app/billing/k%s\n' {10..24})
+sed -i '/- name: billing/,$d' app.yaml
+restart_with_file
+check "the other deletes" zk_do z <<<"delall /app/billing"
+
+note "the shop moves"
+touch stop
+proc_wait shop || fail "the shop ended with $?"
+switch_quickly app
+check "the shop has all its keys" application_is_mirrored shop
+check "a change" etcdctl put /app/shop/db host=db2
+restart_with_file
+await 30 application_is_mirrored shop
+play "$PAGE" "5. Switch back or finish" 2 console
+equal "billing in etcd" "$billing" "$(application_in_etcd billing)"
+equal "its own key" v2 "$(etcdctl get /app/billing --print-value-only)"
+interrupt_follower
+
+echo PASS
