@@ -6,7 +6,7 @@
 set(LONG_TESTS
   "^gates/tidy$ 1000"
   "^(page|deploy)/ 900" # deploy: one after the other
-  "^integration/test_(zk_network|zk_watching|zk_backend|fanout|patroni|rest|edits|rights|losses)$ 200"
+  "^integration/test_(zk_network|zk_watching|zk_backend|fanout|patroni|rest|edits|rights|losses|layouts)$ 200"
   "^integration/test_(library|two_way|ensemble|ha_faults|moved_name|cutover_group) 200"
   "^pairs/(carry|.*/(outage|crash|restore|no_doubt))$ 150"
   "^unit/test_state_(crash|damage)$|^simulation/(walk-[12]|seeds-.*)$ 150"

@@ -71,7 +71,7 @@ check "a delete" etcdctl del /app/billing/k3
 billing=$(application_in_etcd billing)
 restart_with_file
 check "a full comparison" "$KVMIRROR" ctl reconcile app -c app.yaml
-check "the reverse route" "$KVMIRROR" wait billing-back -c app.yaml
+check "the reverse route" "$KVMIRROR" wait billing-back -c app.yaml --timeout 30s
 equal "billing in ZooKeeper" "$billing" "$(application_in_zk billing)"
 equal "its own znode" v2 "$(zk_do z <<<"get /app/billing")"
 

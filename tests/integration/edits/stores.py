@@ -4,6 +4,7 @@ A tree is one path segment. `write` takes a dictionary of changes, in which None
 """
 import base64
 import contextlib
+import functools
 import http.client
 import json
 import os
@@ -26,9 +27,12 @@ def changed(keys, changes):
 
 class Server:
     def __init__(self, scheme, name):
-        self.scheme = scheme
-        addresses = [f"127.0.0.1:{port}" for port in os.environ[f"PORTS_{name}"].split()]
-        self.addresses = dict(zip(("plain", "tls", "front"), addresses))
+        self.scheme, self.name = scheme, name
+
+    @functools.cached_property
+    def addresses(self):
+        addresses = [f"127.0.0.1:{port}" for port in os.environ[f"PORTS_{self.name}"].split()]
+        return dict(zip(("plain", "tls", "front"), addresses))
 
     def uri(self, template, tree):
         if "://" not in template:
