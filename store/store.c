@@ -6,6 +6,7 @@
  *   STORE_GONE     the backend is closed; the store is freed on the next turn
  */
 #include "store/internal/backup.h"
+#include "store/internal/directories.h"
 #include "store/internal/garbled.h"
 #include "store/internal/member.h"
 #include "store/internal/rights.h"
@@ -343,7 +344,7 @@ static const char *view_of_flags(const struct store *st)
 					   [STORE_KEPT_ZNODES] = "znodes",
 					   [STORE_KEPT_ACLS] = "acls"};
 
-	if (st->caps.hierarchical && (st->flags & STORE_DIRECTORIES) != 0) {
+	if (store_has_directory_keys(st)) {
 		return "directories";
 	}
 	return kept[store_kept(st)];

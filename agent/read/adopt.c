@@ -34,6 +34,8 @@ static void note_leased(struct adopt *a, struct slice key)
 	l->keys[l->n++] = slice_dup(&a->arena, key);
 }
 
+static const struct reconcile_out adopted = {.verdict = RECONCILE_ADOPT,
+					     .row_kind = STATE_ROW_OWNED};
 static const struct reconcile_out leave = {.verdict = RECONCILE_KEEP,
 					   .row_kind = STATE_ROW_LEFT};
 static const struct reconcile_out stale = {.verdict = RECONCILE_KEEP,
@@ -164,6 +166,12 @@ static void leave_different(struct adopt *a, const struct merge_item *item,
 	}
 }
 
+/* Is it a directory for which the route that runs replaces no foreign value? */
+static bool is_mere_parent(const struct reconcile_side *side)
+{
+	return side->is_plain_directory || (side->hidden && side->directory);
+}
+
 static void judge_cutover(struct adopt *a, const struct conf_route *conf,
 			  const struct merge_item *item,
 			  struct reconcile_in *in, struct reconcile_out *out)
@@ -177,9 +185,8 @@ static void judge_cutover(struct adopt *a, const struct conf_route *conf,
 		*out = nothing;
 		return;
 	}
-	if (both && in->target.hidden && in->target.directory &&
+	if (both && is_mere_parent(&in->target) &&
 	    !kv_hash_eq(&in->source.hash, &in->target.hash)) {
-		/* The route that runs does not see the directory as a key. */
 		in->target = (struct reconcile_side){.index = in->target.index};
 		both = false;
 	}
@@ -188,7 +195,8 @@ static void judge_cutover(struct adopt *a, const struct conf_route *conf,
 		*out = nothing;
 		return;
 	}
-	if (in->source.directory && !in->target.present && a->since != 0) {
+	if (in->source.directory && !in->source.is_plain_directory &&
+	    !in->target.present && a->since != 0) {
 		/* The way back has deleted its last child. The application may
 		 * have deleted the directory too, so it is reported. */
 		*out = leave;
@@ -249,6 +257,12 @@ void adopt_judge(struct adopt *a, const struct conf_route *conf,
 		 const struct merge_item *item, struct reconcile_in *in,
 		 struct reconcile_out *out)
 {
+	if (in->target.is_remnant && in->source.present &&
+	    kv_hash_eq(&in->source.hash, &in->target.hash)) {
+		/* It is equal, and a reconcile after the switch puts it. */
+		*out = adopted;
+		a->later++;
+	}
 	if (a->overwrites) {
 		judge_rescue(a, item, in, out);
 	} else {

@@ -14,6 +14,7 @@
 #include "store/base/job.h"
 #include "store/base/text/duration.h"
 #include "store/internal/backup.h"
+#include "store/internal/directories.h"
 #include "store/internal/page_nodes.h"
 #include "store/internal/source.h"
 
@@ -366,7 +367,8 @@ static bool is_left_out(const struct diff *d, const struct merge_item *item)
 
 /* A directory that only the target has is not a difference, unless it is the
  * copy of a key. Neither is a directory without attributes that only the source
- * has, unless it was mirrored: a flat target needs no directories. */
+ * has, unless it was mirrored: a flat target needs no directories, and no
+ * target needs a remnant. */
 static bool item_differs(const struct diff *d, const struct merge_item *item)
 {
 	if (item->source == NULL) {
@@ -376,7 +378,8 @@ static bool item_differs(const struct diff *d, const struct merge_item *item)
 	}
 	if (item->target == NULL) {
 		bool needs_attrs = item->source->attrs.n > 0 &&
-				   store_kept(d->p.source) == STORE_KEPT_NONE;
+				   store_kept(d->p.source) == STORE_KEPT_NONE &&
+				   !store_is_remnant(d->p.source, item->source);
 
 		return !item->source->directory || needs_attrs ||
 		       reconcile_row_is_at_both(item->row);

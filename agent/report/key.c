@@ -179,8 +179,10 @@ static const char *explain(const struct known *k)
 	case STATE_ROW_STALE:
 		return explain_stale(k);
 	case STATE_ROW_LEFT:
-		return "source and target differed when the route took over at "
-		       "a cutover; left alone until it changes at the source";
+		return "source and target differed at a cutover, or when the "
+		       "source "
+		       "had only a directory; left alone until it changes at "
+		       "the source";
 	default:
 		break;
 	}

@@ -5,6 +5,7 @@
 #include "agent/upkeep/lease.h"
 #include "store/internal/backup.h"
 #include "store/internal/creation.h"
+#include "store/internal/directories.h"
 
 static bool conf_keeps(const struct conf_route *conf)
 {
@@ -58,7 +59,6 @@ int leases_open_flags(const struct store_registry *registry,
 {
 	struct znodes source = {0}, target = {0};
 	unsigned both = 0;
-	bool skips_ephemerals;
 	int rv =
 	    store_attrs_flag(registry, conf->source, conf->target, &both, err);
 
@@ -71,11 +71,9 @@ int leases_open_flags(const struct store_registry *registry,
 	if (rv == KV_OK) {
 		rv = read_znodes(conf->target, &target, err);
 	}
-	/* No child may bring a directory to the target: all may be skipped. */
-	skips_ephemerals = conf->leases == CONF_LEASES_SKIP ||
-			   source.no_ephemerals || target.no_ephemerals;
-	if (both == STORE_ATTRS && !source.some_data && !target.some_data &&
-	    skips_ephemerals) {
+	/* Between ZooKeepers, a znode stays a key when it gains a child.
+	 * Otherwise the child would look like a delete of its parent. */
+	if (both == STORE_ATTRS && !source.some_data && !target.some_data) {
 		both |= STORE_DIRECTORIES;
 	}
 	both |= conf_keeps(conf) ? STORE_LEASES : 0;
@@ -88,7 +86,8 @@ int leases_open_flags(const struct store_registry *registry,
 	flags->source |= STORE_MARKS_RECREATED;
 	/* The route must find again what it has written. */
 	flags->target =
-	    both | (conf->way_back ? STORE_WAY_BACK : 0) |
+	    both | STORE_PURGES_OWN_PARENTS |
+	    (conf->way_back ? STORE_WAY_BACK : 0) |
 	    (target.some_data || target.no_ephemerals ? STORE_HIDDEN : 0);
 	if (rv != KV_OK) {
 		return rv;

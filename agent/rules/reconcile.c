@@ -26,7 +26,8 @@
  *     replaces its value. A file or a folder never wins such a conflict.
  *
  * A directory that the application has at the target (store_pair.directory)
- * is not foreign, is never deleted, and gets a value without a conflict.
+ * is not foreign, is never deleted, and gets a value without a conflict. A
+ * directory of the source causes none either: see decide_plain_directory.
  *
  * A key that either store does not let be read is quarantined, and keeps its
  * row until it can be read.
@@ -231,12 +232,24 @@ static bool is_there_already(const struct reconcile_in *in)
 	       is_equal(in) && has_right_lease(in) && !belongs_to_client(in);
 }
 
-/* Does the source have a value for a directory that the application has made at
- * the target? */
+/* Does the source have a value or an ACL for a directory that the application
+ * has made at the target? */
 static bool fills_directory(const struct reconcile_in *in)
 {
-	return is_new_to_route(in) && in->target.directory &&
-	       !in->source.directory && !is_equal(in);
+	if (!is_new_to_route(in) || !in->target.directory || is_equal(in)) {
+		return false;
+	}
+	return !in->source.directory || in->target.is_plain_directory;
+}
+
+/* Does a plain directory of the source meet a znode to which a client or
+ * another route has given data or an ACL? */
+static bool directory_meets_others_key(const struct reconcile_in *in)
+{
+	bool is_others = in->share == SHARE_NONE || in->share == SHARE_THEIRS;
+
+	return in->source.is_plain_directory && is_new_to_route(in) &&
+	       is_others && !is_equal(in);
 }
 
 /* Is it a directory or a hidden key that the application has at the target? */
@@ -381,7 +394,8 @@ static struct reconcile_out decide_equal(const struct reconcile_in *in)
 		       target_is_unchanged(in) && source_is_unchanged(in) &&
 		       kv_hash_eq(&in->row->hash, &in->target.hash);
 
-	if (!has_right_lease(in)) {
+	/* Without a put, a remnant would be deleted with its last child. */
+	if (!has_right_lease(in) || in->target.is_remnant) {
 		return write_verdict(in, RECONCILE_PUT);
 	}
 	return settled ? verdict(RECONCILE_NOTHING, STATE_ROW_OWNED)
@@ -563,6 +577,22 @@ static struct reconcile_out decide_unfit(const struct reconcile_in *in)
 	return verdict(RECONCILE_QUARANTINE, kind);
 }
 
+/* The target's znode holds the children just as well, so its value or ACL
+ * stays, as that of a foreign key would. */
+static struct reconcile_out
+decide_plain_directory(const struct reconcile_in *in)
+{
+	bool is_expendable =
+	    in->target.is_empty ||
+	    (in->delete_policy == CONF_DELETE_ALL && !in->target.directory);
+
+	if (is_expendable && in->share == SHARE_NONE &&
+	    !belongs_to_client(in)) {
+		return write_verdict(in, RECONCILE_PUT);
+	}
+	return verdict(RECONCILE_KEEP, STATE_ROW_LEFT);
+}
+
 static struct reconcile_out decide_mirror(const struct reconcile_in *in)
 {
 	if (in->obstacle == OBSTACLE_UNFIT) {
@@ -580,6 +610,9 @@ static struct reconcile_out decide_mirror(const struct reconcile_in *in)
 	}
 	if (is_clients_equal_key(in)) {
 		return leave_to_client(in);
+	}
+	if (directory_meets_others_key(in)) {
+		return decide_plain_directory(in);
 	}
 	return is_equal(in) ? decide_equal(in) : decide_differ(in);
 }
@@ -779,14 +812,16 @@ static struct reconcile_out wait_for_person(const struct reconcile_in *in)
 }
 
 /* Is the source's key a directory that the reverse route may have left behind?
- * The other kind of store does not need it. */
+ * Another kind of store does not need it, and a remnant would undo a delete. */
 static bool is_left_behind(const struct reconcile_in *in)
 {
-	if (!is_new_to_route(in) || !in->source.directory ||
-	    in->target.directory) {
+	if (!is_new_to_route(in) || !in->source.directory) {
 		return false;
 	}
-	return in->target.present || !in->same_kind;
+	if (in->target.directory) {
+		return in->source.is_plain_directory;
+	}
+	return in->target.present || !in->same_kind || in->source.is_remnant;
 }
 
 /* Is it a difference for which it does not matter which side has changed? */

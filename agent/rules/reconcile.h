@@ -53,6 +53,10 @@ struct reconcile_side {
 	/* See store_pair. The other side need not have such a key. */
 	bool directory;
 	bool hidden;
+	/* Only between two ZooKeepers; see store/internal/directories.h. */
+	bool is_plain_directory;
+	bool is_remnant;
+	bool is_empty; /* it has an empty value, and no attributes */
 };
 
 /* Why a key that the source has is not copied. */

@@ -188,8 +188,13 @@ static enum agreement_fit fit_of_key(const struct reference *ref,
 						  [ROW_OLDER] = FIT_OTHER};
 	enum row_side side =
 	    ref->side == SURVEY_SOURCE ? ROW_AT_SOURCE : ROW_AT_TARGET;
+	enum row_finding finding = row_compare(side, row, pair);
 
-	return fits[row_compare(side, row, pair)];
+	/* A directory's index falls when its children cease to count for it. */
+	if (finding == ROW_OLDER && side == ROW_AT_SOURCE && pair->directory) {
+		return FIT_POSSIBLE;
+	}
+	return fits[finding];
 }
 
 static const struct store_pair *find_pair(const struct store_page *page,

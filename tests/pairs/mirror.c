@@ -54,6 +54,9 @@ static void plant(struct suite *s)
 
 static void first_copy(struct suite *s)
 {
+	/* Between two ZooKeepers, the directories are keys too. */
+	unsigned directories =
+	    s->kind[SOURCE] == PLACE_ZK && s->kind[TARGET] == PLACE_ZK ? 11 : 0;
 	struct program_status st;
 
 	suite_route(s);
@@ -65,7 +68,7 @@ static void first_copy(struct suite *s)
 	CHECK(s, suite_count(s, TARGET) == KEYS + 16);
 	CHECK(s, suite_is(s, TARGET, "/empty", ""));
 	CHECK(s, program_status(&s->agent, &st));
-	CHECK(s, st.keys == KEYS + 16);
+	CHECK(s, st.keys == KEYS + 16 + directories);
 	CHECK(s, st.foreign == 0);
 	/* Nothing is written twice. */
 	suite_skip_log(s);

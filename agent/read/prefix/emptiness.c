@@ -11,6 +11,13 @@ static bool may_be_new_parent(const struct merge_item *item)
 	       item->source_created > item->row->source_index;
 }
 
+/* Its children show whether there is data. The scan omits excluded ones. */
+static bool is_recreated_directory(const struct merge_item *item)
+{
+	return item->source->directory && merge_is_mirrored(item) &&
+	       may_be_new_parent(item);
+}
+
 static void note_parent(struct emptiness *e, struct slice parent)
 {
 	struct kv_hash hash = kv_hash(parent);
@@ -41,6 +48,8 @@ void emptiness_note(struct emptiness *e, const struct merge_item *item)
 	}
 	if (item->skipped) {
 		note_skipped(e, item);
+	} else if (is_recreated_directory(item)) {
+		e->has_parent = true;
 	} else if (may_be_new_parent(item) &&
 		   e->n_childless < EMPTINESS_PARENTS) {
 		e->childless[e->n_childless++] = kv_hash(item->key);

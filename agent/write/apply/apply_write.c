@@ -8,12 +8,15 @@
  *      `--> refused, or the guard keeps failing: quarantine
  */
 #include "agent/context/position.h"
+#include "agent/rules/filter.h"
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/open_writes.h"
 #include "agent/write/history.h"
 #include "agent/write/note.h"
+#include "agent/write/shared.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
+#include "store/internal/directories.h"
 
 #define PLACE_MS 10
 /* See set_rivals_aside(). */
@@ -423,7 +426,40 @@ static void write_cb(struct store_write *req)
 	write_result(a);
 }
 
-static void op_fill(struct store_op *op, const struct batch_item *it)
+static struct slice parent_key(struct slice key)
+{
+	do {
+		key.n--;
+	} while (key.n > 0 && key.p[key.n] != '/');
+	return key;
+}
+
+/* Where directories are keys, a parent stays until its own delete arrives. None
+ * arrives for those that the filters leave out, so they go with their last
+ * child, unless another route may mirror them. Returns store_op.purge_from. */
+static size_t unmirrored_parents(const struct route_env *env,
+				 const struct batch_item *it)
+{
+	struct slice source, target;
+	size_t from = 0;
+
+	if (!it->is_delete || it->source_key.n == 0 || shared_is(env) ||
+	    !store_has_directory_keys(env->target)) {
+		return 0;
+	}
+	source = parent_key(it->source_key);
+	target = parent_key(it->key);
+	while (source.n > 0 && target.n > 0 &&
+	       !filter_pass(env->conf, source)) {
+		from = target.n;
+		source = parent_key(source);
+		target = parent_key(target);
+	}
+	return from;
+}
+
+static void op_fill(const struct route_env *env, struct store_op *op,
+		    const struct batch_item *it)
 {
 	PRE(it->rescue == SAVE_NOT);
 	memset(op, 0, sizeof *op);
@@ -435,6 +471,7 @@ static void op_fill(struct store_op *op, const struct batch_item *it)
 	op->attrs = it->content.attrs;
 	op->leased = it->content.leased;
 	op->unbind = it->unbind;
+	op->purge_from = unmirrored_parents(env, it);
 	/* The backend sets the status of each operation that it tries. */
 	op->status = KV_CANCELED;
 }
@@ -507,7 +544,7 @@ static void write_prepare(struct apply *a)
 		}
 		bytes += size;
 		a->op_items[n] = i;
-		op_fill(&a->ops[n++], it);
+		op_fill(a->env, &a->ops[n++], it);
 	}
 	memset(&a->write, 0, sizeof a->write);
 	a->write.ops = a->ops;

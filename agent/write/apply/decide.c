@@ -3,9 +3,12 @@
 #include "agent/write/apply/decide.h"
 
 #include "agent/rules/coverage.h"
+#include "agent/rules/filter.h"
 #include "agent/write/ends/ends.h"
 #include "agent/write/replaced/replaced.h"
+#include "agent/write/shared.h"
 #include "agent/write/snapshot_day.h"
+#include "store/internal/directories.h"
 
 struct reconcile_side decide_side_of(const struct store_pair *pair, uint64_t at)
 {
@@ -19,6 +22,8 @@ struct reconcile_side decide_side_of(const struct store_pair *pair, uint64_t at)
 		side.unreadable = pair->unreadable;
 		side.directory = pair->directory;
 		side.hidden = pair->hidden;
+		side.is_empty =
+		    !pair->bare && pair->value.n == 0 && pair->attrs.n == 0;
 		side.other_lease = pair->other_lease;
 	}
 	return side;
@@ -91,6 +96,37 @@ static void undo_rehearsal(struct reconcile_in *in)
 	}
 }
 
+static void note_directory(struct reconcile_side *side, const struct store *st,
+			   const struct store_pair *pair)
+{
+	side->is_plain_directory = store_is_plain_directory(st, pair);
+	side->is_remnant = store_is_remnant(st, pair);
+}
+
+/* `delete: all` spares the application's directories, but not those that
+ * kvmirror has made, unless another route may need them. */
+static bool is_extra_directory(const struct route_env *env,
+			       const struct reconcile_in *in,
+			       const struct store_pair *target)
+{
+	char *below;
+	bool is_left_out;
+
+	if (in->source.present || in->delete_policy != CONF_DELETE_ALL ||
+	    !store_is_own_directory(env->target, target)) {
+		return false;
+	}
+	if (in->direction != RUNS_FORWARD || env->pair.active ||
+	    shared_is(env)) {
+		return false;
+	}
+	below = kv_asprintf("%.*s/", (int)target->key.n,
+			    (const char *)target->key.p);
+	is_left_out = filter_leaves_out_below(env->conf, slice_str(below));
+	kv_free(below);
+	return !is_left_out;
+}
+
 void decide_input(const struct route_env *env, const struct decide_read *read,
 		  struct reconcile_in *in)
 {
@@ -115,6 +151,11 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 	    .is_settings_pass = env->pos.cp.is_settings_pass};
 	if (env->pos.cp.doubt.released == STATE_RELEASED_FORGET) {
 		undo_rehearsal(in);
+	}
+	note_directory(&in->source, env->source, read->source);
+	note_directory(&in->target, env->target, read->target);
+	if (is_extra_directory(env, in, read->target)) {
+		in->target.directory = false; /* it is deleted like any key */
 	}
 	in->target.wrong_lease = in->target.other_lease && env->leases.exists;
 	/* A key on another client's lease or session is that client's, even if

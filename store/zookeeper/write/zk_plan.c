@@ -288,6 +288,12 @@ static bool surely_has_our_acl(const struct zk_node *node)
 	return zk_is_made_here(&node->stat) && node->stat.aversion == 0;
 }
 
+static bool is_purged(const struct zk_plan *p, const struct zk_node *node)
+{
+	return node->purged && node->null &&
+	       (!p->purges_own || surely_has_our_acl(node));
+}
+
 /* Decides whether a parent that has lost its last child is deleted, too. True:
  * something must be read first. */
 static bool decide_parent(const struct zk_plan *p, struct zk_node *node)
@@ -305,11 +311,11 @@ static bool decide_parent(const struct zk_plan *p, struct zk_node *node)
 		node->need_data = true;
 		return true;
 	}
-	if (!zk_plan_is_tagged(p, node) && !(node->purged && node->null)) {
+	if (!zk_plan_is_tagged(p, node) && !is_purged(p, node)) {
 		return false;
 	}
-	if (lacks_acl(p, node) ||
-	    (!node->purged && !node->acl_known && !surely_has_our_acl(node))) {
+	if (lacks_acl(p, node) || (!is_purged(p, node) && !node->acl_known &&
+				   !surely_has_our_acl(node))) {
 		node->need_acl = true;
 		return true;
 	}

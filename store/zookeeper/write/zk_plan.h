@@ -180,6 +180,7 @@ struct zk_plan {
 	size_t packet;	   /* largest request, in bytes */
 	bool dir_keys;	   /* null data with an ACL of its own is a key */
 	bool all_dirs;	   /* any null data is a key (STORE_DIRECTORIES) */
+	bool purges_own;   /* STORE_PURGES_OWN_PARENTS */
 	bool keeps_dirs;   /* so is null data without a tag (STORE_WAY_BACK) */
 	bool inherits;	   /* new znodes get the ACL of their parent */
 	/* NULL, or one more put, whose key is a path. Its znode is assumed to

@@ -3,6 +3,7 @@
  *
  *   fates --> sets, creates (top down), deletes (bottom up) --> Stats --> ops
  */
+#include "store/internal/directories.h"
 #include "store/zookeeper/tree/zk_impl.h"
 #include "store/zookeeper/write/zk_plan.h"
 
@@ -192,6 +193,10 @@ static bool gets_tag(const struct zk_plan *p, const struct zk_node *node)
 	return !node->null || node->custom_acl || p->all_dirs ||
 	       p->keeps_dirs || zk_plan_is_tagged(p, node);
 }
+
+_Static_assert(ZK_TAG == STORE_REMNANT_VERSION &&
+		   ZK_TAG_MOD == STORE_REMNANT_MOD,
+	       "store_is_remnant() must recognize the tag");
 
 /* How often the znode is set, so that it has the tag or does not have it. */
 static uint32_t count_sets(const struct zk_plan *p, const struct zk_node *node)

@@ -21,6 +21,7 @@
 #include <stdio.h>
 
 #include "store/base/log.h"
+#include "store/internal/directories.h"
 
 void zk_set_ops(struct store_write *req, int status)
 {
@@ -543,6 +544,8 @@ static int build_plan(struct zk_writing *x)
 	x->plan.dir_keys = x->w->zk->dir_keys;
 	x->plan.all_dirs = x->w->zk->all_dirs;
 	x->plan.keeps_dirs = x->w->zk->keeps_dirs;
+	x->plan.purges_own =
+	    (x->w->zk->st->flags & STORE_PURGES_OWN_PARENTS) != 0;
 	x->plan.inherits = x->w->zk->inherits_acls;
 	x->plan.seen = &x->w->seen;
 	x->plan.stand_ins = x->w->stand_ins;

@@ -26,7 +26,9 @@ key_is_gone() { ! "$KVMIRROR" store exists "$1" "$2"; }
 
 # within KIND ROOT PREFIXED: the whole store, and the URI of /new/app in it.
 within() {
-	local kind=$1 root=$2 inner=$3 apart key
+	local kind=$1 root=$2 inner=$3 apart key parent=
+	# Between ZooKeepers, the directory /new is a key, and has a copy.
+	[ "$kind" != zk ] || parent=$'\n/new/app/new\t'
 	apart=(--exclude /new/app --exclude '/new/app/**')
 
 	expect_put "$root" /a/1 one
@@ -75,7 +77,7 @@ within() {
 	expect_put "$root" /last 1
 	await 60 "$KVMIRROR" store exists "$inner" /last
 	check "$kind: settled" "$KVMIRROR" wait move --lag 5s -c "$kind.yaml"
-	equal "$kind: nothing comes back" "$(printf '/last\t1\n/new/app/last\t1')" \
+	equal "$kind: nothing comes back" "$(printf '/last\t1\n/new/app/last\t1')$parent" \
 		"$(tree "$root")"
 	proc_stop "$kind" || fail "$kind: run ended with $?"
 
@@ -84,7 +86,7 @@ within() {
 	check "$kind: source inside" "$KVMIRROR" sync "$inner" "$root" \
 		"${apart[@]}" --delete all --max-delete 100%
 	equal "$kind: source inside" \
-		"$(printf '/app/x\t1\n/last\t1\n/new/app/app/x\t1\n/new/app/last\t1')" \
+		"$(printf '/app/x\t1\n/last\t1\n/new/app/app/x\t1\n/new/app/last\t1')$parent" \
 		"$(tree "$root")"
 }
 

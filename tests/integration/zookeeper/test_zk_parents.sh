@@ -197,9 +197,9 @@ zk_lines_at_a "delall /from/job"
 check "nothing" "$KVMIRROR" sync "$FROM" "$TO"
 check "the copy is gone" znode_is_missing /to/job
 
-note "a null leaf whose copy still has a child is no conflict"
+note "with data=leaves, a null leaf whose copy still has a child is no conflict"
 zk_lines_at_a "put /busy/queue/x 1" "put /busy/a 1"
-start_routes never "name: never, source: '$(zk_uri a /busy)', target: '$(zk_uri a /never)', delete: never,
+start_routes never "name: never, source: '$(zk_uri a /busy)?data=leaves', target: '$(zk_uri a /never)', delete: never,
     conflict: stop, verify: {every: 1h, repair: yes}"
 ask_never() { check "$*" "$KVMIRROR" "$@" never -c "$T/run.yaml"; }
 zk_lines_at_a "del /busy/queue/x"
