@@ -180,9 +180,8 @@ static const char *explain(const struct known *k)
 		return explain_stale(k);
 	case STATE_ROW_LEFT:
 		return "source and target differed at a cutover, or when the "
-		       "source "
-		       "had only a directory; left alone until it changes at "
-		       "the source";
+		       "source had only a directory; left alone until it "
+		       "changes at the source";
 	default:
 		break;
 	}

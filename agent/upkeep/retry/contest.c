@@ -211,8 +211,8 @@ void contest_follow(struct contest_retries *c)
 	c->stage = CONTEST_RESTS;
 	c->handed = NULL;
 	if (keys_of(c)->n > 0) {
-		end_round(
-		    c); /* the source's changes go before the first look */
+		/* The source's changes go before the first look. */
+		end_round(c);
 	}
 }
 
