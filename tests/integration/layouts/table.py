@@ -116,7 +116,7 @@ class Row(typing.NamedTuple):
             return False  # `ha` takes no SQLite target
         if self.order == "app.next":
             return self.story not in ("disaster", "retreat")  # no one site is the primary of both links
-        return True
+        return (self.story, self.order) != ("retreat", "far")  # its target is not B
 
     def groups(self, command):
         """For each time that the command is given, the routes that it names."""
