@@ -108,4 +108,6 @@ class Model:
         for route in self.routes_that_are(REVERSED):
             if stray_of(route.source) in self.keys:
                 levels[route.name] = ["needs_person"]
+            elif self.is_cut_off(route):
+                levels[route.name] = ["fine", "needs_person"]  # without the primary, a new agent cannot see that a stray is undone
         return levels
