@@ -221,6 +221,43 @@ bool filter_leaves_out(const struct conf_route *route, struct slice begin)
 	return filter_leaves_out_below(route, begin);
 }
 
+bool filter_leaves_out_matches(const struct conf_route *route, const char *glob)
+{
+	struct slice begin = slice_of(glob, strcspn(glob, "*?[\\"));
+
+	for (size_t i = 0; i < route->n_exclude; i++) {
+		if (strcmp(route->exclude[i], glob) == 0) {
+			return true;
+		}
+	}
+	if (glob[0] != '/') {
+		return false;
+	}
+	if (glob[begin.n] == '\0') {
+		return !filter_pass(route, begin);
+	}
+	return filter_leaves_out_below(route, begin);
+}
+
+/* Does the pattern spell out `begin`, or take any name after it? */
+static bool selects_children(const char *glob, struct slice begin)
+{
+	return slice_starts(slice_str(glob), begin) || glob_match(glob, begin);
+}
+
+bool filter_selects_children(const struct conf_route *route,
+			     struct slice source_key)
+{
+	char *below =
+	    kv_asprintf("%.*s/", (int)source_key.n, (const char *)source_key.p);
+	bool does = route->n_include == 0 ||
+		    match_any(route->include, route->n_include,
+			      slice_str(below), selects_children);
+
+	kv_free(below);
+	return does;
+}
+
 /* May the glob match a key that begins with these bytes? */
 static bool may_match_below(const char *glob, struct slice begin)
 {

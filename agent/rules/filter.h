@@ -50,6 +50,14 @@ bool filter_leaves_out_below(const struct conf_route *route,
 /* The same, but where the bytes end in '/', the key without that '/' must be
  * left out, too. */
 bool filter_leaves_out(const struct conf_route *route, struct slice begin);
+/* Is it certain that the route carries no key that the pattern matches? */
+bool filter_leaves_out_matches(const struct conf_route *route,
+			       const char *glob);
+
+/* Is the key a parent that the route is meant to fill, such as a queue? Not if
+ * it merely lies on the way from a wildcard of an `include` to a name. */
+bool filter_selects_children(const struct conf_route *route,
+			     struct slice source_key);
 
 /* Is this key of the source treated as if it did not exist? Yes for a leased
  * key with `leases: skip`. Only the source reports leases then; it is opened

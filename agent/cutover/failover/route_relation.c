@@ -34,25 +34,11 @@ bool named_routes_share_source(const struct named_route *r,
 		   route_tree_at_source(&other->route->conf, other->source));
 }
 
-/* Judges by the bytes before the first wildcard. If in doubt: false. */
-static bool leaves_out_matches(const struct conf_route *route, const char *glob)
-{
-	struct slice begin = slice_of(glob, strcspn(glob, "*?[\\"));
-
-	if (glob[0] != '/') {
-		return false;
-	}
-	if (glob[begin.n] == '\0') {
-		return !filter_pass(route, begin);
-	}
-	return filter_leaves_out_below(route, begin);
-}
-
 static bool leaves_out_includes(const struct conf_route *route,
 				const struct conf_route *other)
 {
 	for (size_t i = 0; i < other->n_include; i++) {
-		if (!leaves_out_matches(route, other->include[i])) {
+		if (!filter_leaves_out_matches(route, other->include[i])) {
 			return false;
 		}
 	}

@@ -435,8 +435,9 @@ static struct slice parent_key(struct slice key)
 }
 
 /* Where directories are keys, a parent stays until its own delete arrives. None
- * arrives for those that the filters leave out, so they go with their last
- * child, unless another route may mirror them. Returns store_op.purge_from. */
+ * arrives for those that the filters leave out. Of these, the ones that only
+ * lead to an included name would pile up, so they go with their last child,
+ * unless another route may mirror them. Returns store_op.purge_from. */
 static size_t unmirrored_parents(const struct route_env *env,
 				 const struct batch_item *it)
 {
@@ -450,7 +451,8 @@ static size_t unmirrored_parents(const struct route_env *env,
 	source = parent_key(it->source_key);
 	target = parent_key(it->key);
 	while (source.n > 0 && target.n > 0 &&
-	       !filter_pass(env->conf, source)) {
+	       !filter_pass(env->conf, source) &&
+	       !filter_selects_children(env->conf, source)) {
 		from = target.n;
 		source = parent_key(source);
 		target = parent_key(target);

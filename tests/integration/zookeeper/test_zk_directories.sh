@@ -94,6 +94,21 @@ for options in "--include /*/*/conf" "--stateless --delete all"; do
 	check "$options: the application's parent" czxid_of /some/b
 done
 
+note "a queue stays although the includes name only its jobs"
+jobs=(/work/{first/job,second/job,tenants/a/queue/job})
+included=("$KVMIRROR" sync "$(zk_uri a /work)" "$(zk_uri a /worked)" --max-delete 100%
+	--include '/first/**' --include '/second/j*' --include '/tenants/*/queue/*')
+for job in "${jobs[@]}"; do
+	client "put $job 1"
+done
+check "first copy" "${included[@]}"
+client "${jobs[@]/#/del }"
+check "the deletes" "${included[@]}"
+for job in "${jobs[@]/work/worked}"; do
+	check "$job" is_gone "$job"
+	check "its queue" czxid_of "${job%/job}"
+done
+
 note "a source that has only the parent of an excluded lock again counts as empty"
 client "put /lost/a 1" "put /lost/locks/held 1"
 lost=("$KVMIRROR" sync "$(zk_uri a /lost)" "$(zk_uri a /saved)" --exclude '/locks/**')
