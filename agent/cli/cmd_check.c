@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include "agent/cli/cli.h"
+#include "agent/cli/edits/route_ends.h"
 #include "agent/cli/out.h"
 #include "agent/process/check.h"
 #include "agent/process/cuts/clashes.h"
@@ -71,9 +72,26 @@ static int check_switches(const struct cli *cli, const struct conf *conf,
 	return status;
 }
 
+static bool has_other_trees(const struct cli *cli, const struct conf *conf,
+			    const struct state_cut *cut)
+{
+	struct route_ends now;
+	bool has;
+
+	if (cut->stores[0] == '\0' ||
+	    !route_ends_of_conf(&now, cli->registry,
+				conf_find_route(conf, cut->name))) {
+		return false;
+	}
+	has = fingerprint_ledger_fit(cut->stores, now.stores) ==
+	      LEDGER_DOES_NOT_FIT;
+	route_ends_free(&now);
+	return has;
+}
+
 /* Names the routes that were cut over. */
-static void show_cuts(const struct conf *conf, const struct state_cut *cuts,
-		      size_t n, struct out *o)
+static void show_cuts(const struct cli *cli, const struct conf *conf,
+		      const struct state_cut *cuts, size_t n, struct out *o)
 {
 	for (size_t i = 0; i < n; i++) {
 		if (cuts[i].cut_ms == 0 ||
@@ -90,6 +108,15 @@ static void show_cuts(const struct conf *conf, const struct state_cut *cuts,
 			    "route %s has failed over; nothing is copied; %s\n",
 			    cuts[i].name, ways);
 			kv_free(ways);
+			continue;
+		}
+		if (state_cut_runs_back(&cuts[i]) &&
+		    has_other_trees(cli, conf, &cuts[i])) {
+			out_text(
+			    o,
+			    "route %s was cut over with another source, "
+			    "target or escape, so this file stops %s-back\n",
+			    cuts[i].name, cuts[i].name);
 			continue;
 		}
 		out_text(o, "route %s was cut over and no longer writes; ",
@@ -257,7 +284,7 @@ int cmd_check(const struct cli *cli, struct cli_args *args)
 		out_text(&o, "%s: ok, %zu route%s\n", args->conf,
 			 conf->n_routes, conf->n_routes == 1 ? "" : "s");
 		out_text(&o, "%s", shared);
-		show_cuts(conf, switches.rows, switches.n, &o);
+		show_cuts(cli, conf, switches.rows, switches.n, &o);
 		code = out_finish(&o, CLI_OK);
 	}
 	arena_free(&switches.arena);

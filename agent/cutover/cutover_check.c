@@ -104,8 +104,8 @@ static int refuse_sharer(const struct agent_route *r,
 	    err, KV_BAD_ARGUMENT,
 	    "route %s shares its target with other routes, so kvmirror "
 	    "cannot tell which source a change should be copied back "
-	    "to; give each route its own prefix first",
-	    r->conf.name);
+	    "to; give each route its own prefix first, or remove route %s",
+	    r->conf.name, o->conf.name);
 }
 
 static int refuse_feeder(const struct agent_route *r,

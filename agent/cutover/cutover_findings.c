@@ -94,12 +94,12 @@ static enum cutover_result check_nested(struct cutover *c,
 		return CUTOVER_PROCEED;
 	}
 	if (c->st.order.kind == CUTOVER_PLANNED) {
-		return cutover_abort(c, CUTOVER_ABORTED,
-				     "the switch would stop route %s, because "
-				     "`include` does not limit a primary "
-				     "mark; first add that route's tree to the "
-				     "`exclude` of route %s, and reload",
-				     stopped->conf.name, c->name);
+		return cutover_abort(
+		    c, CUTOVER_ABORTED,
+		    "the switch would stop route %s, because `include` "
+		    "does not limit a primary mark; first add that route's "
+		    "tree to the `exclude` of route %s, and reload",
+		    stopped->conf.name, c->name);
 	}
 	cutover_find(c, FINDING_SAME_SOURCE, 1,
 		     "route %s stops unless it fails over too, because "

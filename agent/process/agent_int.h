@@ -91,8 +91,8 @@ struct agent_route {
 	/* Of store_name(), after a failover and until the route can be opened.
 	 */
 	struct store *named_target;
-	bool
-	    refused; /* by agent_check_cut, or if `cut` by agent_check_frozen */
+	/* By agent_check_cut, or if `cut` by agent_check_frozen. */
+	bool refused;
 	struct agent_pass pass;
 	/* Of a ROUTE-back: its watch of the old store, or NULL, and the keys
 	 * that clients have changed there. Set by agent/cutover/old_store.c.

@@ -146,10 +146,10 @@ static void note_feeders(struct cutover *c, const struct route_list *feeders)
 	cutover_find(c, FINDING_FEEDER, n,
 		     "%s %s to the old store, so %s changes will not reach %s: "
 		     "once the applications have moved, change %s to write "
-		     "these keys there",
+		     "these keys there, but remove %s before a rejoin",
 		     name_routes(feeders, routes), plural(n, "writes", "write"),
 		     plural(n, "its", "their"), cutover_new_label(&c->st),
-		     plural(n, "it", "them"));
+		     plural(n, "it", "them"), plural(n, "it", "them"));
 }
 
 static void note_obstacle(struct cutover *c, const struct agent_route *r)

@@ -11,6 +11,7 @@
 #include "store/base/text/time_text.h"
 
 #define NOTHING "nothing is written: "
+#define CAUSE_MIN 120 /* bytes of a refusal before its remedy */
 
 bool marks_are_fresh(const struct marks *m)
 {
@@ -89,10 +90,9 @@ static char *remedy_for(const struct marks_check *c, const struct mark *mark)
 
 	if (is_near && !mark->is_inner && m->route[0] != '\0') {
 		return kv_asprintf(
-		    "it covers this tree too. If this tree's applications have "
-		    "not "
-		    "moved, switch that route back and --forget it; otherwise "
-		    "run kvmirror failover %s%s --force%s",
+		    "it covers this tree too. If this tree's applications "
+		    "have not moved, switch that route back and --forget it; "
+		    "otherwise run kvmirror failover %s%s --force%s",
 		    ROUTE_WORD(m->route), m->is_way_back ? " --back" : "",
 		    suggest_switch_options());
 	}
@@ -112,12 +112,16 @@ static void refuse_cut(struct marks_check *c, const struct mark *mark)
 	char *origin = origin_of(m, mark);
 	char *remedy = remedy_for(c, mark);
 	char when[TIME_TEXT_MAX];
+	char *cause = kv_asprintf(
+	    NOTHING "%.90s has been primary since %s, according to %.170s",
+	    store_uri(m->tree[MARK_TARGET])->shown,
+	    time_text(mark->time_ms, when), origin);
+	/* The remedy ends with a command, which must not be cut short. */
+	int room = KV_ERR_TEXT_MAX - (int)sizeof "; " - (int)strlen(remedy);
 
-	(void)kv_fail(&c->err, KV_BAD_ARGUMENT,
-		      NOTHING "%.90s has been primary since %s, according to "
-			      "%.170s; %s",
-		      store_uri(m->tree[MARK_TARGET])->shown,
-		      time_text(mark->time_ms, when), origin, remedy);
+	(void)kv_fail(&c->err, KV_BAD_ARGUMENT, "%.*s; %s",
+		      KV_MAX(room, CAUSE_MIN), cause, remedy);
+	kv_free(cause);
 	kv_free(origin);
 	kv_free(remedy);
 }

@@ -114,6 +114,12 @@ mv away.db a.db
 proc_thaw agent
 recovers_by_reload
 
+note "check says when other trees end the reverse route"
+with_routes "app b a"
+sed -i 's|sqlite:a.db|&?prefix=/elsewhere|' run.yaml
+check "check" kv_here check
+said "this file stops app-back"
+
 note "a swapped route beside the old one is no clash"
 with_routes "app a b" "new b a"
 check "reload" kv_here ctl reload
