@@ -136,6 +136,9 @@ void keeper_free_all(struct agent *a)
 {
 	for (struct agent_cut *c = NULL; (c = agent_next_cut(a, c)) != NULL;) {
 		PRE(c->keeper == NULL || c->keeper->stage == KEEPER_IDLE);
+		if (c->keeper != NULL) {
+			keeper_free_excludes(c->keeper);
+		}
 		kv_free(c->keeper);
 	}
 }

@@ -7,6 +7,23 @@
  */
 #include "agent/cutover/keeper/keeper_int.h"
 
+void keeper_save_excludes(struct keeper *k, uint64_t generation,
+			  struct excludes list)
+{
+	struct keeper_excludes *x = &k->excludes;
+
+	arena_free(&x->of_saved);
+	x->generation = generation;
+	x->saved = excludes_copy(list, &x->of_saved);
+}
+
+void keeper_free_excludes(struct keeper *k)
+{
+	arena_free(&k->excludes.of_saved);
+	arena_free(&k->excludes.of_request);
+	arena_free(&k->excludes.of_round);
+}
+
 /* A rejoin and --finish raise the generation, but keep the time. */
 static bool records_switch(const struct mark *m, const struct state_cut *row)
 {
@@ -29,19 +46,20 @@ void keeper_learn_excludes(struct keeper *k)
 
 	for (size_t i = 0; i < KV_COUNT(records); i++) {
 		if (records_switch(records[i], row)) {
-			k->excludes = (struct keeper_excludes){
-			    row->generation, records[i]->excludes};
+			keeper_save_excludes(k, row->generation,
+					     records[i]->excludes);
 			return;
 		}
 	}
 }
 
-struct excludes keeper_saved_excludes(const struct keeper *k)
+struct excludes keeper_saved_excludes(struct keeper *k)
 {
 	if (k->excludes.generation != k->cut->row.generation) {
 		return (struct excludes){0};
 	}
-	return k->excludes.set;
+	return excludes_remaining(k->excludes.saved, &k->stores.conf,
+				  &k->excludes.of_round);
 }
 
 /* A rejoin, --finish or a repeated failover names the primary again. */
@@ -53,13 +71,34 @@ static bool is_primary_already(const struct state_cut *row, enum mark_side side)
 	return row->cut_ms != 0 && !row->back;
 }
 
+/* The subtrees that moved to the target with an earlier switch, and that the
+ * switch back left there. Unless they have got marks of their own, only the
+ * mark that is about to be replaced protects them. */
+static struct excludes stayed_at_target(struct keeper *k)
+{
+	const struct mark_findings *found = &k->side[MARK_TARGET].read.found;
+
+	if (k->ask->side != MARK_TARGET || !found->mark.there ||
+	    found->has_inner_mark) {
+		return (struct excludes){0};
+	}
+	return excludes_without(found->notice.excludes, found->mark.excludes,
+				&k->excludes.of_round);
+}
+
 void keeper_choose_excludes(struct keeper *k)
 {
-	struct keeper_ask *q = k->ask;
+	struct keeper_excludes *x = &k->excludes;
+	struct excludes list;
 
-	if (is_primary_already(&k->cut->row, q->side)) {
-		q->mark.excludes = keeper_saved_excludes(k);
+	if (is_primary_already(&k->cut->row, k->ask->side)) {
+		list = keeper_saved_excludes(k);
 	} else {
-		q->mark.excludes = excludes_of_switch(&k->stores.conf);
+		list = excludes_of_switch(&k->stores.conf, &x->of_round);
+		list =
+		    excludes_without(list, stayed_at_target(k), &x->of_round);
 	}
+	/* The request may be carried out in a later round. */
+	arena_free(&x->of_request);
+	k->ask->mark.excludes = excludes_copy(list, &x->of_request);
 }

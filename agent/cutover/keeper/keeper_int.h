@@ -79,10 +79,11 @@ struct keeper_group {
 	uint64_t leads_since_ms;
 };
 
-/* What the last switch has left out. See keeper_excludes.c. */
+/* See keeper_excludes.c. */
 struct keeper_excludes {
-	uint64_t generation; /* of that switch; 0: none is known */
-	struct excludes set; /* of keeper_stores.conf */
+	uint64_t generation;   /* of the last switch; 0: none is known */
+	struct excludes saved; /* what that switch has left out */
+	struct arena of_saved, of_request, of_round;
 };
 
 struct keeper {
@@ -190,10 +191,14 @@ void keeper_refuse_journal(struct keeper *k);
 
 /* ---- keeper_excludes.c ---- */
 
+/* Remembers what the switch of that generation has left out. */
+void keeper_save_excludes(struct keeper *k, uint64_t generation,
+			  struct excludes list);
+void keeper_free_excludes(struct keeper *k);
 /* Updates k->excludes from what the round has read. */
 void keeper_learn_excludes(struct keeper *k);
 /* The excludes for a mark or notice that repeats the cut row. */
-struct excludes keeper_saved_excludes(const struct keeper *k);
+struct excludes keeper_saved_excludes(struct keeper *k);
 /* Sets the excludes of the requested mark. */
 void keeper_choose_excludes(struct keeper *k);
 

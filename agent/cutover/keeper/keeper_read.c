@@ -54,6 +54,7 @@ static int name_stores(struct keeper *k, const struct agent_route *r)
 	}
 	agent_marks_init(&s->at, k->agent, &s->conf, s->named[MARK_SOURCE],
 			 s->named[MARK_TARGET]);
+	s->at.marks.lists = &k->excludes.of_round;
 	route_fingerprint(&s->conf, s->named[MARK_SOURCE],
 			  s->named[MARK_TARGET], &s->fingerprint, &filters);
 	kv_free(filters);
@@ -108,8 +109,6 @@ int keeper_open_stores(struct keeper *k, const struct agent_route *r)
 	if (s->fingerprint == NULL || !conf_route_eq(&s->conf, &r->conf)) {
 		int status;
 
-		k->excludes.set =
-		    excludes_after_edit(&k->excludes.set, &s->conf, &r->conf);
 		keeper_close_stores(k);
 		status = name_stores(k, r);
 		if (status != KV_OK) {
@@ -262,6 +261,7 @@ void keeper_begin_read(struct keeper *k)
 	if (keeper_request(k) == PRIMARY_LOOK) {
 		start_roll_call(k);
 	}
+	arena_free(&k->excludes.of_round);
 	k->stalled_ms = 0;
 	set_patience(k, READ_MS);
 	read_side(k, MARK_SOURCE);
@@ -397,13 +397,25 @@ static bool may_notify(const struct keeper *k, enum mark_side side)
 	return keeper_now(k) >= k->side[side].notify_ms;
 }
 
+/* If the file keeps the route from running, an exclude may be missing by
+ * mistake. Nothing has been copied without it yet. */
+static bool is_misconfigured(const struct keeper *k)
+{
+	const char *name =
+	    state_cut_runs_back(&k->cut->row) ? k->cut->back : k->cut->name;
+	const struct agent_route *r = agent_find(k->agent, name);
+
+	return agent_check_clash(k->agent, name, NULL) != KV_OK ||
+	       (r != NULL && agent_is_stuck(r));
+}
+
 static bool may_amend(const struct keeper *k, enum mark_side side)
 {
 	uint64_t due_ms =
 	    side == k->needed ? k->restore_ms : k->side[side].notify_ms;
 
 	return k->runs_route && !k->stores.at.marks.cut_row_needs_proof &&
-	       keeper_now(k) >= due_ms;
+	       keeper_now(k) >= due_ms && !is_misconfigured(k);
 }
 
 /* The cut rows count only for the source. */

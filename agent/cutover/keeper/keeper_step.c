@@ -54,8 +54,7 @@ static enum keeper_stage save(struct keeper *k, enum mark_side side,
 {
 	keeper_plan_switch(k, side, mark);
 	if (mark != NULL) {
-		k->excludes =
-		    (struct keeper_excludes){mark->generation, mark->excludes};
+		keeper_save_excludes(k, mark->generation, mark->excludes);
 	}
 	return KEEPER_SAVE;
 }

@@ -395,7 +395,7 @@ static bool find_amendment(const struct direction_in *in, struct choice *found)
 	*found = (struct choice){ACTION_AMEND, old, notice};
 	return in->may_amend[old] &&
 	       (notice->lists_removed_exclude ||
-		!excludes_eq(&notice->excludes, &mark->excludes));
+		!excludes_eq(notice->excludes, mark->excludes));
 }
 
 /* The mark comes first, and then the notices. */

@@ -1,4 +1,4 @@
-/* excludes.c: sets of a route's `exclude` patterns. */
+/* excludes.c: lists of `exclude` patterns. */
 #include "agent/rules/switch/excludes.h"
 
 #include "agent/rules/filter.h"
@@ -41,9 +41,30 @@ static bool suits_both_stores(const struct conf_route *conf, const char *glob)
 	return suits;
 }
 
-struct excludes excludes_of_switch(const struct conf_route *conf)
+static struct excludes make_room(size_t n, struct arena *arena)
 {
-	struct excludes set = {0};
+	struct excludes list = {0};
+
+	list.globs = arena_alloc(arena, (n + 1) * sizeof *list.globs);
+	return list;
+}
+
+static void append(struct excludes *list, const char *glob, struct arena *arena)
+{
+	list->globs[list->n++] = arena_memdup(arena, glob, strlen(glob) + 1);
+}
+
+static bool covers(struct excludes list, const char *glob)
+{
+	struct conf_route filters = excludes_as_filters(list);
+
+	return filter_leaves_out_matches(&filters, glob);
+}
+
+struct excludes excludes_of_switch(const struct conf_route *conf,
+				   struct arena *arena)
+{
+	struct excludes list = make_room(n_listable(conf), arena);
 	size_t room = EXCLUDES_BYTES_MAX;
 
 	for (size_t i = 0; i < n_listable(conf); i++) {
@@ -55,45 +76,66 @@ struct excludes excludes_of_switch(const struct conf_route *conf)
 		}
 		if (glob_ends_in_stars(glob) ||
 		    excludes_top_of_subtree(conf, glob)) {
-			(void)excludes_add(&set, conf, glob);
+			append(&list, glob, arena);
 			room -= n;
 		}
 	}
-	return set;
+	return list;
 }
 
-bool excludes_add(struct excludes *set, const struct conf_route *conf,
-		  const char *glob)
+struct excludes excludes_remaining(struct excludes list,
+				   const struct conf_route *conf,
+				   struct arena *arena)
 {
-	for (size_t i = 0; i < n_listable(conf); i++) {
-		if (strcmp(conf->exclude[i], glob) == 0) {
-			set->bits[i / 8] |= (uint8_t)(1U << (i % 8));
-			return true;
+	struct excludes kept = make_room(list.n + n_listable(conf), arena);
+	struct excludes present;
+
+	for (size_t i = 0; i < list.n; i++) {
+		if (filter_leaves_out_matches(conf, list.globs[i])) {
+			append(&kept, list.globs[i], arena);
 		}
 	}
-	return false;
-}
-
-bool excludes_have(const struct excludes *set, size_t at)
-{
-	return at < EXCLUDES_MAX && (set->bits[at / 8] & (1U << (at % 8))) != 0;
-}
-
-bool excludes_eq(const struct excludes *a, const struct excludes *b)
-{
-	return memcmp(a->bits, b->bits, sizeof a->bits) == 0;
-}
-
-struct excludes excludes_after_edit(const struct excludes *set,
-				    const struct conf_route *before,
-				    const struct conf_route *after)
-{
-	struct excludes kept = {0};
-
-	for (size_t i = 0; i < before->n_exclude; i++) {
-		if (excludes_have(set, i)) {
-			(void)excludes_add(&kept, after, before->exclude[i]);
+	if (kept.n == list.n) {
+		return kept;
+	}
+	/* A pattern may have been replaced by narrower ones. */
+	present = excludes_of_switch(conf, arena);
+	for (size_t i = 0; i < present.n && kept.n < EXCLUDES_MAX; i++) {
+		if (covers(list, present.globs[i]) &&
+		    !covers(kept, present.globs[i])) {
+			append(&kept, present.globs[i], arena);
 		}
 	}
 	return kept;
+}
+
+struct excludes excludes_without(struct excludes list, struct excludes other,
+				 struct arena *arena)
+{
+	struct excludes rest = make_room(list.n, arena);
+
+	for (size_t i = 0; i < list.n; i++) {
+		if (!covers(other, list.globs[i])) {
+			append(&rest, list.globs[i], arena);
+		}
+	}
+	return rest;
+}
+
+struct excludes excludes_copy(struct excludes list, struct arena *arena)
+{
+	return excludes_without(list, (struct excludes){0}, arena);
+}
+
+bool excludes_eq(struct excludes a, struct excludes b)
+{
+	if (a.n != b.n) {
+		return false;
+	}
+	for (size_t i = 0; i < a.n; i++) {
+		if (strcmp(a.globs[i], b.globs[i]) != 0) {
+			return false;
+		}
+	}
+	return true;
 }

@@ -1,4 +1,4 @@
-/* excludes.h: which of a route's `exclude` patterns a switch has left out.
+/* excludes.h: the `exclude` patterns whose subtrees a switch has left out.
  *
  * A primary mark lists them, so that it does not stop the routes of those
  * subtrees. The list is fixed at the switch: a subtree that is excluded later
@@ -7,29 +7,40 @@
 #define KV_EXCLUDES_H
 
 #include "conf/conf.h"
+#include "store/base/slice.h"
 
 /* A mark covers the subtrees of patterns beyond these limits. */
 #define EXCLUDES_MAX 1024
 #define EXCLUDES_BYTES_MAX 65536
 
-/* A set of positions in conf_route.exclude. All zero: empty. */
+/* All zero: empty. Each function makes its result in `arena`. */
 struct excludes {
-	uint8_t bits[EXCLUDES_MAX / 8];
+	char **globs;
+	size_t n;
 };
 
 /* For a new switch: the patterns that exclude a whole subtree, and those that
  * exclude the key at the top of such a subtree. */
-struct excludes excludes_of_switch(const struct conf_route *conf);
+struct excludes excludes_of_switch(const struct conf_route *conf,
+				   struct arena *arena);
 
-/* False: the route does not have that pattern. */
-bool excludes_add(struct excludes *set, const struct conf_route *conf,
-		  const char *glob);
-bool excludes_have(const struct excludes *set, size_t at);
-bool excludes_eq(const struct excludes *a, const struct excludes *b);
+/* What the route's present filters still leave out of the list. That is the
+ * whole list unless an exclude was removed or narrowed. */
+struct excludes excludes_remaining(struct excludes list,
+				   const struct conf_route *conf,
+				   struct arena *arena);
 
-/* Those of a set that remain when the route's settings change. */
-struct excludes excludes_after_edit(const struct excludes *set,
-				    const struct conf_route *before,
-				    const struct conf_route *after);
+/* Those patterns of `list` that `other` does not cover. */
+struct excludes excludes_without(struct excludes list, struct excludes other,
+				 struct arena *arena);
+
+struct excludes excludes_copy(struct excludes list, struct arena *arena);
+bool excludes_eq(struct excludes a, struct excludes b);
+
+/* The settings of a route that has no other filters. They borrow the list. */
+static inline struct conf_route excludes_as_filters(struct excludes list)
+{
+	return (struct conf_route){.exclude = list.globs, .n_exclude = list.n};
+}
 
 #endif /* KV_EXCLUDES_H */

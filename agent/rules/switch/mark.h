@@ -56,9 +56,10 @@ struct mark {
 	/* For writing only: the trees that switch with it, or NULL. See
 	 * mark_add_to_group. */
 	const char *group;
-	/* Those of the route's excludes that it lists. A cut row has none. */
+	/* What remains of its list under the route's filters; see marks.lists.
+	 * A cut row has none. */
 	struct excludes excludes;
-	bool lists_removed_exclude; /* one that the route does not have */
+	bool lists_removed_exclude; /* the stored list is longer or wider */
 	bool is_inner;		    /* its tree is below the route's prefix */
 	enum mark_kind kind;
 	char key[MARK_KEY_MAX]; /* "": it is a cut row of the state file */
@@ -89,7 +90,8 @@ struct mark_findings {
 	uint64_t handed_over;
 	struct handover handover;      /* to a store that is not the route's */
 	struct mark not_understood[2]; /* by mark_kind; it has only a key */
-	uint64_t highest;	       /* of all generations in the store */
+	bool has_inner_mark; /* of any subtree, even an excluded one */
+	uint64_t highest;    /* of all generations in the store */
 };
 
 #endif /* KV_MARK_H */

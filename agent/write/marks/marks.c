@@ -232,6 +232,9 @@ static void take_pair(struct mark_scan *s, const struct stored_mark *pair)
 	if (mark.there && has_own_key) {
 		relation = MARK_EXACT;
 	}
+	if (mark.is_inner && s->kind == MARK_PRIMARY) {
+		found->has_inner_mark = true;
+	}
 	note_handover(r, &mark, relation);
 	switch (relation) {
 	case MARK_EXACT:

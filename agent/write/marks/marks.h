@@ -33,6 +33,7 @@ struct marks {
 	const char *route;
 	const char *meta;	       /* meta_prefix; NULL: the default */
 	const struct conf_route *conf; /* for its filters; may be NULL */
+	struct arena *lists; /* for mark.excludes; NULL: reads leave it empty */
 	struct sched *sched;
 	struct list *polls;	     /* of the whole process, see mark_poll.h */
 	struct list *all_dirs;	     /* likewise, see mark_scan.h */

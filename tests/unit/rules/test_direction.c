@@ -246,12 +246,13 @@ static unsigned pick(unsigned n)
 /* `special` is the way that this sort of mark has beside the usual three. */
 static struct mark any_mark(enum way_back_state special)
 {
+	static char *globs[] = {(char *)"/in/**"};
 	unsigned way = pick(4);
 	uint64_t generation = 1 + pick(GENERATIONS);
 	struct mark mark =
 	    MARK(generation, way == 3 ? special : (enum way_back_state)way);
 
-	mark.excludes.bits[0] = (uint8_t)pick(2);
+	mark.excludes = (struct excludes){globs, pick(2)};
 	mark.lists_removed_exclude = pick(8) == 0;
 	return pick(2) == 0 ? mark : (struct mark){0};
 }

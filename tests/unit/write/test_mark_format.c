@@ -242,8 +242,9 @@ static void a_mark_leaves_out_the_subtrees_that_it_lists(void **state)
 
 static void assert_switch_lists(const struct conf_route *conf, const char *list)
 {
+	struct arena arena = {0};
 	struct mark mark = {.generation = 1,
-			    .excludes = excludes_of_switch(conf)};
+			    .excludes = excludes_of_switch(conf, &arena)};
 	struct route_ends r;
 	char *text;
 
@@ -251,6 +252,7 @@ static void assert_switch_lists(const struct conf_route *conf, const char *list)
 	r.marks.conf = conf;
 	text = mark_format(&r.marks, MARK_TARGET, &mark);
 	assert_non_null(strstr(text, list));
+	arena_free(&arena);
 	kv_free(text);
 	forget_route(&r);
 }

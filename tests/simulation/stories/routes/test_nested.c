@@ -152,6 +152,9 @@ a_subtree_can_stay_when_the_rest_switches_back(void **state KV_UNUSED)
 	mirrors_from(host_a, "app/in", west);
 	mirrors_from(host_a, "app", east);
 	assert_true(has(east, "/app/in/a", "new"));
+	run(host_a, "cutover app/in --back", 0, "");
+	run(host_a, "cutover app", 0, "");
+	assert_inner_goes_on();
 }
 
 /* ---- it shrinks ---- */
@@ -212,6 +215,42 @@ static void routes_that_have_both_switched_can_merge(void **state KV_UNUSED)
 	AWAIT(has(west, "/app/in/a", "back"));
 }
 
+static void an_exclude_may_be_widened_and_narrowed(void **state KV_UNUSED)
+{
+	begin_nested(APP_WITH("exclude: ['/in**']") INNER);
+	run(host_a, "failover app --force", 0, "");
+	reload(host_a, APP_WITH("exclude: ['/i**']") INNER);
+	run(host_a, "failover app --rejoin", 0, "");
+	assert_inner_goes_on();
+	assert_int_equal(count_keys(west, MARKS, "[\"/in**\"]"), 1);
+	reload(host_a, OUTER INNER);
+	assert_inner_goes_on();
+	assert_int_equal(count_keys(west, MARKS, LISTED), 1);
+}
+
+static void a_start_with_a_refused_file_keeps_the_list(void **state KV_UNUSED)
+{
+	begin_nested(OUTER INNER);
+	run(host_a, "cutover app", 0, "");
+	restart_with(APP INNER);
+	start_with(host_b, APP INNER);
+	pass_time(60 * SECONDS);
+	stop_agent(host_b);
+	reload(host_a, OUTER INNER);
+	assert_inner_goes_on();
+}
+
+static void
+a_subtree_that_stayed_outlasts_the_next_cutover(void **state KV_UNUSED)
+{
+	begin_nested(APP);
+	run(host_a, "cutover app", 0, "");
+	reload(host_a, OUTER);
+	run(host_a, "cutover app --back", 0, "");
+	run(host_a, "cutover app", 0, "");
+	assert_inner_is_protected();
+}
+
 /* ---- a backup of both trees ---- */
 
 static void
@@ -259,6 +298,9 @@ int main(int argc, char **argv)
 	    STORY(a_dry_run_leaves_the_list_alone),
 	    STORY(a_removed_exclude_does_not_undo_the_inner_switch),
 	    STORY(routes_that_have_both_switched_can_merge),
+	    STORY(an_exclude_may_be_widened_and_narrowed),
+	    STORY(a_start_with_a_refused_file_keeps_the_list),
+	    STORY(a_subtree_that_stayed_outlasts_the_next_cutover),
 	    STORY(the_inner_way_back_does_not_keep_up_the_outer_tree),
 	    STORY(the_outer_way_back_does_not_keep_up_the_inner_tree),
 	    STORY(the_order_of_the_routes_does_not_matter),
