@@ -382,6 +382,29 @@ static void a_pause_does_not_stop_the_reverse_route(void **state KV_UNUSED)
 	AWAIT(has(east, "/app/b", "2"));
 }
 
+static void but_a_delete_that_was_sent_reserves_its_key(void **state KV_UNUSED)
+{
+	begin_mirror(APP BACK);
+	west->fate = FATE_NEVER;
+	refuse(west, FAKE_WRITES, "/app/a", KV_UNKNOWN_OUTCOME);
+	erase(east, "/app/a");
+	AWAIT(refusals(west) > 0);
+	take_down(west);
+	run(host_a, "ctl pause app", 0, "");
+	kill_agent(host_a);
+	repair(west);
+	start_agent(host_a);
+	pass_time(30 * SECONDS);
+	put(west, "/app/a", "theirs");
+	pass_time(30 * SECONDS);
+	assert_true(has(east, "/app/a", NULL) && has(west, "/app/a", "theirs"));
+	put(west, "/app/b", "2");
+	pass_time(30 * SECONDS);
+	assert_true(has(east, "/app/b", "1"));
+	run(host_a, "ctl resume app", 0, "");
+	AWAIT(has(east, "/app/b", "2"));
+}
+
 static void a_retry_without_an_answer_is_awaited(void **state KV_UNUSED)
 {
 	deny_delete(APP);
@@ -406,6 +429,7 @@ int main(int argc, char **argv)
 	    STORY(nor_after_an_upgrade),
 	    STORY(nor_if_the_key_returns),
 	    STORY(a_pause_does_not_stop_the_reverse_route),
+	    STORY(but_a_delete_that_was_sent_reserves_its_key),
 	    STORY(a_retry_without_an_answer_is_awaited),
 	};
 
