@@ -46,7 +46,8 @@ static inline bool store_is_plain_directory(const struct store *st,
 static inline bool store_is_own_directory(const struct store *st,
 					  const struct store_pair *pair)
 {
-	return store_is_plain_directory(st, pair) && pair->version.a == 2 &&
+	/* It was set in the transaction that created it. */
+	return store_is_plain_directory(st, pair) && pair->version.a > 1 &&
 	       pair->index == pair->version.b;
 }
 

@@ -49,7 +49,8 @@
  * The tags. ZooKeeper does not say who created a znode, and a tag must not
  * show in the tree or depend on a state file. So both are in the Stat:
  *   - "Made here": a znode that is created with null data is set to null in the
- *     same multi. It has data version 1, and its mzxid is its czxid.
+ *     same multi. It has data version 1, and its mzxid is its czxid. Where
+ *     directories are keys (all_dirs), the copy of one is set twice instead.
  *   - "Only there for its children": when a key with children is deleted, null
  *     is set repeatedly, until the data version is ZK_TAG modulo ZK_TAG_MOD.
  *     A tagged znode that must be set to null again gets this tag, too.

@@ -173,6 +173,13 @@ static void add_creates(struct zk_plan *p)
 			s = add(p, ZK_STEP_SET, node, 0);
 		}
 		set_data(s);
+		/* A mirrored directory must not have that tag, or a route from
+		 * another kind of store would delete it with its last child. */
+		if (s->kind == ZK_STEP_SET && p->all_dirs && node->op != NULL &&
+		    !carries_value(node)) {
+			p->learn = p->n_steps;
+			set_data(add(p, ZK_STEP_SET, node, 1));
+		}
 	}
 }
 

@@ -94,6 +94,17 @@ for options in "--include /*/*/conf" "--stateless --delete all"; do
 	check "$options: the application's parent" czxid_of /some/b
 done
 
+note "a job from another kind of store does not take a mirrored queue with it"
+client "put /spoke/a 1" "null /spoke/queue"
+check "the queue" "$KVMIRROR" sync "$(zk_uri a /spoke)" "$(zk_uri a /hub)"
+put_key "sqlite:$T/jobs.db" /b 1
+put_key "sqlite:$T/jobs.db" /queue/job 1
+check "its job" "$KVMIRROR" sync "sqlite:$T/jobs.db" "$(zk_uri a /hub)"
+check "the job ends" "$KVMIRROR" store delete "sqlite:$T/jobs.db" /queue/job
+check "its delete" "$KVMIRROR" sync "sqlite:$T/jobs.db" "$(zk_uri a /hub)"
+check "the job is gone" is_gone /hub/queue/job
+check "the queue is not" czxid_of /hub/queue
+
 note "a queue stays although the includes name only its jobs"
 jobs=(/work/{first/job,second/job,tenants/a/queue/job})
 included=("$KVMIRROR" sync "$(zk_uri a /work)" "$(zk_uri a /worked)" --max-delete 100%
