@@ -63,6 +63,7 @@ await 30 application_is_mirrored billing
 note "billing moves, and its changes are copied back"
 append_settings "$SECTION"
 check "its last changes" zk_do z <<<$'del /app/billing/k25\nput /app/billing/k1 last'
+check "a copy whose delete neither route sees" etcdctl put /app/billing/job finished
 play "$PAGE" "$SECTION" 1 console
 check "billing has all its keys" application_is_mirrored billing
 check "a change of its own znode" etcdctl put /app/billing v2
