@@ -66,49 +66,6 @@ static bool is_left_behind(const struct agent_route *reader, const void *ctx)
 	       !failover_forces_too(c, reader);
 }
 
-/* A nested route that the switch's mark would stop, or NULL. */
-static const struct agent_route *find_stopped(const struct cutover *c,
-					      const struct agent_route *r)
-{
-	struct tree_walk walk = trees_walk(&r->end, TREE_WRITERS);
-	const struct agent_route *other;
-
-	while ((other = agent_next_near(&walk)) != NULL) {
-		bool uses_old_store = other->cut == c->st.order.back;
-
-		if (uses_old_store &&
-		    route_relation_of(r, other).is_below_mark) {
-			return other;
-		}
-	}
-	return NULL;
-}
-
-/* An exclude that is added after the switch would come too late. */
-static enum cutover_result check_nested(struct cutover *c,
-					const struct agent_route *r)
-{
-	const struct agent_route *stopped = find_stopped(c, r);
-
-	if (stopped == NULL) {
-		return CUTOVER_PROCEED;
-	}
-	if (c->st.order.kind == CUTOVER_PLANNED) {
-		return cutover_abort(
-		    c, CUTOVER_ABORTED,
-		    "the switch would stop route %s, because `include` "
-		    "does not limit a primary mark; first add that route's "
-		    "tree to the `exclude` of route %s, and reload",
-		    stopped->conf.name, c->name);
-	}
-	cutover_find(c, FINDING_SAME_SOURCE, 1,
-		     "route %s stops unless it fails over too, because "
-		     "`include` does not "
-		     "limit a primary mark",
-		     stopped->conf.name);
-	return CUTOVER_PROCEED;
-}
-
 enum cutover_result cutover_check_neighbours(struct cutover *c)
 {
 	const struct agent_route *r = agent_find(c->agent, c->name);
@@ -120,13 +77,12 @@ enum cutover_result cutover_check_neighbours(struct cutover *c)
 	    "the old store has already handed over to %s, so this switch "
 	    "makes two primaries, and nothing mirrors one into the other",
 	    other);
-	if (r == NULL) {
-		return CUTOVER_PROCEED;
+	if (r != NULL) {
+		left->n = agent_name_readers(
+		    r, c->st.order.back ? AGENT_TARGET : AGENT_SOURCE,
+		    is_left_behind, c, left->text, sizeof left->text);
 	}
-	left->n = agent_name_readers(
-	    r, c->st.order.back ? AGENT_TARGET : AGENT_SOURCE, is_left_behind,
-	    c, left->text, sizeof left->text);
-	return check_nested(c, r);
+	return CUTOVER_PROCEED;
 }
 
 static const char *usual_lease_life(const char *backend)

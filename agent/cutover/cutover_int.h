@@ -670,6 +670,11 @@ void failover_clear_old(struct cutover_old *old);
 /* Warns of the other routes of both stores. */
 enum cutover_result failover_note_others(struct cutover *c);
 
+/* ---- nested_routes.c ---- */
+
+enum cutover_result cutover_check_nested(struct cutover *c);
+enum cutover_result cutover_check_team(struct cutover *c);
+
 /* ---- rejoin.c ---- */
 
 /* Does a store wait to rejoin? Repeats if it is not the expected one. */

@@ -15,6 +15,8 @@ static const struct cutover_stage cutover_stages[] = {
     /* LOOK finds whatever the later steps would, while the writers write. */
     {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
     {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_check_neighbours},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_check_nested},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_check_team},
     {CUTOVER_LOOK,   POLLS,  cutover_begin_survey,   cutover_check_survey},
     /* Early, since a half-made ledger shows that no mark was sent. */
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
@@ -65,6 +67,7 @@ static const struct cutover_stage failover_stages[] = {
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_all_check_primary},
     {CUTOVER_LOOK,   AWAITS, failover_all_begin_journal, failover_all_check_journal},
     {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_check_neighbours},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_check_nested},
     {CUTOVER_LOOK,   POLLS,  NULL,                   failover_check_cut_row},
     {CUTOVER_LOOK,   AWAITS, failover_begin_facts,   failover_check_facts},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_all_check_force},

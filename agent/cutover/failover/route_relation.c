@@ -4,6 +4,7 @@
 #include "agent/process/agent_int.h"
 #include "agent/rules/filter.h"
 #include "agent/rules/switch/route_tree.h"
+#include "store/internal/nesting.h"
 
 static bool is_sqlite(const struct store *store)
 {
@@ -129,6 +130,9 @@ struct route_relation route_relation_of(const struct agent_route *r,
 		relation.writes_source = leads_to(&theirs, &ours);
 		relation.writes_target = share_target(&ours, &theirs);
 		relation.is_below_mark = is_below_mark(&ours, &theirs);
+		relation.is_left_out =
+		    !relation.writes_target &&
+		    store_contains(ours.target, theirs.target);
 		relation.reads_target = leads_to(&ours, &theirs);
 	}
 	forget_stores(&ours);

@@ -25,6 +25,8 @@ struct route_relation {
 	bool writes_source;
 	bool writes_target;
 	bool reads_target;
+	bool
+	    is_left_out; /* its target is a subtree that the route leaves out */
 	/* The routes share no keys, but only `include` keeps them apart. A
 	 * primary mark lists no includes, so it covers the other route's tree.
 	 */

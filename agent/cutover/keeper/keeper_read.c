@@ -397,16 +397,18 @@ static bool may_notify(const struct keeper *k, enum mark_side side)
 	return keeper_now(k) >= k->side[side].notify_ms;
 }
 
-/* If the file keeps the route from running, an exclude may be missing by
- * mistake. Nothing has been copied without it yet. */
-static bool is_misconfigured(const struct keeper *k)
+/* Do this agent's filters decide what is copied? A standby may have an older
+ * file, and one that keeps the route from running has a mistake. */
+static bool has_filters_in_force(const struct keeper *k)
 {
 	const char *name =
 	    state_cut_runs_back(&k->cut->row) ? k->cut->back : k->cut->name;
 	const struct agent_route *r = agent_find(k->agent, name);
 
-	return agent_check_clash(k->agent, name, NULL) != KV_OK ||
-	       (r != NULL && agent_is_stuck(r));
+	if (agent_check_clash(k->agent, name, NULL) != KV_OK) {
+		return false;
+	}
+	return r == NULL || (!agent_is_stuck(r) && agent_leads(r));
 }
 
 static bool may_amend(const struct keeper *k, enum mark_side side)
@@ -415,7 +417,7 @@ static bool may_amend(const struct keeper *k, enum mark_side side)
 	    side == k->needed ? k->restore_ms : k->side[side].notify_ms;
 
 	return k->runs_route && !k->stores.at.marks.cut_row_needs_proof &&
-	       keeper_now(k) >= due_ms && !is_misconfigured(k);
+	       keeper_now(k) >= due_ms && has_filters_in_force(k);
 }
 
 /* The cut rows count only for the source. */

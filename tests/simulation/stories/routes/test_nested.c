@@ -251,6 +251,23 @@ a_subtree_that_stayed_outlasts_the_next_cutover(void **state KV_UNUSED)
 	assert_inner_is_protected();
 }
 
+static void a_standby_with_an_older_file_keeps_the_list(void **state KV_UNUSED)
+{
+	begin_nested(HA OUTER INNER);
+	start_with(host_b, HA APP);
+	await_text(host_a, "differs in the route's settings", 30 * SECONDS);
+	run(host_a, "cutover app", 1, "update or stop that agent");
+	stop_agent(host_b);
+	pass_time(5 * SECONDS);
+	run(host_a, "cutover app", 0, "");
+	start_agent(host_b);
+	assert_inner_goes_on();
+	stop_agent(host_b);
+	reload(host_a, HA APP);
+	pass_time(2 * SECONDS);
+	assert_int_equal(count_keys(west, MARKS, "exclude"), 0);
+}
+
 /* ---- a backup of both trees ---- */
 
 static void
@@ -301,6 +318,7 @@ int main(int argc, char **argv)
 	    STORY(an_exclude_may_be_widened_and_narrowed),
 	    STORY(a_start_with_a_refused_file_keeps_the_list),
 	    STORY(a_subtree_that_stayed_outlasts_the_next_cutover),
+	    STORY(a_standby_with_an_older_file_keeps_the_list),
 	    STORY(the_inner_way_back_does_not_keep_up_the_outer_tree),
 	    STORY(the_outer_way_back_does_not_keep_up_the_inner_tree),
 	    STORY(the_order_of_the_routes_does_not_matter),
