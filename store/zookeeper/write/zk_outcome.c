@@ -169,13 +169,69 @@ static struct store_op *op_of_step(const struct zk_writing *x, size_t at)
 	return NULL;
 }
 
+/* Does the server check the step against the ACL of the znode's parent? */
+static bool needs_parents_right(const struct zk_step *s)
+{
+	return s->kind == ZK_STEP_CREATE || s->kind == ZK_STEP_DELETE;
+}
+
 /* Does the failed step show that we have no rights to the store as a whole?
  * True when it creates or deletes in the znode at the prefix, or above. */
 static bool is_of_store(const struct zk_writing *x, const struct zk_step *s)
 {
-	return (s->kind == ZK_STEP_CREATE || s->kind == ZK_STEP_DELETE) &&
+	return needs_parents_right(s) &&
 	       (s->node->parent == ZK_NO_NODE ||
 		!x->plan.nodes[s->node->parent].below);
+}
+
+/* Denies the puts that need a znode which may not be created. */
+static void deny_puts_from(struct zk_plan *p, const struct zk_node *top)
+{
+	for (size_t i = 0; i < p->n_nodes; i++) {
+		struct store_op *op = p->nodes[i].op;
+
+		if (op == NULL || op == p->note || op->kind != STORE_OP_PUT) {
+			continue;
+		}
+		for (size_t up = i; up != ZK_NO_NODE;
+		     up = p->nodes[up].parent) {
+			if (&p->nodes[up] == top) {
+				op->status = KV_DENIED;
+			}
+		}
+	}
+}
+
+/* The server stops at the first step that it denies. But the parent's ACL
+ * denies the same step for all its children, so they need no multi each. The
+ * error then names that parent. */
+static void deny_siblings(struct zk_writing *x)
+{
+	struct zk_plan *p = &x->plan;
+	const struct zk_step *failed = &p->steps[x->failed];
+	size_t parent = failed->node->parent;
+
+	for (size_t i = x->failed; i < p->n_steps; i++) {
+		const struct zk_step *s = &p->steps[i];
+
+		if (s->kind != failed->kind || s->node->parent != parent ||
+		    zk_plan_failed_guess(p, i)) {
+			continue;
+		}
+		if (s->kind == ZK_STEP_CREATE) {
+			deny_puts_from(p, s->node);
+		} else {
+			struct store_op *op = op_of_step(x, i);
+
+			if (op != NULL) {
+				op->status = KV_DENIED;
+			}
+		}
+		if (s != failed) {
+			(void)fail_path(x, &x->req->err, p->nodes[parent].path,
+					x->rc);
+		}
+	}
 }
 
 void zk_writing_end_failed(struct zk_writing *x)
@@ -199,6 +255,10 @@ void zk_writing_end_failed(struct zk_writing *x)
 	if (op != NULL && (status == KV_DENIED || status == KV_INVALID_KEY ||
 			   status == KV_NO_SPACE)) {
 		op->status = status;
+	}
+	if (op != NULL && x->rc == ZNOAUTH && x->failed != ZK_NO_NODE &&
+	    needs_parents_right(&x->plan.steps[x->failed])) {
+		deny_siblings(x);
 	}
 	zk_writing_end(x);
 }

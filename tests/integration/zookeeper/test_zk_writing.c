@@ -510,6 +510,49 @@ static void what_may_not_be_written_is_denied(void **state)
 	world_close(&w);
 }
 
+/* One write finds all denied ops, which are the first `n_denied`. The second
+ * does the others. */
+static void check_two_writes(struct world *w, struct store *st,
+			     struct store_op *ops, size_t n, size_t n_denied)
+{
+	CHECK_STATUS(write_ops(w, st, ops, n), KV_DENIED);
+	for (size_t i = 0; i < n; i++) {
+		CHECK(ops[i].status ==
+		      (i < n_denied ? KV_DENIED : KV_CANCELED));
+	}
+	CHECK_STATUS(write_ops(w, st, ops + n_denied, n - n_denied), KV_OK);
+}
+
+static void siblings_are_denied_in_one_write(void **state)
+{
+	struct world w;
+	struct store *st;
+	struct store_op creates[] = {
+	    op_put("/d/x", V),	   op_put("/d/y", V), op_put("/d/new/1", V),
+	    op_put("/d/new/2", V), op_put("/d/a", V), op_put("/d/open/k", V),
+	    op_put("/free", V)};
+	struct store_op deletes[] = {op_put("/d/a", V), op_put("/d/b", V),
+				     op_put("/d/open/k", V),
+				     op_put("/free", V)};
+
+	(void)state;
+	for (size_t i = 0; i < KV_COUNT(deletes); i++) {
+		deletes[i].kind = STORE_OP_DELETE;
+	}
+	world_open(&w);
+	st = open_at(&w, NULL, "", 0);
+	zk_hand_put_text(w.hand, "/t/d/a", "1");
+	zk_hand_put_text(w.hand, "/t/d/b", "1");
+	zk_hand_put_text(w.hand, "/t/d/open", "1");
+	zk_hand_auth(w.hand, "u:secret");
+	zk_hand_leave(w.hand, "/t/d", "rw");
+	check_two_writes(&w, st, creates, KV_COUNT(creates), 4);
+	check_two_writes(&w, st, deletes, KV_COUNT(deletes), 2);
+	zk_hand_open_up(w.hand, "/t/d");
+	ew_shut(&w.e, st);
+	world_close(&w);
+}
+
 /* A directory was missing and could not be made. That says nothing of the next
  * one, which is there and open. */
 static void who_may_make_no_directory_writes_below_others(void **state)
@@ -1011,6 +1054,7 @@ static void closing_before_it_is_open(void **state)
 #define OF_THE_CLIENT                                                    \
 	cmocka_unit_test(null_and_acls_are_carried),                     \
 	    cmocka_unit_test(what_may_not_be_written_is_denied),         \
+	    cmocka_unit_test(siblings_are_denied_in_one_write),          \
 	    cmocka_unit_test(the_largest_value_and_its_parents),         \
 	    cmocka_unit_test(what_no_packet_holds_is_refused),           \
 	    cmocka_unit_test(a_lost_answer_is_found_by_reading),         \
