@@ -145,7 +145,10 @@ static void gather_closed(struct apply *a, struct state_commit *c)
 	    (a->role == ROLE_SETTLES || b->lent || apply_is_aborting(a))) {
 		/* Other batches may need the intents of recovered keys, and of
 		 * keys that they took over. Those of a batch that is given up
-		 * are settled when the route loads its state again. */
+		 * are settled when the route loads its state again. But a
+		 * refused delete loses its intent in gather_undone(), and needs
+		 * one to wait with. */
+		keep_needed(a, c, false);
 		return;
 	}
 	keep_needed(a, c, has_stopped);

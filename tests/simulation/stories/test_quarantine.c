@@ -422,6 +422,55 @@ static void a_retry_without_an_answer_is_awaited(void **state KV_UNUSED)
 	run(host_a, "status app --json", 0, "\"conflicts\":0");
 }
 
+/* ---- a stop while deletes are being refused ---- */
+
+static int pass_one_write(struct fake_world *w KV_UNUSED,
+			  enum fake_access access, struct slice key)
+{
+	if (access != FAKE_WRITES || !slice_starts(key, slice_str("/app/"))) {
+		return KV_OK;
+	}
+	requests++;
+	return requests == 1 ? KV_OK : KV_NOT_REACHABLE;
+}
+
+/* The stop comes after the refusal, and before the rest of its batch. */
+static void stop_among_refusals(const char *conf)
+{
+	west->kind.caps.denies_keys = true;
+	put(east, KEY, "1");
+	put(east, "/app/z", "1");
+	begin_mirror(conf);
+	pass_time(SECONDS);
+	deny();
+	requests = 0;
+	west->screen = pass_one_write;
+	fake_begin(east);
+	fake_delete(east, slice_str(KEY), FAKE_OWNER);
+	fake_delete(east, slice_str("/app/z"), FAKE_OWNER);
+	fake_end(east);
+	AWAIT(requests > 1);
+	stop_agent(host_a);
+	west->screen = NULL;
+	start_agent(host_a);
+	AWAIT(has(west, "/app/z", NULL));
+	run(host_a, "ctl reconcile app", 0, "");
+	pass_time(12 * SECONDS);
+	assert_int_equal(count_quarantined(), 1);
+	remove_causes();
+	AWAIT(has(west, KEY, NULL));
+}
+
+static void a_stop_turns_no_delete_into_a_hold(void **state KV_UNUSED)
+{
+	stop_among_refusals(APP_WITH("max_delete: 0"));
+}
+
+static void nor_in_a_pair(void **state KV_UNUSED)
+{
+	stop_among_refusals(APP_WITH("max_delete: 0") BACK);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -431,6 +480,8 @@ int main(int argc, char **argv)
 	    STORY(a_pause_does_not_stop_the_reverse_route),
 	    STORY(but_a_delete_that_was_sent_reserves_its_key),
 	    STORY(a_retry_without_an_answer_is_awaited),
+	    STORY(a_stop_turns_no_delete_into_a_hold),
+	    STORY(nor_in_a_pair),
 	};
 
 	story_take_arguments(argc, argv);
