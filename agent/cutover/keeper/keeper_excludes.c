@@ -71,19 +71,24 @@ static bool is_primary_already(const struct state_cut *row, enum mark_side side)
 	return row->cut_ms != 0 && !row->back;
 }
 
-/* The subtrees that moved to the target with an earlier switch, and that the
- * switch back left there. Unless they have got marks of their own, only the
- * mark that is about to be replaced protects them. */
-static struct excludes stayed_at_target(struct keeper *k)
+/* A subtree may have moved to the target with an earlier switch, and stayed
+ * there at the switch back. Unless it has got a mark of its own, only the mark
+ * that is about to be replaced protects it, so the new one must cover it too.
+ */
+static struct excludes list_for_new_switch(struct keeper *k)
 {
 	const struct mark_findings *found = &k->side[MARK_TARGET].read.found;
+	struct arena *arena = &k->excludes.of_round;
+	struct excludes list = excludes_of_switch(&k->stores.conf, arena);
+	struct excludes never_moved = found->mark.excludes, stayed;
 
 	if (k->ask->side != MARK_TARGET || !found->mark.there ||
 	    found->has_inner_mark) {
-		return (struct excludes){0};
+		return list;
 	}
-	return excludes_without(found->notice.excludes, found->mark.excludes,
-				&k->excludes.of_round);
+	stayed = excludes_without(found->notice.excludes, never_moved, arena);
+	return excludes_with(excludes_without(list, stayed, arena), never_moved,
+			     arena);
 }
 
 void keeper_choose_excludes(struct keeper *k)
@@ -94,9 +99,7 @@ void keeper_choose_excludes(struct keeper *k)
 	if (is_primary_already(&k->cut->row, k->ask->side)) {
 		list = keeper_saved_excludes(k);
 	} else {
-		list = excludes_of_switch(&k->stores.conf, &x->of_round);
-		list =
-		    excludes_without(list, stayed_at_target(k), &x->of_round);
+		list = list_for_new_switch(k);
 	}
 	/* The request may be carried out in a later round. */
 	arena_free(&x->of_request);

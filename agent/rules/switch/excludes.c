@@ -122,9 +122,25 @@ struct excludes excludes_without(struct excludes list, struct excludes other,
 	return rest;
 }
 
+struct excludes excludes_with(struct excludes list, struct excludes more,
+			      struct arena *arena)
+{
+	struct excludes all = make_room(list.n + more.n, arena);
+
+	for (size_t i = 0; i < list.n; i++) {
+		append(&all, list.globs[i], arena);
+	}
+	for (size_t i = 0; i < more.n && all.n < EXCLUDES_MAX; i++) {
+		if (!covers(list, more.globs[i])) {
+			append(&all, more.globs[i], arena);
+		}
+	}
+	return all;
+}
+
 struct excludes excludes_copy(struct excludes list, struct arena *arena)
 {
-	return excludes_without(list, (struct excludes){0}, arena);
+	return excludes_with(list, (struct excludes){0}, arena);
 }
 
 bool excludes_eq(struct excludes a, struct excludes b)

@@ -34,6 +34,10 @@ struct excludes excludes_remaining(struct excludes list,
 struct excludes excludes_without(struct excludes list, struct excludes other,
 				 struct arena *arena);
 
+/* The list, and those patterns of `more` that it does not cover. */
+struct excludes excludes_with(struct excludes list, struct excludes more,
+			      struct arena *arena);
+
 struct excludes excludes_copy(struct excludes list, struct arena *arena);
 bool excludes_eq(struct excludes a, struct excludes b);
 

@@ -223,6 +223,9 @@ static void an_exclude_may_be_widened_and_narrowed(void **state KV_UNUSED)
 	run(host_a, "failover app --rejoin", 0, "");
 	assert_inner_goes_on();
 	assert_int_equal(count_keys(west, MARKS, "[\"/in**\"]"), 1);
+	run(host_a, "cutover app --back", 0, "");
+	run(host_a, "cutover app", 0, "");
+	assert_inner_goes_on();
 	reload(host_a, OUTER INNER);
 	assert_inner_goes_on();
 	assert_int_equal(count_keys(west, MARKS, LISTED), 1);
