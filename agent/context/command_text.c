@@ -129,3 +129,10 @@ char *command_uri_to_write(const char *text)
 	}
 	return command_uri(text);
 }
+
+bool command_inherits_acls(const struct uri *u)
+{
+	return command_option_is(u, "inherit_acls", "yes") ||
+	       command_option_is(u, "inherit_acls", "true") ||
+	       command_option_is(u, "inherit_acls", "1");
+}

@@ -26,4 +26,7 @@ bool command_needs_inherited_acls(const char *uri);
 /* command_uri() for a store that gets values back. */
 char *command_uri_to_write(const char *text) KV_MUSTCHECK;
 
+/* Is `inherit_acls` turned on? */
+bool command_inherits_acls(const struct uri *u);
+
 #endif /* KV_COMMAND_TEXT_H */

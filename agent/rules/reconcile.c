@@ -582,15 +582,17 @@ static struct reconcile_out decide_unfit(const struct reconcile_in *in)
 static struct reconcile_out
 decide_plain_directory(const struct reconcile_in *in)
 {
+	struct reconcile_out left = verdict(RECONCILE_KEEP, STATE_ROW_LEFT);
 	bool is_expendable =
-	    in->target.is_empty ||
+	    in->target.is_blank ||
 	    (in->delete_policy == CONF_DELETE_ALL && !in->target.directory);
 
 	if (is_expendable && in->share == SHARE_NONE &&
 	    !belongs_to_client(in)) {
 		return write_verdict(in, RECONCILE_PUT);
 	}
-	return verdict(RECONCILE_KEEP, STATE_ROW_LEFT);
+	left.omits_target = true;
+	return left;
 }
 
 static struct reconcile_out decide_mirror(const struct reconcile_in *in)

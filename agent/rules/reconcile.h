@@ -56,7 +56,7 @@ struct reconcile_side {
 	/* Only between two ZooKeepers; see store/internal/directories.h. */
 	bool is_plain_directory;
 	bool is_remnant;
-	bool is_empty; /* it has an empty value, and no attributes */
+	bool is_blank; /* no value or attributes, and no ACL to pass on */
 };
 
 /* Why a key that the source has is not copied. */
@@ -219,6 +219,9 @@ struct reconcile_out {
 	 * is a client's. The ledger's row gets `row_kind`, but takes nothing
 	 * from what was read. */
 	bool keeps_row;
+	/* With KEEP: the row omits the target's key, so that it outlasts a
+	 * delete. */
+	bool omits_target;
 	/* PUT and DELETE: the condition of the write. */
 	enum store_guard guard;
 	struct store_version expect;

@@ -44,9 +44,7 @@ void rejoin_begin_acls(struct cutover *c)
  * that. */
 static bool inherits(const struct cutover *c, const struct uri *old)
 {
-	if (command_option_is(old, "inherit_acls", "yes") ||
-	    command_option_is(old, "inherit_acls", "true") ||
-	    command_option_is(old, "inherit_acls", "1")) {
+	if (command_inherits_acls(old)) {
 		return true;
 	}
 	return !c->st.order.back && !command_option_is(old, "acls", "open");

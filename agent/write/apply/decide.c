@@ -2,6 +2,7 @@
  * item. Both a scan (seed_key.c) and the step READ (apply_decide.c) use it. */
 #include "agent/write/apply/decide.h"
 
+#include "agent/context/command_text.h"
 #include "agent/rules/coverage.h"
 #include "agent/rules/filter.h"
 #include "agent/write/ends/ends.h"
@@ -22,8 +23,6 @@ struct reconcile_side decide_side_of(const struct store_pair *pair, uint64_t at)
 		side.unreadable = pair->unreadable;
 		side.directory = pair->directory;
 		side.hidden = pair->hidden;
-		side.is_empty =
-		    !pair->bare && pair->value.n == 0 && pair->attrs.n == 0;
 		side.other_lease = pair->other_lease;
 	}
 	return side;
@@ -101,6 +100,10 @@ static void note_directory(struct reconcile_side *side, const struct store *st,
 {
 	side->is_plain_directory = store_is_plain_directory(st, pair);
 	side->is_remnant = store_is_remnant(st, pair);
+	if (pair != NULL && !pair->bare && store_has_directory_keys(st)) {
+		side->is_blank = pair->value.n == 0 && pair->attrs.n == 0 &&
+				 !command_inherits_acls(store_uri(st));
+	}
 }
 
 /* `delete: all` spares the application's directories, but not those that
@@ -321,8 +324,9 @@ void decide_no_write(struct batch_item *it, const struct reconcile_in *in,
 		keep_row(it, in, out->row_kind);
 		return;
 	}
-	batch_item_set_row(it, out->row_kind, in->source.index,
-			   in->target.present ? &in->target : NULL);
+	batch_item_set_row(
+	    it, out->row_kind, in->source.index,
+	    in->target.present && !out->omits_target ? &in->target : NULL);
 	if (out->row_kind == STATE_ROW_LEFT) {
 		it->row.hash = in->source.hash;
 	}

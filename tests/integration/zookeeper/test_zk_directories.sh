@@ -94,6 +94,17 @@ for options in "--include /*/*/conf" "--stateless --delete all"; do
 	check "$options: the application's parent" czxid_of /some/b
 done
 
+note "a client's parent outlasts the source's, since its ACL may protect the copies"
+client "put /open/"{kept,empty/secret,full/secret}" 1" "put /guarded/empty" "put /guarded/full mine"
+guarded=("$KVMIRROR" sync "$(zk_uri a /open)" "$(zk_uri a '/guarded?inherit_acls=yes')" --conflict stop)
+check "first copy" "${guarded[@]}"
+client "delall /open/"{empty,full}
+check "the deletes" "${guarded[@]}"
+for parent in /guarded/{empty,full}; do
+	check "the copy" is_gone "$parent/secret"
+	check "$parent" czxid_of "$parent"
+done
+
 note "a job from another kind of store does not take a mirrored queue with it"
 client "put /spoke/a 1" "null /spoke/queue"
 check "the queue" "$KVMIRROR" sync "$(zk_uri a /spoke)" "$(zk_uri a /hub)"
