@@ -244,7 +244,14 @@ static void neighbours_do_not_count(struct suite *s)
 	(void)snprintf(in, sizeof in, "%s/in", s->prefix[SOURCE]);
 	place_clear(s->place[SOURCE], in);
 	if (source_tells_deletes(s)) {
-		AWAIT(s, suite_count(s, TARGET) == 0);
+		/* Between two ZooKeepers, /in stays, since it may be a queue.
+		 */
+		unsigned parents =
+		    s->kind[SOURCE] == PLACE_ZK && s->kind[TARGET] == PLACE_ZK
+			? 1
+			: 0;
+
+		AWAIT(s, suite_count(s, TARGET) == parents);
 	} else {
 		AWAIT(s, suite_held(s));
 		CHECK(s, suite_count(s, TARGET) == 60);
