@@ -177,12 +177,21 @@ static void deleted_done(void *ctx)
 	}
 }
 
+/* Each agent numbers the changes of a folder or a file by itself, so the
+ * leader's checkpoint says nothing about this agent's indexes. */
+static bool has_own_indexes(const struct catch_up *c)
+{
+	return store_capabilities(c->r->source)->local_indexes;
+}
+
 /* The source has compacted the changes since the checkpoint. */
 static void list_changes(struct catch_up *c)
 {
+	bool checks_all = has_own_indexes(c) && c->since == c->checkpoint;
+
 	c->is_last_batch = true;
 	c->lost_at = c->checkpoint;
-	key_check_changed(&c->check, c->since);
+	key_check_changed(&c->check, checks_all ? 0 : c->since);
 }
 
 static void next_cb(struct store_next *req)
@@ -290,7 +299,7 @@ static void compare(struct catch_up *c, const struct store_origin *source)
 	if (source->index < c->oldest.index) {
 		c->oldest = (struct lag_moment){0}; /* the source went back */
 	}
-	if (source->index < cp->index ||
+	if ((source->index < cp->index && !has_own_indexes(c)) ||
 	    identity_history(cp->source_identity) != HISTORY_SAME ||
 	    identity_judge_across_uris(cp->source_identity, source->identity) ==
 		HISTORY_REPLACED) {
@@ -363,8 +372,7 @@ static void cancel_witnesses(void *sample)
  * again. Then only a key that is older than its row shows the restore. */
 static void read_witnesses(struct catch_up *c)
 {
-	if (c->n_newest == 0 ||
-	    store_capabilities(c->r->source)->local_indexes) {
+	if (c->n_newest == 0 || has_own_indexes(c)) {
 		ask_index(c);
 		return;
 	}

@@ -74,7 +74,7 @@ SAMPLE = """
     two_standbys       rejoin     far                 consul          plain
     chain              back       app                 zk              plain
     backup             finish     app                 zk_to_etcd      lost
-    feeder             rehearsal  app                 etcd_to_consul  plain
+    feeder             disaster   app                 etcd            ha_lost
     feeder_and_backup  rehearsal  app                 etcd            plain
 """
 
