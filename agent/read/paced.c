@@ -2,6 +2,7 @@
 #include "agent/read/paced.h"
 
 #include "agent/rules/content.h"
+#include "store/internal/page_nodes.h"
 
 size_t paced_page_bytes(const struct store_page *page)
 {
@@ -18,7 +19,9 @@ static void answer_cb(struct store_scan *req)
 {
 	struct paced_scan *p = kv_container_of(req, struct paced_scan, req);
 
-	budget_correct(p->budget, p->taken, paced_page_bytes(req->page));
+	budget_correct(p->budget, p->taken,
+		       paced_page_bytes(req->page) +
+			   store_page_skipped(req->page).bytes);
 	p->cb(req);
 }
 

@@ -9,6 +9,13 @@
 
 #include "store/store.h"
 
+/* The znodes that a listing has read although they are no keys. */
+struct store_skipped {
+	uint64_t znodes;
+	uint64_t name_bytes;
+	uint64_t bytes; /* of names and data */
+};
+
 /* A znode that has or had children, or that the URI hides. */
 struct store_node {
 	struct store_node *next;
@@ -25,6 +32,8 @@ struct store_node {
 	    is_hidden; /* it is no key only because of `data` or `ephemerals` */
 	/* A session has held the key, and none does now. */
 	bool is_released;
+	struct store_skipped
+	    *skipped; /* of the whole page, in its first node */
 };
 
 /* NULL: the page does not list it. */
@@ -57,6 +66,41 @@ static inline bool store_page_add_node(struct store_page *page,
 	}
 	page->nodes_last = copy;
 	return true;
+}
+
+/* Counts a znode that is no key. False: memory is out. */
+static inline bool store_page_skip(struct store_page *page, struct slice name,
+				   size_t data_bytes)
+{
+	static const struct store_skipped none;
+	struct store_node *first;
+
+	if (page->nodes == NULL &&
+	    !store_page_add_node(page, (struct store_node){.key = name})) {
+		return false;
+	}
+	first = page->nodes;
+	if (first->skipped == NULL) {
+		first->skipped = arena_memdup(&page->arena, &none, sizeof none);
+	}
+	if (first->skipped == NULL) {
+		return false;
+	}
+	first->skipped->znodes++;
+	first->skipped->name_bytes += name.n;
+	first->skipped->bytes += name.n + data_bytes;
+	return true;
+}
+
+/* NULL is allowed. */
+static inline struct store_skipped
+store_page_skipped(const struct store_page *page)
+{
+	if (page == NULL || page->nodes == NULL ||
+	    page->nodes->skipped == NULL) {
+		return (struct store_skipped){0};
+	}
+	return *page->nodes->skipped;
 }
 
 #endif /* KV_PAGE_NODES_H */

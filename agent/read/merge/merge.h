@@ -172,6 +172,8 @@ struct merge_progress {
 	uint64_t merged; /* as `keys`, but sorting a key does not count */
 	/* What the source has sent: keys and contents, and the keys alone. */
 	uint64_t bytes, key_bytes;
+	uint64_t
+	    skipped; /* znodes that are no keys, but count in those bytes */
 };
 void merge_progress(const struct merge *m, struct merge_progress *out);
 /* The time left in seconds, at least 1; 0: not known. */

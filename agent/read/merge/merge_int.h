@@ -95,7 +95,7 @@ struct merge {
 	struct excluded_copies excluded;
 	/* See merge_progress.c. */
 	struct tally tally; /* of the pages up to source.page */
-	uint64_t bytes, key_bytes;
+	uint64_t bytes, key_bytes, skipped;
 	struct pace pace;
 	void (*closed)(void *ctx);
 	void *closed_ctx;

@@ -12,6 +12,7 @@
 
 #include "agent/rules/filter.h"
 #include "store/base/point.h"
+#include "store/internal/page_nodes.h"
 #include "store/internal/paging.h"
 
 #define MERGE_PAGE_BYTES (2 * 1024 * 1024)
@@ -41,8 +42,11 @@ static int check_page(struct side *s, const struct kv_err *err,
 static void show_source_page(void *side, const struct store_page *page)
 {
 	struct merge *m = ((struct side *)side)->m;
+	struct store_skipped skipped = store_page_skipped(page);
 
-	m->bytes += paced_page_bytes(page);
+	m->skipped += skipped.znodes;
+	m->bytes += paced_page_bytes(page) + skipped.bytes;
+	m->key_bytes += skipped.name_bytes;
 	for (size_t i = 0; i < page->n; i++) {
 		m->key_bytes += page->pairs[i].key.n;
 	}

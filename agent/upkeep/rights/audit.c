@@ -11,7 +11,7 @@
 #define INTERVAL_MAX_MS ((uint64_t)24 * 3600 * 1000)
 #define ROUTE_RATE 1000
 #define AGENT_RATE 20000
-/* For a key's Stat, its share of the directories, and the packets' headers. */
+/* For a znode's Stat, its share of the listings, and the packets' headers. */
 #define KEY_OVERHEAD 256
 /* After an error that should pass by itself. */
 #define RETRY_MS 5000
@@ -27,8 +27,9 @@ static uint64_t now_ms(const struct auditor *a)
 static uint64_t bytes_on_the_wire(const struct auditor *a)
 {
 	uint64_t each = KEY_OVERHEAD + store_uri(a->u->env->source)->prefix_n;
+	uint64_t znodes = a->size.keys + a->size.skipped;
 
-	return a->size.bytes + a->size.key_bytes + a->size.keys * each;
+	return a->size.bytes + a->size.key_bytes + znodes * each;
 }
 
 static uint64_t interval_ms(const struct auditor *a)

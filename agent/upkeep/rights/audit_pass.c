@@ -16,6 +16,7 @@
 void audit_size_add(struct audit_size *size, const struct merge_progress *read)
 {
 	size->keys += read->keys;
+	size->skipped += read->skipped;
 	size->key_bytes += read->key_bytes;
 	size->bytes += read->bytes;
 }

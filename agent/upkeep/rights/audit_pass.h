@@ -45,6 +45,7 @@ struct audit_suspect {
 /* How much a listing has read. */
 struct audit_size {
 	uint64_t keys;
+	uint64_t skipped; /* znodes that are no keys */
 	uint64_t key_bytes;
 	uint64_t bytes; /* with those of the keys */
 };

@@ -398,6 +398,17 @@ static bool add_node(struct scan *s, const struct zk_walk_node *n)
 	       store_page_add_node(s->page, node);
 }
 
+static int skip_znode(struct scan *s, const struct zk_walk_node *n,
+		      size_t data_bytes, struct kv_err *err)
+{
+	if (s->req->keys == NULL &&
+	    !store_page_skip(s->page, zk_key(s->zk->st, n->path), data_bytes)) {
+		return kv_fail(err, KV_NO_MEMORY,
+			       "zookeeper: no memory for a page");
+	}
+	return KV_OK;
+}
+
 /* Adds the znode to the page, if it is a key. */
 static int add_znode(struct scan *s, const struct zk_walk_node *n,
 		     struct kv_err *err)
@@ -408,7 +419,7 @@ static int add_znode(struct scan *s, const struct zk_walk_node *n,
 		return KV_OK;
 	}
 	if (n->error == ZK_NO_AUTH && s->zk->skip_ephemerals && ephemeral) {
-		return KV_OK;
+		return skip_znode(s, n, 0, err);
 	}
 	if (n->error == ZK_NO_AUTH) {
 		return add_unreadable(s, n, err);
@@ -428,8 +439,10 @@ static int add_znode(struct scan *s, const struct zk_walk_node *n,
 		return kv_fail(err, KV_NO_MEMORY,
 			       "zookeeper: no memory for a page");
 	}
-	return zk_is_key_at(s->zk, n->path, &n->data) ? add_pair(s, n, err)
-						      : KV_OK;
+	if (!zk_is_key_at(s->zk, n->path, &n->data)) {
+		return skip_znode(s, n, n->data.data.n, err);
+	}
+	return add_pair(s, n, err);
 }
 
 /* How many keys follow, if as many of the znodes are keys as so far. */
