@@ -278,6 +278,18 @@ static bool is_at_target(const struct store_pair *source,
 	       content_eq(content_of_pair(source), content_of_pair(target));
 }
 
+/* A store keeps revisions and the like beside each key, and its pages are
+ * seldom full. So it takes about twice its data. */
+static uint64_t space_for(const struct forecast *f,
+			  const struct merge_item *item)
+{
+	const uint64_t overhead = 64;
+	uint64_t name = store_uri(f->target)->prefix_n + item->key.n;
+
+	return 2 *
+	       (overhead + name + content_size(content_of_pair(item->source)));
+}
+
 void forecast_add_item(struct forecast *f, const struct merge_item *item)
 {
 	const struct store_pair *source = item->source, *target = item->target;
@@ -285,6 +297,8 @@ void forecast_add_item(struct forecast *f, const struct merge_item *item)
 
 	if (source != NULL && item->refused != NULL && !is_equal) {
 		add_refused(f, item);
+	} else if (source != NULL && f->target != NULL && !is_equal) {
+		f->space += space_for(f, item);
 	}
 	if (is_below_ephemeral(f, item) && source != NULL) {
 		finding_add_key(&f->seen[FINDING_OCCUPIED], item->key);

@@ -48,6 +48,8 @@ struct forecast {
 	uint64_t keys; /* that pass the filters */
 	uint64_t at_target,
 	    equal; /* keys there, and those with the source's value */
+	uint64_t
+	    space; /* about how many bytes a copy would add to the target */
 	uint64_t highest_counter;
 	struct pattern_use patterns;
 	struct outline outline;

@@ -176,7 +176,19 @@ static void print_target(struct out *o, const struct forecast *f)
 	}
 	out_text(o, " %s\n",
 		 forecast_fails(f) ? "Some keys would not arrive."
-				   : "The keys to copy all fit.");
+				   : "It can hold each name and value.");
+}
+
+static void print_space(struct out *o, const struct forecast *f)
+{
+	char bytes[NUMBER_MAX];
+
+	if (f->space > 0) {
+		out_text(o,
+			 "Allow about %s of space for the copy. The target's "
+			 "free space was not checked.\n",
+			 summary_bytes(bytes, sizeof bytes, f->space));
+	}
 }
 
 void inspect_show(struct out *o, const struct forecast *f, size_t subtrees)
@@ -197,6 +209,7 @@ void inspect_show(struct out *o, const struct forecast *f, size_t subtrees)
 	}
 	if (has_target) {
 		print_target(o, f);
+		print_space(o, f);
 	}
 	json_decref(findings);
 }

@@ -162,4 +162,16 @@ check "to Consul" inspect "$(consul_uri c /app)" "$(consul_uri c /copy)" --json
 equal "Flags" '1 ""' "$(inspect_json .flags) $(inspect_findings)"
 refuse "a value that Consul refuses" 1 inspect sqlite:odd.db "$(consul_uri c /odd)" --include /a
 said "kv_max_value_size"
+
+note "the space to allow is for the keys that would be written"
+check "3 MB" zk_do z <<<$'fill /big/a 100 10000\nfill /big/b 200 10000'
+big=("$(zk_uri z /big)" "$(etcd_uri b /big)")
+check "all keys" inspect "${big[@]}"
+said "Allow about 6.0 MB"
+said "free space was not checked"
+check "a part" "$KVMIRROR" sync "${big[@]}" --include '/b/**'
+check "the rest" inspect "${big[@]}"
+said "Allow about 2.0 MB"
+check "nothing" inspect "${big[@]}" --include '/b/**'
+not_said "Allow"
 echo PASS
