@@ -322,7 +322,8 @@ static int run(struct bench *b, const char *command, struct bench_args *a)
 			{"read", 1, false},	  {"zkread", 2, false},
 			{"hold", 1, false},	  {"zkbare", 2, false},
 			{"consulbare", 2, false}, {"naive", 4, false},
-			{"churn", 3, true},	  {"limit", 2, false}};
+			{"churn", 3, true},	  {"limit", 2, false},
+			{"probe", 1, false}};
 	size_t i = 0;
 
 	while (i < KV_COUNT(commands) &&
@@ -337,7 +338,7 @@ static int run(struct bench *b, const char *command, struct bench_args *a)
 			  "zkread HOSTS PATH | hold URI | zkbare HOSTS PATH | "
 			  "consulbare HOST PREFIX | naive HOST PREFIX HOST "
 			  "PREFIX | churn SOURCE TARGET PORT -- COMMAND | "
-			  "limit SOURCE TARGET; "
+			  "limit SOURCE TARGET | probe URI; "
 			  "options: --keys --size --window --ops --from "
 			  "--seconds --rate --fan --passes --each");
 	}
@@ -368,8 +369,10 @@ static int run(struct bench *b, const char *command, struct bench_args *a)
 		return bench_naive(a);
 	case 12:
 		return bench_churn(b, a);
-	default:
+	case 13:
 		return bench_limit(b, a);
+	default:
+		return bench_probe(b, a);
 	}
 }
 

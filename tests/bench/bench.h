@@ -12,6 +12,7 @@
  *   lag     one put at a time at the source, until it is seen at the target
  *   stream  puts as fast as they go, or so many a second, and how far the
  *           target is behind
+ *   probe   so many puts a second until SIGTERM, and how long they take
  *   read    reads a whole tree, page by page
  *   zkread  the same of a ZooKeeper server, by libzookeeper and nothing else
  *   hold    the memory of a watch over a whole tree
@@ -97,6 +98,15 @@ struct bench_watch {
 void bench_watch_open(struct bench_watch *w, struct bench *b, struct store *st);
 void bench_watch_close(struct bench_watch *w);
 
+/* ---- HTTP on the bench's loop, with the Consul backend's client */
+
+struct http_client;
+
+/* To "127.0.0.1:8500". */
+void bench_http_open(struct http_client *c, struct bench *b, const char *host);
+/* PRE: no call is under way. */
+void bench_http_close(struct http_client *c, struct bench *b);
+
 /* ---- the commands */
 
 int bench_fill(struct bench *b, const struct bench_args *a, bool guarded);
@@ -105,6 +115,7 @@ int bench_time(const struct bench_args *a);
 int bench_arrive(struct bench *b, const struct bench_args *a);
 int bench_lag(struct bench *b, const struct bench_args *a);
 int bench_stream(struct bench *b, const struct bench_args *a);
+int bench_probe(struct bench *b, const struct bench_args *a);
 int bench_read(struct bench *b, const struct bench_args *a);
 int bench_zkread(const struct bench_args *a);
 int bench_hold(struct bench *b, const struct bench_args *a);

@@ -1,8 +1,8 @@
 /* bench_http.c: sends HTTP requests on the bench's loop, with the Consul
  * backend's client. */
-#include "tests/bench/bench_http.h"
-
+#include "store/consul/client/consul_http.h"
 #include "store/net/endpoint.h"
+#include "tests/bench/bench.h"
 
 void bench_http_open(struct http_client *c, struct bench *b, const char *host)
 {

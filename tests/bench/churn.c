@@ -13,8 +13,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "store/consul/client/consul_http.h"
 #include "tests/bench/bench.h"
-#include "tests/bench/bench_http.h"
 #include "tests/fixtures/tcp_proxy.h"
 
 #define MARKERS 50

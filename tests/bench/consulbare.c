@@ -10,7 +10,6 @@
 #include "store/consul/client/consul_http.h"
 #include "store/consul/client/consul_txn.h"
 #include "tests/bench/bench.h"
-#include "tests/bench/bench_http.h"
 
 struct bare;
 

@@ -79,6 +79,9 @@
 #   heartbeat bytes of a day on which an excluded Consul key changes every second
 #   audit    bytes of a restart and of an idle day with a ZooKeeper source of
 #            AUDIT_KEYS (20 10000 100000 1000000) znodes (audit.sh)
+#   servers  processor time and memory of the servers in SERVERS_KINDS (etcd zk
+#            consul), and another client's latency, with SERVERS_KEYS (100000) keys
+#            and phases of SERVERS_SECONDS (10); prints the manual's table (servers.sh)
 #   ha       two agents, for each kind of target in HA_KINDS: a first copy with
 #            and without `ha`, a start without a state file, a hand-over, a
 #            take-over, and what a standby costs (ha.sh)
@@ -153,7 +156,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover refill pause group turns zkread zkmem zkseed zkresume zklag \
-	zktarget zklist consultarget consulseed consulstream far thin traffic heartbeat audit grow memory behind ha hacost haidle team history backup inspect replaced dir file snapshot}
+	zktarget zklist consultarget consulseed consulstream far thin traffic heartbeat audit servers grow memory behind ha hacost haidle team history backup inspect replaced dir file snapshot}
 
 build_bench() {
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -241,10 +244,14 @@ print_table() {
 
 # ---- etcd to etcd ------------------------------------------------------------
 
-two_etcds() {
+need_disk() {
 	case $(stat -f -c %T "$T") in
 	tmpfs | ramfs) skip "$T is in memory: set TMPDIR to a disk" ;;
 	esac
+}
+
+two_etcds() {
+	need_disk
 	etcd_start "$1-source" --fsync
 	etcd_start "$1-target" --fsync
 	SOURCE=$(etcd_uri "$1-source")
@@ -1019,6 +1026,8 @@ part_limit() {
 . "$ROOT/tests/bench/traffic.sh"
 # shellcheck source=tests/bench/audit.sh
 . "$ROOT/tests/bench/audit.sh"
+# shellcheck source=tests/bench/servers.sh
+. "$ROOT/tests/bench/servers.sh"
 # shellcheck source=tests/bench/pause.sh
 . "$ROOT/tests/bench/pause.sh"
 # shellcheck source=tests/bench/ha.sh
