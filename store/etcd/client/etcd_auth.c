@@ -16,6 +16,10 @@
 #include "store/base/text/shown.h"
 #include "store/etcd/client/etcd_client.h"
 
+/* A refused login also costs a hash, and all routes and locks that share the
+ * client retry on their own. So they get the same refusal for this long. */
+#define REFUSAL_MS 3000
+
 bool etcd_client_lacks_token(const struct etcd_client *c)
 {
 	return c->user.text != NULL && c->token == NULL && !c->auth_off;
@@ -103,8 +107,23 @@ static int auth_answered(struct etcd_client *c, bool *elsewhere,
 bool etcd_auth_renew(struct etcd_client *c)
 {
 	bool user = secret_renew(&c->user);
+	bool password = secret_renew(&c->password);
 
-	return secret_renew(&c->password) || user;
+	if (!user && !password) {
+		return false;
+	}
+	c->refused_until_ms = 0;
+	return true;
+}
+
+static void login_refused(struct etcd_client *c, const struct kv_err *err)
+{
+	if (etcd_auth_renew(c)) {
+		return; /* the waiting calls start the next login */
+	}
+	c->refusal = *err;
+	c->refused_until_ms = sched_now(c->sched) + REFUSAL_MS;
+	etcd_client_fail_waiting(c, err);
 }
 
 static void auth_done_cb(struct grpc_call *g)
@@ -118,8 +137,9 @@ static void auth_done_cb(struct grpc_call *g)
 
 		if (elsewhere) {
 			etcd_client_retire(c, &err);
-		} else if (status != KV_OK &&
-			   !(status == KV_DENIED && etcd_auth_renew(c))) {
+		} else if (status == KV_DENIED) {
+			login_refused(c, &err);
+		} else if (status != KV_OK) {
 			etcd_client_fail_waiting(c, &err);
 		}
 	} else if (grpc_is_usable(c->kv)) {
@@ -152,6 +172,10 @@ void etcd_auth_maybe_start(struct etcd_client *c)
 	struct kv_err err;
 
 	if (grpc_call_is_open(&c->auth)) {
+		return;
+	}
+	if (sched_now(c->sched) < c->refused_until_ms && !etcd_auth_renew(c)) {
+		etcd_client_fail_waiting(c, &c->refusal);
 		return;
 	}
 	m.name = c->user.text;

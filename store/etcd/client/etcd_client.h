@@ -68,6 +68,9 @@ struct etcd_client {
 	uint8_t *auth_reply;
 	size_t auth_reply_n;
 	struct sched_timer auth_deadline;
+	/* The last refused login, which is not repeated before this time. */
+	struct kv_err refusal;
+	uint64_t refused_until_ms;
 	struct list waiting;
 	struct list active;
 	struct list failed; /* `done` is called on a later turn */
@@ -169,7 +172,8 @@ int etcd_client_unreachable(const struct etcd_client *c, struct kv_err *err);
 /* ---- between etcd_client.c and etcd_auth.c ------------------------------- */
 
 void etcd_auth_init(struct etcd_client *c);
-/* Requests a token, unless that is under way. The connection must be usable. */
+/* Requests a token, unless that is under way. If the same login was just
+ * refused, fails the waiting calls instead. The connection must be usable. */
 void etcd_auth_maybe_start(struct etcd_client *c);
 void etcd_auth_stop(struct etcd_client *c);
 /* User and password were refused: reads their files again. True: one of them

@@ -4,6 +4,8 @@
  *   store --> played server: an empty tree, which refuses as often as it is
  * told
  */
+#include <unistd.h>
+
 #include "store/etcd/etcd.h"
 #include "store/etcd/watch/etcd_watch.h"
 #include "tests/unit/etcd/test_etcd_played.h"
@@ -96,7 +98,7 @@ static void on_message(struct conn *c, int32_t id, const char *path,
 static void world_open(struct world *w, const char *options)
 {
 	struct kv_err err = {0};
-	char uri[64];
+	char uri[128];
 
 	*w = (struct world){.code = "3", .text = OUTDATED};
 	world = w;
@@ -251,6 +253,51 @@ static void a_changed_password_is_denied(void **state)
 	world_close(&w);
 }
 
+static void a_refused_login_is_repeated_only_later(void **state)
+{
+	struct kv_err err;
+	struct world w;
+
+	(void)state;
+	world_open(&w, "?user=u");
+	w.is_password_wrong = true;
+	assert_int_equal(put_refused(&w, 0).status, KV_DENIED);
+	err = watch_refused(&w, 0);
+	assert_int_equal(err.status, KV_DENIED);
+	assert_non_null(strstr(err.text, "authentication failed"));
+	assert_int_equal(w.logins, 1);
+
+	w.is_password_wrong = false;
+	for (unsigned i = 0; put_refused(&w, 0).status != KV_OK; i++) {
+		assert_true(i < 100);
+		uv_sleep(50);
+	}
+	assert_int_equal(w.logins, 2);
+	world_close(&w);
+}
+
+static void a_corrected_password_is_tried_at_once(void **state)
+{
+	char options[] = "?user=u&password=file:/tmp/kvtest-password-XXXXXX";
+	char *path = strchr(options, '/');
+	int fd = mkstemp(path);
+	struct world w;
+
+	(void)state;
+	assert_int_equal(write(fd, "pass", 4), 4);
+	world_open(&w, options);
+	w.is_password_wrong = true;
+	assert_int_equal(put_refused(&w, 0).status, KV_DENIED);
+	assert_int_equal(write(fd, "word", 4), 4);
+	w.is_password_wrong = false;
+	/* The second login must not meet the old refusal either. */
+	assert_int_equal(put_refused(&w, 1).status, KV_OK);
+	assert_int_equal(w.logins, 3);
+	world_close(&w);
+	assert_int_equal(close(fd), 0);
+	assert_int_equal(unlink(path), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -259,6 +306,8 @@ int main(void)
 	    cmocka_unit_test(a_watch_is_opened_with_new_tokens),
 	    cmocka_unit_test(endless_changes_are_a_temporary_error),
 	    cmocka_unit_test(a_changed_password_is_denied),
+	    cmocka_unit_test(a_refused_login_is_repeated_only_later),
+	    cmocka_unit_test(a_corrected_password_is_tried_at_once),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
