@@ -324,6 +324,7 @@ int grpc_start(struct grpc *g, struct grpc_call *call)
 	call->in.max =
 	    call->max_message != 0 ? call->max_message : GRPC_MESSAGE_MAX;
 	call->in.piece = call->piece;
+	call->in.whole = call->whole;
 	set_turn(g, call, &turn);
 	call->id =
 	    nghttp2_submit_request(g->session, &turn, nv, n, &body, call);
@@ -397,6 +398,11 @@ size_t grpc_incoming(const struct grpc_call *call)
 size_t grpc_missing(const struct grpc_call *call)
 {
 	return call->in.body_n - call->in.have;
+}
+
+bool grpc_comes_in_pieces(const struct grpc_call *call)
+{
+	return call->in.in_pieces;
 }
 
 size_t grpc_window(const struct grpc_call *call)

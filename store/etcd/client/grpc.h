@@ -73,9 +73,10 @@ struct grpc_call {
 	bool needs_leader;  /* a server without a leader must refuse the call */
 	bool stream;	    /* stays open for grpc_send() */
 	size_t max_message; /* the largest answer; 0: GRPC_MESSAGE_MAX */
-	/* 0, or `message` gets long answers in pieces (grpc_frame.h). While
-	 * more follow, grpc_missing() is not 0. */
+	/* 0, or `message` gets answers longer than `whole` in pieces
+	 * (grpc_frame.h). While more follow, grpc_missing() is not 0. */
 	size_t piece;
+	size_t whole;
 	const uint8_t *out; /* the request, with its prefix */
 	size_t out_n;
 	/* A message has come. The function must free p with kv_free. */
@@ -156,6 +157,7 @@ uint32_t grpc_max_streams(const struct grpc *g);
  * have yet to come. Both are 0 between messages. */
 size_t grpc_incoming(const struct grpc_call *call);
 size_t grpc_missing(const struct grpc_call *call);
+bool grpc_comes_in_pieces(const struct grpc_call *call);
 
 /* How many more bytes the server may send on this call. Other calls of the
  * connection are not affected when that is 0. */

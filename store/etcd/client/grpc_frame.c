@@ -29,7 +29,8 @@ static enum grpc_feed begin_body(struct grpc_inbox *b)
 	}
 	b->body_n = announced(b->prefix);
 	b->have = 0;
-	if (b->body_n > b->max && b->piece == 0) {
+	b->in_pieces = b->piece != 0 && b->body_n > b->whole;
+	if (b->body_n > b->max && !b->in_pieces) {
 		return GRPC_FEED_TOO_BIG;
 	}
 	b->room = KV_MIN(KV_MAX(b->body_n, (size_t)1), GRPC_ROOM);
@@ -148,7 +149,7 @@ enum grpc_feed grpc_feed(struct grpc_inbox *b, struct slice *in)
 	if (b->have == b->body_n) {
 		return GRPC_FEED_MESSAGE;
 	}
-	return b->piece != 0 ? find_piece(b) : GRPC_FEED_MORE;
+	return b->in_pieces ? find_piece(b) : GRPC_FEED_MORE;
 }
 
 uint8_t *grpc_inbox_take(struct grpc_inbox *b, size_t *n)

@@ -24,6 +24,8 @@ struct grpc_inbox {
 	size_t max;	/* the largest message that is accepted; or field, with
 			   pieces */
 	size_t piece;	/* 0, or the size from which a piece is returned */
+	size_t whole;	/* a message up to this size never comes in pieces */
+	bool in_pieces; /* this message does */
 	size_t cut;	/* the end of the last complete field in `body` */
 	uint8_t *body;	/* the message */
 	size_t body_n;	/* its length, less the pieces taken */

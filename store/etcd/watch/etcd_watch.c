@@ -352,7 +352,9 @@ void etcd_watch_message_cb(struct grpc_call *call, uint8_t *p, size_t n)
 			&m, &err) != KV_OK) {
 		etcd_watch_fail(ew, &err);
 	} else {
-		m->fragment = m->fragment || grpc_missing(call) > 0;
+		/* The last revision may continue in the next piece, but a
+		 * single key has only one event in each revision. */
+		m->fragment = grpc_missing(call) > 0 && !ew->single;
 		on_response(ew, m, &arena);
 	}
 	arena_free(&arena);
@@ -366,22 +368,11 @@ void etcd_watch_done_cb(struct grpc_call *call)
 	struct etcd_fault f;
 	struct kv_err err;
 
-	if (call->end == GRPC_END_TOO_BIG && ew->fragments) {
-		/* The value of an event is too large for kvmirror; or an old
-		 * server does not know fragments and sends all missed events at
-		 * once. */
-		(void)kv_fail(&err, KV_HISTORY_LOST,
-			      "etcd: %zu bytes of changes came at once, and "
-			      "the limit is %zu",
-			      call->announced, ETCD_MAX_PAIR);
-		etcd_watch_fail(ew, &err);
-		return;
-	}
 	if (call->end == GRPC_END_TOO_BIG) {
-		etcd_want_stop(ew);
-		stop_call(ew);
-		ew->fragments = true;
-		etcd_watch_recreate(ew);
+		(void)kv_fail(&err, KV_HISTORY_LOST,
+			      "etcd: a change exceeds the limit of %zu bytes",
+			      ETCD_MAX_PAIR);
+		etcd_watch_fail(ew, &err);
 		return;
 	}
 	if (call->end == GRPC_END_LOST &&

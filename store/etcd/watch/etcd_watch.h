@@ -32,9 +32,6 @@
  *   CHECKING  the watch exists. Reads at the watch's position, to be sure that
  *             it was not compacted in the meantime
  *
- * A response that is too large to be taken as a whole leads from LIVE back to
- * CREATING. The server is then asked to send fragments.
- *
  * If the server refuses the stream's token, the watch starts again at IDLE, and
  * keeps its position.
  *
@@ -77,7 +74,6 @@ struct etcd_watch {
 	size_t endpoint;
 	size_t attempts; /* so many more connections may fail */
 	struct grpc_call stream;
-	bool fragments; /* the server may cut large responses into fragments */
 	uint8_t *create;
 	size_t create_n;
 

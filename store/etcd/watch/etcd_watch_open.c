@@ -4,15 +4,10 @@
  */
 #include "store/etcd/watch/etcd_watch.h"
 
-/* The largest response that is accepted as a whole. Only after a larger one the
- * server is asked for fragments. The time that etcd needs to cut up a response
- * grows with the square of its events: a delete of 100,000 small keys would
- * come minutes late. Larger responses are rare: long transactions with large
- * values, or the missed events of a slow reader.
- */
+/* A larger response is decoded in pieces, which are treated as fragments. The
+ * server is never asked for fragments: it measures a fragment again after each
+ * event that it adds, which takes 20 CPU seconds for 100,000 deletes. */
 #define WHOLE_MAX ((size_t)8 * 1024 * 1024)
-/* For a listing of the history, such responses are normal. It takes them in
- * pieces of this size, and treats those as fragments. */
 #define PIECE_BYTES ((size_t)256 * 1024)
 
 static void join_line(struct etcd_watch *ew);
@@ -51,7 +46,6 @@ static uint8_t *pack_create(struct etcd_watch *ew, size_t *n)
 	c.range_end = etcd_bytes(end);
 	c.start_revision = (int64_t)(ew->events.here + 1);
 	c.progress_notify = 1;
-	c.fragment = ew->fragments;
 	m.request_union_case =
 	    ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
 	m.create_request = &c;
@@ -73,9 +67,10 @@ static void create_watch(struct etcd_watch *ew)
 	s->token = ew->e->client->token;
 	s->needs_leader = true;
 	s->stream = true;
-	s->piece = ew->e->history != NULL ? PIECE_BYTES : 0;
-	s->max_message =
-	    ew->fragments || s->piece != 0 ? ETCD_MAX_PAIR : WHOLE_MAX;
+	s->piece = PIECE_BYTES;
+	/* For a listing of the history, large responses are normal. */
+	s->whole = ew->e->history != NULL ? 0 : WHOLE_MAX;
+	s->max_message = ETCD_MAX_PAIR;
 	s->out = ew->create;
 	s->out_n = ew->create_n;
 	s->message = etcd_watch_message_cb;
@@ -264,7 +259,7 @@ static void checked_cb(struct etcd_call *c)
 
 	m = take_range(ew, &arena);
 	if (m != NULL && ew->lived) {
-		ew->phase = WATCH_LIVE; /* again, with fragments */
+		ew->phase = WATCH_LIVE; /* again, with a new token */
 		etcd_watch_step(ew);
 	} else if (m != NULL) {
 		etcd_origin(ew->e, m->header, c->epoch, &ew->origin);

@@ -11,6 +11,8 @@
 /* Enough for a fast link with a long round trip. */
 #define WINDOW_MAX ((size_t)4 * 1024 * 1024)
 #define QUEUE_MAX ((size_t)4 * 1024 * 1024)
+/* So much of a response that comes in pieces is requested at a time. */
+#define PORTION_MAX ((size_t)2 * 1024 * 1024)
 
 bool etcd_window_is_full(struct etcd_watch *ew)
 {
@@ -21,6 +23,15 @@ bool etcd_window_is_full(struct etcd_watch *ew)
 static bool needs_events(const struct etcd_watch *ew)
 {
 	return ew->next != NULL && ew->phase == WATCH_LIVE;
+}
+
+/* The bytes of a large response that a permit lets the server send next. */
+static size_t next_portion(const struct grpc_call *s)
+{
+	if (grpc_comes_in_pieces(s)) {
+		return KV_MIN(grpc_missing(s), PORTION_MAX);
+	}
+	return grpc_missing(s);
 }
 
 static void on_permit(struct store_watch *w)
@@ -35,9 +46,9 @@ void etcd_window_update(struct etcd_watch *ew)
 	size_t window = KV_MIN(allowance, WINDOW_MAX);
 
 	if (grpc_incoming(s) > allowance) {
-		if (needs_events(ew) && grpc_missing(s) > grpc_window(s) &&
+		if (needs_events(ew) && next_portion(s) > grpc_window(s) &&
 		    watch_may_hold(ew->w, grpc_incoming(s), on_permit)) {
-			grpc_open_window(s, grpc_missing(s) + window);
+			grpc_open_window(s, next_portion(s) + window);
 		}
 	} else if (grpc_window(s) > window / 2) {
 		return; /* not worth a packet */
@@ -61,7 +72,7 @@ void etcd_window_note_drained(struct etcd_watch *ew)
 	const struct grpc_call *s = &ew->stream;
 	size_t allowance = watch_allowance(ew->w);
 	bool is_receiving =
-	    grpc_incoming(s) > allowance && grpc_missing(s) <= grpc_window(s);
+	    grpc_incoming(s) > allowance && next_portion(s) <= grpc_window(s);
 
 	if (!is_receiving && ew->events.open == 0 &&
 	    ew->events.bytes <= allowance) {

@@ -3,6 +3,7 @@
  */
 #include "store/base/mem.h"
 #include "store/etcd/client/etcd_impl.h"
+#include "store/internal/allowance.h"
 #include "tests/lib/integration/test_etcd_world.h"
 #include "tests/lib/sweep.h"
 
@@ -14,8 +15,15 @@ static const char *const no_progress[] = {
 
 /* ---- huge transactions --------------------------------------------------- */
 
+/* Messages that the server has sent on watches. */
+static double sent(const struct ew *w)
+{
+	return etcd_server_metric(
+	    w->server, "grpc_server_msg_sent_total{grpc_method=\"Watch\"");
+}
+
 /* Keys with names of 4 KB, deleted in one revision: more than 8 MB of events,
- * which the server sends in fragments. */
+ * which the watch must divide without the server's help. */
 static void delete_many(const char *const *more, size_t keys)
 {
 	struct ew w;
@@ -65,6 +73,7 @@ static void delete_many(const char *const *more, size_t keys)
 	CHECK(n == keys);
 	CHECK(ends == 1);
 	CHECK(parts > 1);
+	CHECK(sent(&w) <= 2); /* "created", and the events */
 	store_watch_close(wa);
 	arena_free(&a);
 	free(name);
@@ -78,9 +87,8 @@ static void a_huge_delete_comes_in_parts(void **state)
 	delete_many(no_progress, 4000);
 }
 
-/* A server that takes large requests sends large fragments, too: each is more
- * than a watch holds for who does not pull. */
-static void a_huge_delete_comes_in_large_parts(void **state)
+/* The parts do not depend on the server's limit for requests. */
+static void a_huge_delete_ignores_the_request_limit(void **state)
 {
 	static const char *const more[] = {
 	    "--experimental-watch-progress-notify-interval=10m",
@@ -88,13 +96,6 @@ static void a_huge_delete_comes_in_large_parts(void **state)
 
 	(void)state;
 	delete_many(more, 8000);
-}
-
-/* Messages that the server has sent on watches. */
-static double sent(const struct ew *w)
-{
-	return etcd_server_metric(
-	    w->server, "grpc_server_msg_sent_total{grpc_method=\"Watch\"");
 }
 
 /* To cut it up costs the server time by the square of its events: minutes where
@@ -217,6 +218,63 @@ static void who_does_not_pull_costs_little(void **state)
 	kv_mem_set_hooks(NULL);
 	CHECK(m.now == 0);
 	free(value);
+}
+
+/* Grants every permit that a watch asks for. */
+struct permitter {
+	struct sched_task changed;
+	struct store_watch *watch;
+};
+
+static void permit_cb(struct sched_task *task)
+{
+	struct permitter *p = kv_container_of(task, struct permitter, changed);
+
+	if (store_watch_permit_state(p->watch) == PERMIT_AWAITED) {
+		store_watch_permit(p->watch);
+	}
+}
+
+/* The server replays all missed changes in one response. */
+static void a_huge_response_stays_at_the_server(void **state)
+{
+	enum { MB = 1024 * 1024, WRITES = 60 };
+	static const uint8_t value[MB];
+	struct meter m = {0, 0};
+	struct kv_mem_hooks hooks = {
+	    .realloc = meter_realloc, .free = meter_free, .ctx = &m};
+	const size_t allowance = MB;
+	struct permitter user = {.changed.run = permit_cb};
+	struct ew w;
+	struct store *st;
+	struct store_watch *wa;
+	uint64_t index;
+
+	(void)state;
+	kv_mem_set_hooks(&hooks);
+	ew_open(&w, &(struct etcd_options){.more = no_progress});
+	st = ew_store(&w, "etcd", "/t");
+	for (size_t i = 0; i < WRITES; i++) {
+		CHECK_STATUS(ew_put(&w, st, "/a", slice_of(value, MB)), KV_OK);
+	}
+	wa = ew_watch_now(&w, st, "", 1, &index);
+	user.watch = wa;
+	store_watch_limit(wa, &allowance, &user.changed);
+	for (size_t n = 0; n < WRITES;) {
+		struct kv_err err;
+		struct store_batch *b = ew_next(&w, wa, 0, &err);
+
+		CHECK_STATUS(err, KV_OK);
+		n += b->n;
+		CHECK(b->index == index + n);
+		store_batch_free(b);
+		ew_run_ms(&w, 20); /* a slow target */
+	}
+	CHECK(m.most < (size_t)24 * MB);
+	store_watch_close(wa);
+	ew_shut(&w, st);
+	ew_close(&w);
+	kv_mem_set_hooks(NULL);
 }
 
 /* ---- positions that are asked for ---------------------------------------- */
@@ -594,9 +652,10 @@ int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_huge_delete_comes_in_parts),
-	    cmocka_unit_test(a_huge_delete_comes_in_large_parts),
+	    cmocka_unit_test(a_huge_delete_ignores_the_request_limit),
 	    cmocka_unit_test(a_large_delete_comes_whole),
 	    cmocka_unit_test(who_does_not_pull_costs_little),
+	    cmocka_unit_test(a_huge_response_stays_at_the_server),
 	    cmocka_unit_test(positions_are_exact),
 	    cmocka_unit_test(a_quiet_large_tree_is_proven),
 	    cmocka_unit_test(a_storm_of_cancels),
