@@ -354,7 +354,9 @@ void etcd_watch_message_cb(struct grpc_call *call, uint8_t *p, size_t n)
 	} else {
 		/* The last revision may continue in the next piece, but a
 		 * single key has only one event in each revision. */
-		m->fragment = grpc_missing(call) > 0 && !ew->single;
+		if (grpc_missing(call) > 0 && !ew->single) {
+			m->fragment = true;
+		}
 		on_response(ew, m, &arena);
 	}
 	arena_free(&arena);
