@@ -26,18 +26,23 @@
  * The extra connection is replaced from time to time, so that the server need
  * not keep a watch for each znode of a large tree.
  */
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "store/zookeeper/watch/zk_resume.h"
 
 #define CHUNK_BYTES ((size_t)128 * 1024)
 #define FOUND_BYTES ((size_t)64 * 1024 * 1024)
-/* After about this many watches, the extra connection is replaced. */
+/* The extra connections of a process share about this many watches. */
 #define WATCHED_MOST ((size_t)100000)
 /* Directories that are listed at a time. */
 #define LISTS_MOST ((size_t)16)
 /* The same for znodes that may be new. Most of them have no children. */
 #define MAYBE_MOST ((size_t)1024)
+
+/* In the whole process, because stores with different logins have different
+ * sessions at one server. */
+static atomic_uint n_extra_conns;
 
 /* ---- paths with what is known about them --------------------------------- */
 
@@ -320,6 +325,7 @@ static void close_extra_conn(struct zk_resume *r)
 	if (r->extra_conn != NULL) {
 		zk_extra_conn_close(r->extra_conn);
 		r->extra_conn = NULL;
+		atomic_fetch_sub(&n_extra_conns, 1);
 	}
 }
 
@@ -337,7 +343,19 @@ static bool open_extra_conn(struct zk_resume *r)
 		zk_watch_fail(r->zw, &err);
 		return false;
 	}
+	atomic_fetch_add(&n_extra_conns, 1);
 	return true;
+}
+
+/* Would the chunk exceed this connection's share of the watches? A new
+ * connection always takes one chunk, so no comparison waits for another. */
+static bool needs_new_conn(const struct zk_resume *r, const struct zk_chunk *c)
+{
+	if (r->on_watch_conn || r->watched == 0) {
+		return false;
+	}
+	return (r->watched + 2 * c->n) * atomic_load(&n_extra_conns) >
+	       WATCHED_MOST;
 }
 
 /* ---- steps --------------------------------------------------------------- */
@@ -388,7 +406,7 @@ static bool compare(struct zk_resume *r)
 			return r->sent == r->answered && r->n_rereads == 0 &&
 			       r->found_pos == r->n_found;
 		}
-		if (!r->on_watch_conn && r->watched >= WATCHED_MOST) {
+		if (needs_new_conn(r, c)) {
 			if (r->sent == r->answered) {
 				(void)open_extra_conn(r);
 			}
