@@ -24,6 +24,8 @@
 #define SMALL_SCANS_MAX 64
 /* A failover's count reads only one store, and writes no ledger. */
 #define COUNTS_MAX 10
+/* History checks that read values at once. Each may read eight of 1 MB. */
+#define CHECK_PERMITS_MAX 16
 
 /* ---- the end of the agent ---- */
 
@@ -254,7 +256,8 @@ int agent_open(const struct agent_params *p, struct agent **out,
 	turns_init(&a->counts, p->sched, COUNTS_MAX);
 	turns_init(&a->forecasts, p->sched, SMALL_SCANS_MAX);
 	turns_init(&a->old_stores, p->sched, SCANS_MAX);
-	permits_init(&a->permits, p->sched);
+	permits_init(&a->permits, p->sched, PERMITS_MAX);
+	permits_init(&a->check_permits, p->sched, CHECK_PERMITS_MAX);
 	*out = a;
 	return KV_OK;
 }

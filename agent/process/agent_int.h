@@ -147,6 +147,7 @@ struct agent {
 	struct turns forecasts;	  /* of failovers, at the old store */
 	struct turns old_stores;  /* see old_store.h */
 	struct permits permits;
+	struct permits check_permits;
 	struct key_table snapshot_days; /* see struct env_history */
 	struct sources sources;
 	struct usage usage;

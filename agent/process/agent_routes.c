@@ -328,6 +328,7 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 	     * reconciles and has a timeout. */
 	    .turns = !is_pass(r) ? &a->turns : NULL,
 	    .permits = !is_pass(r) ? &a->permits : NULL,
+	    .check_permits = &a->check_permits,
 	    .timeout_ms = !is_pass(r) ? a->p.timeout_ms : PASS_SILENCE_MS,
 	    .changed = changed_cb,
 	    .plan = plan_cb,

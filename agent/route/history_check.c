@@ -5,6 +5,9 @@
  *   rows_work --> read_both --> check_marks --> judge_answers --> finish
  *                                                    | after a gap
  *   older_work --> read at the checkpoint --> at each row's index --> finish
+ *
+ * Among many routes, read_both leaves out the target's values, and read_values
+ * follows it with a permit. So a route whose store is down takes no permit.
  */
 #include "agent/route/history_check.h"
 
@@ -600,6 +603,71 @@ static void check_marks(struct history_check *c)
 	}
 }
 
+static void want_target_values(struct history_check *c)
+{
+	for (size_t i = 0; i < c->read[TARGET].n; i++) {
+		c->read[TARGET].keys[i].with_value =
+		    version_implies_hash(c->env, c->env->target);
+	}
+}
+
+static void values_cb(struct sample *read)
+{
+	struct history_check *c = read->data;
+
+	sample_drop_pairs(read);
+	permit_return(&c->permit);
+	check_marks(c);
+}
+
+static void read_values(struct sched_task *task)
+{
+	struct history_check *c =
+	    kv_container_of(task, struct history_check, read_values);
+	struct sample *s = &c->read[TARGET];
+
+	if (c->canceled) {
+		values_cb(s);
+		return;
+	}
+	want_target_values(c);
+	s->cb = values_cb;
+	sample_read(s);
+}
+
+static void permit_granted(struct permit *p)
+{
+	struct history_check *c =
+	    kv_container_of(p, struct history_check, permit);
+
+	sched_post(c->env->sched, &c->read_values);
+}
+
+static const struct store *target_of(const struct permit *p)
+{
+	return kv_container_of(p, const struct history_check, permit)
+	    ->env->target;
+}
+
+static bool shares_delay(const struct permit *holder,
+			 const struct permit *other)
+{
+	return permits_same_server(target_of(holder), target_of(other));
+}
+
+/* Does the verdict depend on values that read_both() has left out? */
+static bool needs_values(const struct history_check *c)
+{
+	const struct sample *s = &c->read[TARGET];
+
+	if (c->canceled || !has_answered(c, SOURCE) ||
+	    !has_answered(c, TARGET)) {
+		return false;
+	}
+	return c->defers_values && sample_count(s, ROW_SAME) > 0 &&
+	       version_implies_hash(c->env, c->env->target);
+}
+
 static void read_cb(struct sample *read)
 {
 	struct history_check *c = read->data;
@@ -608,8 +676,13 @@ static void read_cb(struct sample *read)
 	if (read == &c->read[TARGET]) {
 		sample_drop_pairs(read);
 	}
-	if (--c->pending == 0) {
+	if (--c->pending > 0) {
+		return;
+	}
+	if (!needs_values(c)) {
 		check_marks(c);
+	} else if (permit_take(&c->permit)) {
+		permit_granted(&c->permit);
 	}
 }
 
@@ -634,9 +707,10 @@ static void read_both(struct history_check *c)
 	c->n = KV_MIN(c->n, most);
 	sample_add(&c->read[SOURCE], c->rows, c->n);
 	sample_add(&c->read[TARGET], c->written, KV_MIN(c->n_written, most));
-	for (size_t i = 0; i < c->read[TARGET].n; i++) {
-		c->read[TARGET].keys[i].with_value =
-		    version_implies_hash(env, env->target);
+	c->defers_values =
+	    c->permit.all != NULL && permits_are_scarce(c->permit.all);
+	if (!c->defers_values) {
+		want_target_values(c);
 	}
 	c->pending = 2;
 	sample_read(&c->read[SOURCE]);
@@ -710,9 +784,20 @@ void history_check_init(struct history_check *c, struct route_env *env,
 	server_check_init(&c->servers, env, servers_asked);
 }
 
+void history_check_share_memory(struct history_check *c,
+				struct permits *permits)
+{
+	static const struct permit_events events = {
+	    .granted = permit_granted, .shares_delay = shares_delay};
+
+	c->read_values.run = read_values;
+	permit_join(&c->permit, permits, &events);
+}
+
 void history_check_clear(struct history_check *c)
 {
 	PRE(!c->running);
+	permit_leave(&c->permit);
 	arena_free(&c->arena);
 }
 
@@ -756,6 +841,10 @@ void history_check_cancel(struct history_check *c)
 		return;
 	}
 	c->canceled = true;
+	if (c->permit.state == PERMIT_AWAITED) {
+		permit_return(&c->permit);
+		sched_post(c->env->sched, &c->read_values);
+	}
 	marks_check_cancel(&c->marks);
 	server_check_cancel(&c->servers);
 	sample_cancel(&c->read[SOURCE]);

@@ -32,6 +32,7 @@
 #define KV_HISTORY_CHECK_H
 
 #include "agent/context/env.h"
+#include "agent/read/follow/permits.h"
 #include "agent/read/sample.h"
 #include "agent/route/server_check.h"
 
@@ -53,6 +54,9 @@ struct history_check {
 	size_t n_deleted;
 	struct sample read[2]; /* source, target */
 	unsigned pending;      /* outstanding ones of `read` */
+	bool defers_values;
+	struct permit permit; /* to read the target's values */
+	struct sched_task read_values;
 	struct marks_check marks;
 	struct server_check servers;
 	bool running;
@@ -95,6 +99,10 @@ struct history_check {
 
 void history_check_init(struct history_check *c, struct route_env *env,
 			void (*done)(struct history_check *c), void *ctx);
+/* Makes the check take turns with those of other routes to read the target's
+ * values, which may be large. */
+void history_check_share_memory(struct history_check *c,
+				struct permits *permits);
 /* Frees what the check holds. It must not be running. */
 void history_check_clear(struct history_check *c);
 /* Starts a check; it must not be running. `done` is called once, later. If

@@ -185,6 +185,9 @@ static void init_machines(struct route *r)
 
 	history_check_init(&r->check, &r->env, route_history_checked, r);
 	r->check.servers.is_dry_run = r->p.dry_run;
+	if (r->p.check_permits != NULL) {
+		history_check_share_memory(&r->check, r->p.check_permits);
+	}
 	route_reconcile_init(r);
 	route_meanwhile_init(r);
 	route_stream_init(r);

@@ -274,6 +274,8 @@ struct route_params {
 	struct audit_turns *audits;    /* likewise */
 	/* Likewise, limits the memory for their changes. */
 	struct permits *permits;
+	/* See history_check_share_memory(). NULL: no limit. */
+	struct permits *check_permits;
 	struct key_table *snapshot_days; /* or NULL; see struct env_history */
 	uint32_t batch_ops; /* operations a write; 0: as the target allows */
 	uint32_t window;    /* writes in flight of a reconcile; 0: the most */

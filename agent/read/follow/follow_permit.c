@@ -104,17 +104,6 @@ void follow_update_permit(struct follow *f)
 
 /* ---- the permit's events ------------------------------------------------- */
 
-/* All files count as one server: they probably share a disk. */
-static bool has_same_server(const struct store *a, const struct store *b)
-{
-	const struct uri *x = store_uri(a), *y = store_uri(b);
-
-	if (x->n_endpoints == 0 || y->n_endpoints == 0) {
-		return x->n_endpoints == y->n_endpoints;
-	}
-	return strcmp(x->endpoints[0], y->endpoints[0]) == 0;
-}
-
 static bool is_throttled(const struct route_env *env)
 {
 	return env->pace.keys_out.rate != 0 || env->pace.bytes_out.rate != 0;
@@ -132,9 +121,9 @@ static bool shares_delay(const struct permit *holder,
 		return is_throttled(env);
 	}
 	if (f->n_busy > 0 || f->n_sealed > 0) {
-		return has_same_server(f->env->target, env->target);
+		return permits_same_server(f->env->target, env->target);
 	}
-	return has_same_server(f->env->source, env->source);
+	return permits_same_server(f->env->source, env->source);
 }
 
 static void on_granted(struct permit *p)

@@ -40,8 +40,8 @@ static bool may_grant(const struct permit *p)
 			n++;
 		}
 	}
-	return n < PERMITS_MAX ||
-	       newest_ms >= PERMIT_EXTRA_MS << KV_MIN(n - PERMITS_MAX, 32U);
+	return n < p->all->max ||
+	       newest_ms >= PERMIT_EXTRA_MS << KV_MIN(n - p->all->max, 32U);
 }
 
 static void grant(struct permit *p)
@@ -68,8 +68,10 @@ static void serve_queue(struct sched_timer *timer)
 		return;
 	}
 	for (l = all->held.next; l != &all->held; l = l->next) {
-		if (is_overdue(permit_at(l))) {
-			permit_at(l)->events->overdue(permit_at(l));
+		struct permit *p = permit_at(l);
+
+		if (is_overdue(p) && p->events->overdue != NULL) {
+			p->events->overdue(p);
 		}
 	}
 	sched_timer_start(all->sched, timer, LOOK_MS);
@@ -84,18 +86,22 @@ static void queue_changed(struct permits *all)
 	}
 }
 
-/* If there is a permit for each route, none needs to ask for it. */
-static void divide(struct permits *all)
+bool permits_are_scarce(const struct permits *all)
 {
-	all->allowance =
-	    all->n_routes <= PERMITS_MAX
-		? ALLOWANCE_UNLIMITED
-		: KV_MAX(ALLOWANCES / all->n_routes, ALLOWANCE_MIN);
+	return all->n_routes > all->max;
 }
 
-void permits_init(struct permits *all, struct sched *sched)
+static void divide(struct permits *all)
 {
-	*all = (struct permits){.sched = sched, .timer.fire = serve_queue};
+	all->allowance = permits_are_scarce(all)
+			     ? KV_MAX(ALLOWANCES / all->n_routes, ALLOWANCE_MIN)
+			     : ALLOWANCE_UNLIMITED;
+}
+
+void permits_init(struct permits *all, struct sched *sched, unsigned max)
+{
+	*all = (struct permits){
+	    .sched = sched, .max = max, .timer.fire = serve_queue};
 	list_init(&all->held);
 	list_init(&all->awaited);
 }
@@ -145,4 +151,15 @@ void permit_return(struct permit *p)
 bool permits_are_awaited(const struct permits *all)
 {
 	return !list_empty(&all->awaited);
+}
+
+/* All files count as one server: they probably share a disk. */
+bool permits_same_server(const struct store *a, const struct store *b)
+{
+	const struct uri *x = store_uri(a), *y = store_uri(b);
+
+	if (x->n_endpoints == 0 || y->n_endpoints == 0) {
+		return x->n_endpoints == y->n_endpoints;
+	}
+	return strcmp(x->endpoints[0], y->endpoints[0]) == 0;
 }

@@ -7,7 +7,9 @@
  * A permit cannot be taken away, because the memory would still be in use. But
  * an *overdue* one counts only against routes that depend on what its holder
  * is waiting for. So the routes to a dead target keep one set of permits, and
- * all others share a new set. */
+ * all others share a new set.
+ *
+ * History checks have a separate budget, of which they use only the permits. */
 #ifndef KV_PERMITS_H
 #define KV_PERMITS_H
 
@@ -20,6 +22,7 @@
 
 struct permits {
 	struct sched *sched;
+	unsigned max; /* the permits in one set */
 	size_t n_routes;
 	size_t allowance;
 	struct list held; /* the oldest first */
@@ -35,7 +38,8 @@ struct permit_events {
 	/* Would whatever delays `holder` delay `other` as well? */
 	bool (*shares_delay)(const struct permit *holder,
 			     const struct permit *other);
-	/* Called at times while the permit is overdue and others wait. */
+	/* Called at times while the permit is overdue and others wait. May be
+	 * NULL. */
 	void (*overdue)(struct permit *p);
 };
 
@@ -48,7 +52,7 @@ struct permit {
 	uint64_t since_ms; /* when it was granted */
 };
 
-void permits_init(struct permits *all, struct sched *sched);
+void permits_init(struct permits *all, struct sched *sched, unsigned max);
 
 void permit_join(struct permit *p, struct permits *all,
 		 const struct permit_events *events);
@@ -59,5 +63,9 @@ bool permit_take(struct permit *p);
 /* Gives up the permit, or the wait for it, if there is either. */
 void permit_return(struct permit *p);
 bool permits_are_awaited(const struct permits *all);
+/* False: there is a permit for each route, so none needs to ask for it. */
+bool permits_are_scarce(const struct permits *all);
+/* A helper for `shares_delay`. */
+bool permits_same_server(const struct store *a, const struct store *b);
 
 #endif /* KV_PERMITS_H */

@@ -50,7 +50,7 @@ static int set_up(void **state)
 	    .granted = ignore, .shares_delay = shares_delay, .overdue = ignore};
 	struct world *w = world_init();
 
-	permits_init(&permits, &w->sched.base);
+	permits_init(&permits, &w->sched.base, PERMITS_MAX);
 	w->permits = &permits;
 	put(&w->source, "/first", "1", FAKE_OWNER);
 	start(w);
@@ -241,6 +241,63 @@ static void a_route_drains_without_a_permit(void **state)
 	assert_true(has(&w->target, "/k399", "v"));
 }
 
+/* Restarts the route while the rivals hold all permits for history checks. */
+static struct history_check *restart_behind_rivals(struct world *w)
+{
+	stop(w);
+	rivals_ask(PERMITS_MAX);
+	w->permits = NULL;
+	start(w);
+	history_check_share_memory(&w->route->check, &permits);
+	return &w->route->check;
+}
+
+static void run_until_queued(struct world *w)
+{
+	for (unsigned i = 0; !permits_are_awaited(&permits); i++) {
+		assert_true(i < STEPS_MAX);
+		step(w);
+	}
+}
+
+static void a_check_compares_values_with_a_permit(void **state)
+{
+	struct world *w = *state;
+	struct history_check *c = restart_behind_rivals(w);
+
+	run_until_queued(w);
+	assert_false(c->read[1].keys[0].with_value);
+	/* As if a restored target had reused the version for another value. */
+	c->read[1].keys[0].row.hash = (struct kv_hash){0};
+	permit_return(rival(0));
+	settle(w);
+	assert_true(w->reconciles > 0);
+	assert_int_equal(c->permit.state, PERMIT_NONE);
+}
+
+static void a_queued_check_stops_at_once(void **state)
+{
+	struct world *w = *state;
+	uint64_t began_ms;
+
+	(void)restart_behind_rivals(w);
+	run_until_queued(w);
+	began_ms = w->sched.now_ms;
+	stop(w);
+	assert_true(w->sched.now_ms - began_ms < PERMIT_OVERDUE_MS);
+}
+
+static void a_failing_check_does_not_queue(void **state)
+{
+	struct world *w = *state;
+
+	(void)restart_behind_rivals(w);
+	w->source.denied_until_ms = UINT64_MAX;
+	run_for(w, PERMIT_EXTRA_MS / 2);
+	assert_int_equal(status_of(w).phase, ROUTE_FAILED);
+	assert_false(permits_are_awaited(&permits));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -254,6 +311,9 @@ int main(void)
 	    TEST(stuck_holders_cause_few_extra_permits),
 	    TEST(a_failed_route_gives_way),
 	    TEST(a_route_drains_without_a_permit),
+	    TEST(a_check_compares_values_with_a_permit),
+	    TEST(a_queued_check_stops_at_once),
+	    TEST(a_failing_check_does_not_queue),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
