@@ -205,7 +205,7 @@ int mapping_to_source(enum mapping_mode mode, struct slice key,
 bool mapping_keeps(struct slice key)
 {
 	struct arena arena;
-	struct slice encoded;
+	struct slice encoded = {0};
 	bool is_kept;
 
 	arena_init(&arena);

@@ -500,6 +500,7 @@ void keeper_decide(struct keeper *k)
 		       sizeof stranger->from);
 	}
 	if (in.request == PRIMARY_LOOK) {
+		PRE(k->ask != NULL);
 		note_other_primary(k);
 		k->ask->has_lost_mark = has_lost_mark(k);
 	}
