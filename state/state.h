@@ -302,8 +302,8 @@ struct state_checkpoint {
 	struct state_doubt doubt;
 	struct state_counters counters;
 	struct state_dropped dropped;
-	/* Without `complete`: only a changed setting calls for the reconcile,
-	 * which therefore leaves keys alone that changed only at the target. */
+	/* Without `complete`: only a changed setting or a long backlog calls
+	 * for the reconcile, so it spares keys that only the target changed. */
 	bool is_settings_pass;
 	/* For the source and the target: hashes of the identities that it had
 	 * before it was replaced, the latest first; or 0. */

@@ -84,6 +84,28 @@ void delete_loaded(struct route_env *env)
 	}
 }
 
+/* Could the reconcile delete copies whose keys were missing at the checkpoint
+ * already? They are held, or were kept by an earlier `delete: never`. A replay
+ * would not report those. */
+static bool has_older_deletes(const struct route_env *env)
+{
+	const struct state_hold *hold = &env->pos.cp.hold;
+
+	if (env->conf->delete_policy == CONF_DELETE_NEVER) {
+		return false;
+	}
+	/* An interrupted reconcile has emptied the list of held keys. */
+	if (hold->reconciling && hold->cause != STATE_HOLD_NONE) {
+		return true;
+	}
+	return env->lists.held > 0 || env->lists.stale > env->lists.quarantine;
+}
+
+void delete_set_replaces_replay(struct route_env *env, bool replaces_replay)
+{
+	env->fuse.replaces_replay = replaces_replay && !has_older_deletes(env);
+}
+
 void delete_reconcile_begins(struct route_env *env)
 {
 	struct state_hold *hold = position_edit_hold(env);
@@ -130,6 +152,9 @@ static enum state_hold_cause ask_fuse(const struct route_env *env,
 				 fuse_recent(&fuse, sched_wall(env->sched)),
 			     .hold = *hold};
 
+	if (env->fuse.replaces_replay) {
+		in.deletes = 0;
+	}
 	return fuse_judge(&in, reason, cap);
 }
 
@@ -316,8 +341,11 @@ enum delete_verdict delete_judge(struct route_env *env, enum delete_why why,
 /* Deletes of foreign keys count only if the user has set `max_delete`. */
 void delete_count(struct route_env *env, enum delete_why why, bool ours)
 {
+	bool is_released = why == DELETE_RELEASED || env->fuse.is_released;
+	bool is_in_history = ours && env->fuse.replaces_replay;
+
 	env->fuse.unsaved += ours ? 1 : 0;
-	if (why == DELETE_RELEASED || env->fuse.is_released || env->rejoins) {
+	if (is_released || is_in_history || env->rejoins) {
 		if (ours) {
 			fuse_excuse(position_edit_fuse(env));
 		}

@@ -130,6 +130,9 @@ void delete_clear_pending(struct route_env *env);
 
 /* Call this when the checkpoint and the counts of the lists are loaded. */
 void delete_loaded(struct route_env *env);
+/* Notes whether the reconcile replaces a replay of a proven history. The fuse
+ * then neither limits nor counts the deletes of mirrored keys. */
+void delete_set_replaces_replay(struct route_env *env, bool replaces_replay);
 /* Call these when a reconcile begins, and when it has ended. */
 void delete_reconcile_begins(struct route_env *env);
 void delete_reconcile_ends(struct route_env *env);

@@ -13,5 +13,6 @@ struct superseded_route env_superseded(const struct route_env *env)
 	return (struct superseded_route){
 	    .has_no_history = store_capabilities(env->source)->local_indexes,
 	    .was_in_doubt = env->pos.cp.doubt.released != 0,
+	    .replaces_replay = env->fuse.replaces_replay,
 	    .never_deletes = env->conf->delete_policy == CONF_DELETE_NEVER};
 }

@@ -201,6 +201,9 @@ struct env_fuse {
 	bool tripped;
 	/* A person has allowed the deletes of this reconcile. */
 	bool is_released;
+	/* This reconcile replaces a replay of the source's history, which would
+	 * have reported the delete of each mirrored key that is missing. */
+	bool replaces_replay;
 	/* A list of the source lacked too many keys, and had changes up to this
 	 * index. 0: there was none. See delete_came_with_loss(). */
 	uint64_t loss_index;

@@ -191,6 +191,9 @@ struct route_trouble {
 	struct backoff loss_backoff;
 	/* When missing keys at the target last led to a reconcile. */
 	uint64_t target_doubted_ms;
+	/* The source's latest index when the stream last made progress. */
+	uint64_t moved_at;
+	bool checks_past; /* see maybe_skip_replay() */
 };
 
 /* What happens when the scope `run` was canceled, and is empty. */

@@ -9,6 +9,20 @@
 #include "agent/write/snapshot_day.h"
 #include "store/base/log.h"
 
+static const char far_behind[] =
+    "a full scan is faster than working through the backlog";
+
+/* Would a replay of the changes after `index` cost the source more than a scan?
+ * A target with a history needs it anyway, for the last values of deleted keys.
+ */
+static bool is_far_behind(const struct route *r, uint64_t index)
+{
+	uint64_t most = store_capabilities(r->env.source)->resume_max;
+
+	return most > 0 && r->check.source.index > index + most &&
+	       !store_keeps_history(r->env.target);
+}
+
 /* Does a source that reports deletes lack the past in which the check would
  * have found the ledger's keys? */
 static bool lacks_past(const struct route *r)
@@ -46,7 +60,6 @@ static const char *source_reason(const struct route *r)
 static const char *reconcile_reason(const struct route *r)
 {
 	const struct state_checkpoint *cp = &r->env.pos.cp;
-	uint64_t most = store_capabilities(r->env.source)->resume_max;
 
 	if (r->restart.reconciles || r->u.orders.reconcile_ms != 0) {
 		return r->restart.why == NULL ? "requested" : r->restart.why;
@@ -98,12 +111,7 @@ static const char *reconcile_reason(const struct route *r)
 	if (r->check.target_history == HISTORY_DOUBTED) {
 		return "no known key proves that the stores are the same";
 	}
-	/* A scan would not find the last values of deleted keys. */
-	if (most > 0 && r->check.source.index > cp->index + most &&
-	    !store_keeps_history(r->env.target)) {
-		return "a full scan is faster than working through the backlog";
-	}
-	return NULL;
+	return is_far_behind(r, cp->index) ? far_behind : NULL;
 }
 
 /* The class of that reason, for the metrics. */
@@ -191,12 +199,13 @@ static bool versions_are_enough(const struct route *r)
 /* Is a changed setting the only cause of the reconcile? Then nobody has asked
  * to overwrite what applications wrote at the target. Nor has a scheduled job
  * that runs a reverse route: an overlooked client may still use the old store.
- */
-static bool is_settings_pass(const struct route *r)
+ * Nor has a route that is merely far behind. */
+static bool is_settings_pass(const struct route *r, const char *why)
 {
 	const struct route_env *env = &r->env;
 	bool stands_in_for_watch =
-	    r->p.conf->is_file_pass && r->p.conf->way_back;
+	    why == far_behind ||
+	    (r->p.conf->is_file_pass && r->p.conf->way_back);
 	bool may_spare = env->pos.cp.complete ? stands_in_for_watch
 					      : env->pos.cp.is_settings_pass;
 	bool has_no_reason = r->restart.reconciles && r->restart.why == NULL;
@@ -208,6 +217,20 @@ static bool is_settings_pass(const struct route *r)
 	       !env_has_new_target(env) &&
 	       !(r->check.target_history == HISTORY_DOUBTED &&
 		 r->check.target_lacks);
+}
+
+/* Could the route have replayed the source's history instead of reconciling?
+ * The checkpoint stays until the reconcile has ended, so this also holds for
+ * one that begins again, even at another agent. */
+static bool replaces_replay(const struct route *r)
+{
+	const struct state_checkpoint *cp = &r->env.pos.cp;
+	bool is_proven =
+	    cp->index != 0 && !r->check.is_unproven && route_reports_deletes(r);
+
+	return r->p.follow && cp->is_settings_pass &&
+	       r->load.match == STATE_ROUTE_SAME && is_proven &&
+	       is_far_behind(r, cp->index);
 }
 
 void route_conclude_check(struct route *r, struct stage_facts *f)
@@ -231,7 +254,9 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	f->needs_audit = route_needs_audit(r, f->reconciles);
 	r->scan.audit.is_clean = false;
 	r->restart.why_class = why_class_of(r);
-	position_set_settings_pass(&r->env, why != NULL && is_settings_pass(r));
+	position_set_settings_pass(&r->env,
+				   why != NULL && is_settings_pass(r, why));
+	delete_set_replaces_replay(&r->env, replaces_replay(r));
 	/* The watch has met something that a restore would explain, such as a
 	 * new key with an old index. */
 	if (f->reconciles && !r->env.pos.cp.is_settings_pass &&
@@ -282,6 +307,9 @@ static void restart_after_check(struct route *r)
 static void resume(struct route *r)
 {
 	history_continue(&r->env, &r->check.source, &r->check.target);
+	if (r->check.is_unproven) {
+		delete_set_replaces_replay(&r->env, false);
+	}
 	if (!apply_is_idle(&r->recover)) {
 		apply_retry(&r->follow.park);
 		apply_retry(&r->recover);
@@ -343,10 +371,45 @@ static void give_up_rejoin(struct route *r)
 	route_give_up(r, &err);
 }
 
+/* Has the stream stood still while the source moved far ahead? The age of the
+ * checkpoint cannot tell: it is also old if the target is slow, or if only
+ * other trees of the source change. */
+static bool has_missed_much(const struct route *r)
+{
+	const struct follow *f = &r->follow;
+	bool awaits_changes = f->pulling && f->permit.state != PERMIT_AWAITED;
+
+	return r->stage == STAGE_FOLLOW && !awaits_changes &&
+	       is_far_behind(r, r->trouble.moved_at);
+}
+
+/* After a long outage, a second check reads the source's past before the route
+ * gives up its watch. If that past is compacted, the fuse could hold the
+ * deletes of a reconcile, while the watch may have received them all. So the
+ * route then checks as after a short outage, and continues. */
+static void maybe_skip_replay(struct route *r)
+{
+	if (lacks_past(r)) {
+		r->trouble.moved_at = r->check.source.index;
+		route_check_history(r);
+	} else {
+		route_stop(r); /* the stage CHECK finds it far behind */
+	}
+}
+
+static void check_past(struct route *r)
+{
+	r->u.trouble = true;
+	r->trouble.checks_past = true;
+	history_check_start(&r->check, true);
+}
+
 void route_history_checked(struct history_check *check)
 {
 	struct route *r = check->ctx;
+	bool has_checked_past = r->trouble.checks_past;
 
+	r->trouble.checks_past = false;
 	route_wake(r);
 	if (r->run.canceled) {
 		return;
@@ -366,12 +429,18 @@ void route_history_checked(struct history_check *check)
 	kv_err_clear(&r->trouble.error);
 	if (r->stage <= STAGE_TURN) {
 		route_work_done(r, STAGE_CHECK); /* or CHECK comes next */
+	} else if (has_checked_past &&
+		   check->source_history != HISTORY_REPLACED &&
+		   check->target_history == HISTORY_SAME) {
+		maybe_skip_replay(r);
 	} else if (check->source_history != HISTORY_SAME ||
 		   check->target_history != HISTORY_SAME) {
 		restart_after_check(r);
 	} else if (must_prove_history(r)) {
 		r->scan.has_begun_again |= may_have_stale_page(r);
 		route_stop(r); /* the stage CHECK leads to AUDIT */
+	} else if (has_missed_much(r)) {
+		check_past(r);
 	} else if (!route_stop_at_new_mark(r)) {
 		resume(r);
 	}

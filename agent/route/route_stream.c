@@ -120,8 +120,15 @@ static const struct merge_progress *last_listing(const struct route *r)
 	return r->scan.audit.is_clean ? &r->scan.audit.read : NULL;
 }
 
+static void note_progress(struct route *r)
+{
+	r->trouble.moved_at =
+	    KV_MAX(r->env.pos.cp.source_index, r->lag.source_index);
+}
+
 void route_begin_follow(struct route *r)
 {
+	note_progress(r);
 	route_end_turn(r);
 	seed_trim(&r->seed);
 	if (r->follow.mode == FOLLOW_OFF) {
@@ -199,6 +206,7 @@ static void on_moved(struct follow *f)
 {
 	struct route *r = f->ctx;
 
+	note_progress(r);
 	lag_update(&r->lag);
 	verifier_moved(&r->verify);
 	live_save_soon(&r->live);
@@ -222,6 +230,7 @@ static void on_up_to_date(struct follow *f)
 {
 	struct route *r = f->ctx;
 
+	note_progress(r);
 	lag_update(&r->lag);
 	incidents_update(&r->incidents, lag_ms(&r->lag));
 	verifier_moved(&r->verify);

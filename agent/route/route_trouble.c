@@ -195,6 +195,18 @@ static uint64_t failed_delay(const struct route *r, const struct kv_err *err,
 	return KV_MAX(backoff_ms, ROUTE_FAILED_MS);
 }
 
+/* That is no new reason to reconcile. The old one decides what the reconcile
+ * may overwrite and delete, so it is kept, or found again by the next check. */
+static void give_up_turn(struct route *r, const struct kv_err *err)
+{
+	bool reconciles = r->restart.reconciles;
+	const char *why = r->restart.why;
+
+	route_restart_later(r, err, "other routes are waiting for their turn");
+	r->restart.reconciles = reconciles;
+	r->restart.why = why;
+}
+
 /* Waits before the next check, or gives up. */
 static void back_off(struct route *r, const struct kv_err *err)
 {
@@ -205,8 +217,7 @@ static void back_off(struct route *r, const struct kv_err *err)
 	if (must_give_up(r, err)) {
 		route_done(r, err->status);
 	} else if (blocks_others(r)) {
-		route_restart_later(r, err,
-				    "other routes are waiting for their turn");
+		give_up_turn(r, err);
 	} else {
 		delay = backoff_after(&t->backoff,
 				      sched_now(r->env.sched) -

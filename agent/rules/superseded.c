@@ -163,7 +163,10 @@ static bool is_outdated_copy(struct superseded_route route,
 	}
 	/* After a change of the filters, an open put may be from before its key
 	 * was excluded, when the value stopped being ours. */
-	return !in->is_settings_pass && is_value_of_intent(route, in);
+	if (in->is_settings_pass && !route.replaces_replay) {
+		return false;
+	}
+	return is_value_of_intent(route, in);
 }
 
 bool superseded(struct superseded_route route, const struct reconcile_in *in,

@@ -23,6 +23,8 @@ struct superseded_route {
 	bool never_deletes; /* `delete: never` */
 	/* The route carries out the release of a doubt. */
 	bool was_in_doubt;
+	/* Its reconcile only replaces a replay, and no setting has changed. */
+	bool replaces_replay;
 };
 
 /* A change that the watch has reported. */

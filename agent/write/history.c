@@ -106,7 +106,7 @@ void history_begin(struct route_env *env, const struct store_origin *source,
 	}
 	if (h->target != HISTORY_SAME || cp->counters.reconciles == 0) {
 		recent_writes_reset(&h->recent);
-	} else if (cp->is_settings_pass) {
+	} else if (cp->is_settings_pass && !env->fuse.replaces_replay) {
 		h->recent.knows_checked = false; /* older changes may stay */
 	}
 	history_continue(env, source, target);

@@ -817,6 +817,7 @@ static int op_open(struct store *st, struct kv_err *err)
 	list_init(&fs->reqs);
 	list_push_back(&fs->w->stores, &fs->link);
 	st->caps = fs->w->kind.caps;
+	st->keeps_history = fs->w->kind.keeps_history;
 	st->session_limit = fs->w->kind.session_limit;
 	fake_member_open(fs);
 	return KV_OK;

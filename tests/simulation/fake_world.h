@@ -81,6 +81,7 @@ struct fake_kind {
 	bool at;	    /* serves scans at an old index */
 	bool czxid;	    /* versions as ZooKeeper's, else as etcd's */
 	bool tells_left;    /* pages say how many keys follow */
+	bool keeps_history; /* claims to, like SQLite with history= */
 	bool watch_buffers; /* compaction does not touch an open watch */
 	bool silent;	    /* no progress is told that nobody wants */
 	bool mute;	    /* ... nor any that somebody wants */
