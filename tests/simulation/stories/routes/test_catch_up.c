@@ -176,22 +176,27 @@ static void the_leader_loses_its_lock_twice(void **state KV_UNUSED)
 	expect_routine_saves();
 }
 
-#define COPY(name)                                                    \
-	"- {name: " name                                              \
-	", source: 'fake://east:1/app', target: 'fake://west:1/" name \
-	"', " STRICT "}\n"
-
+/* Four routes compare at once. The next four get their turns during the second
+ * outage, and give them up before they have begun. */
 static void routes_give_up_their_turns(void **state KV_UNUSED)
 {
-	begin(APP_WITH(STRICT) COPY("b") COPY("c") COPY("d") COPY("e")
-		  COPY("f"));
+	char conf[2000] = APP_WITH(STRICT);
+
+	for (int i = 0; i < 9; i++) {
+		size_t n = strlen(conf);
+
+		(void)snprintf(conf + n, sizeof conf - n,
+			       "- {name: r%d, source: 'fake://east:1/app', "
+			       "target: 'fake://west:1/r%d', " STRICT "}\n",
+			       i, i);
+	}
+	begin(conf);
 	pass_time(10 * SECONDS);
-	west->kind.latency = 1 * SECONDS;
 	have_long_outage();
-	AWAIT(count_keys(disk, "/old", "") > OLD_KEYS / 2);
+	stall(west, FAKE_WRITES, "/");
+	pass_time(20 * SECONDS);
 	take_down(west);
 	pass_time(120 * SECONDS);
-	west->kind.latency = 2;
 	repair(west);
 	AWAIT(count_keys(west, "/old", "") == 0);
 }
