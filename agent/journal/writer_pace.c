@@ -3,6 +3,8 @@
  * rules under "When a segment is written". */
 #include "agent/journal/writer.h"
 
+#include "store/internal/packing.h"
+
 /* So many writes of the route pay for a segment, at least. */
 #define PRICE_MIN 32
 /* Writes that are saved up pay for at most so many segments. */
@@ -10,6 +12,9 @@
 /* The position settles this long after news, such as the end of a reconcile. */
 #define AFTER_NEWS_MS 1000
 #define PIECE_BYTES_MAX ((size_t)128 * 1024)
+/* For the rest of a piece's write: its key and header, and the journal's head.
+ */
+#define PIECE_WRITE_ROOM ((size_t)4096)
 #define PIECE_BYTES_MIN ((size_t)256)
 #define ROW_BYTES 48 /* of a base, for each row, as a guess */
 /* ZooKeeper lists at most 1 MB of names in one directory. */
@@ -24,6 +29,9 @@ size_t journal_piece_bytes(const struct journal *j)
 
 	if (j->pace.piece_bytes != 0) {
 		most = j->pace.piece_bytes;
+	}
+	if (store_retains_writes(j->place->store)) {
+		most = KV_MIN(most, STORE_PACKED_BYTES - PIECE_WRITE_ROOM);
 	}
 	if (caps->max_bytes != 0) {
 		most = KV_MIN(most, caps->max_bytes / 2);

@@ -146,13 +146,15 @@ static void add_write(struct seed *s, const struct merge_item *mi,
 		      const struct reconcile_in *in,
 		      const struct reconcile_out *out)
 {
-	size_t size = mi->key.n + content_size(content_of_pair(mi->source));
+	struct content content = content_of_pair(mi->source);
+	size_t size = mi->key.n + content_size(content);
 	enum save_need need = decide_save_need(s->env, in, out, false);
 	size_t old_size = need == SAVE_NOT ? 0 : mi->target->value.n;
 	struct batch_item *it;
 
 	if (s->writes != NULL &&
 	    (s->writes->bytes + size + old_size > SEED_BYTES ||
+	     !batch_may_add(s->writes, s->env, mi->item_key, content) ||
 	     !batch_fits(s->writes, s->env, s->env->pace.batch_ops, 1, size))) {
 		seed_seal(s, &s->writes);
 	}

@@ -12,6 +12,7 @@
 #include "store/calls/store_impl.h"
 
 #include "store/base/text/shown.h"
+#include "store/internal/packing.h"
 #include "store/internal/paging.h"
 
 struct purge {
@@ -161,6 +162,8 @@ static int delete_some(struct store_single *req)
 		bytes += key.n;
 		too_many = caps->max_ops > 0 && n == caps->max_ops;
 		too_large = caps->max_bytes > 0 && bytes > caps->max_bytes;
+		too_large =
+		    too_large || !store_may_pack(req->req.store, n + 1, bytes);
 		if (n > 0 && (too_many || too_large)) {
 			break;
 		}

@@ -3,6 +3,7 @@
 
 #include "store/etcd/client/etcd_impl.h"
 #include "store/internal/member.h"
+#include "store/internal/packing.h"
 #include "store/internal/source.h"
 
 #define DEFAULT_PORT "2379"
@@ -92,6 +93,7 @@ static void set_caps(struct store *st, const struct etcd *e)
 	struct store_caps *caps = &st->caps;
 
 	st->revalidate = e->at == 0 ? etcd_revalidate : NULL;
+	st->flags |= STORE_RETAINS_WRITES;
 	caps->atomic = true;
 	caps->resumable = true;
 	caps->told_deletes = true;

@@ -1,6 +1,7 @@
 /* zookeeper.c: the backend's table, its options, opening and closing. */
 #include "store/zookeeper/zookeeper.h"
 
+#include "store/internal/packing.h"
 #include "store/zookeeper/tree/zk_impl.h"
 
 #define DEFAULT_PORT "2181"
@@ -296,6 +297,7 @@ static void set_caps(struct store *st, const struct zk *zk)
 	size_t other = OVERHEAD + KV_MIN(2 * st->uri->prefix_n, packet / 2);
 
 	st->revalidate = zk_revalidate;
+	st->flags |= STORE_RETAINS_WRITES;
 	caps->atomic = true;
 	caps->resumable = true;
 	caps->hierarchical = true;

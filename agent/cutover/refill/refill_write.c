@@ -2,6 +2,7 @@
  * writes. */
 #include "agent/cutover/refill/refill_batch.h"
 #include "store/base/point.h"
+#include "store/internal/packing.h"
 
 /* No key has this version. */
 #define NO_VERSION ((struct store_version){.a = (uint64_t)1 << 52})
@@ -192,7 +193,8 @@ static void plan_write(struct refill_batch *b, size_t most)
 		}
 		op = op_of(&b->entries[i]);
 		bytes = b->write_bytes + op.key.n + op.value.n + op.attrs.n;
-		if (n > 0 && bytes > most_bytes) {
+		if ((n > 0 && bytes > most_bytes) ||
+		    !store_may_pack(f->source, n + 1, bytes)) {
 			break;
 		}
 		b->write_bytes = bytes;

@@ -50,4 +50,11 @@ bool follow_has_window(const struct follow *f);
  * written? If it is only too early, follow_step() is called in time. */
 bool follow_may_go_beside(struct follow *f, const struct batch *b);
 
+/* follow_pack.c */
+/* May these changes, which have different keys, join the open batch? */
+bool follow_may_pack(const struct follow *f, const struct store_change *changes,
+		     size_t n);
+/* Call this before a change is added: seals the open batch if it is full. */
+void follow_make_room(struct follow *f, const struct store_change *c);
+
 #endif /* KV_FOLLOW_INT_H */

@@ -39,6 +39,7 @@ void follow_seal(struct follow *f)
 	if (b == NULL) {
 		return;
 	}
+	b->stays_whole = !batch_may_pack(f->env, batch_size_of(b));
 	b->move = true;
 	b->index = f->moved_to;
 	b->run = f->env->pos.pulled_run;
@@ -134,15 +135,11 @@ static void change_to_batch(struct follow *f, const struct store_change *c)
 {
 	struct env_key mapped;
 	struct content content = change_content(f->env->conf, c);
-	size_t bytes = c->key.n + content_size(content);
 
 	if (!change_passes(f->env->conf, f->env->source, c)) {
 		return;
 	}
-	if (f->open != NULL && f->open->n > 0 &&
-	    !batch_fits(f->open, f->env, env_most_ops(f->env), 1, bytes)) {
-		follow_seal(f);
-	}
+	follow_make_room(f, c);
 	report_change(f, c);
 	env_map_and_check(f->env->mapping, f->env->source, f->env->target,
 			  c->key, content, &follow_open_batch(f)->arena,
@@ -178,7 +175,8 @@ static bool transaction_fits(const struct follow *f,
 	/* A transaction that continues in the next pull may be large. It begins
 	 * a batch of its own. */
 	return (whole || !b->partial) &&
-	       batch_fits(f->open, f->env, most, n, bytes);
+	       batch_fits(f->open, f->env, most, n, bytes) &&
+	       follow_may_pack(f, &b->changes[pos], n);
 }
 
 static bool has_unwritten_put(const struct follow *f, struct slice source_key)

@@ -14,6 +14,7 @@
 
 #include "agent/write/reread.h"
 #include "agent/write/shared.h"
+#include "store/internal/packing.h"
 
 /* How many batches that are not full may start during one round trip. */
 #define STARTS_A_TRIP 12
@@ -41,14 +42,20 @@ void follow_note_trip(struct follow *f, uint64_t took_ms, bool alone)
 }
 
 /* A conflict under `conflict: stop` has to block all later changes. Other
- * routes that write the same keys rely on one batch at a time. */
+ * routes that write the same keys have to wait for every batch in the window
+ * (admission.h), so beside them it only makes up for small writes, and only
+ * while full batches are queued. */
 bool follow_has_window(const struct follow *f)
 {
 	const struct route_env *env = f->env;
 
-	return f->trip_ms > ENV_FAR_MS && env->conf->conflict != CONF_STOP &&
-	       !env->pair.active && env->pair.reverse == NULL &&
-	       !shared_is(env);
+	if (f->trip_ms <= ENV_FAR_MS || env->conf->conflict == CONF_STOP) {
+		return false;
+	}
+	if (env->pair.active || env->pair.reverse != NULL || shared_is(env)) {
+		return store_retains_writes(env->target) && f->n_sealed > 0;
+	}
+	return true;
 }
 
 static bool has_delete(const struct batch *b)

@@ -510,6 +510,7 @@ static void write_prepare(struct apply *a)
 	    budget_most(&a->env->pace.bytes_out, caps->max_bytes);
 	size_t most = KV_MIN(KV_MAX(caps->max_ops, caps->max_loose), a->limit);
 	struct batch *b = a->batch;
+	struct batch_size packed = {0};
 	size_t bytes = 0;
 	size_t n = 0;
 	size_t leased = 0;
@@ -538,6 +539,10 @@ static void write_prepare(struct apply *a)
 				    ? "max_bytes"
 				    : limit;
 			continue;
+		}
+		batch_size_add(&packed, it->key, it->content);
+		if (!b->stays_whole && !batch_may_pack(a->env, packed)) {
+			break;
 		}
 		if (it->content.leased && !lease_has_room(a->env, ++leased)) {
 			limit =

@@ -5,6 +5,8 @@
 
 #include <xxhash.h>
 
+#include "store/internal/packing.h"
+
 struct batch *batch_new(uint64_t now_ms)
 {
 	struct batch *b = kv_calloc(1, sizeof *b);
@@ -244,6 +246,15 @@ void batch_add_intent_id(struct batch *b, int64_t id)
 	}
 }
 
+static size_t note_bytes(const struct route_env *env, size_t n,
+			 size_t key_bytes)
+{
+	if (env->journal == NULL) {
+		return 0;
+	}
+	return JOURNAL_NOTE_FIXED + n * JOURNAL_NOTE_OP + key_bytes;
+}
+
 /* What an operation adds to a large write beside key and value: its guard, and
  * the key twice more. In a small write, the limit of the bytes allows for it.
  */
@@ -258,13 +269,39 @@ bool batch_fits(const struct batch *b, const struct route_env *env, size_t most,
 			    ? (b->n + n) * GUARD_BYTES + 2 * b->key_bytes
 			    : 0;
 
-	if (env->journal != NULL) {
-		guards += JOURNAL_NOTE_FIXED + (b->n + n) * JOURNAL_NOTE_OP +
-			  b->key_bytes;
-	}
+	guards += note_bytes(env, b->n + n, b->key_bytes);
 	most = budget_most(&env->pace.keys_out, most);
 	return b->n - b->idle + n <= most && b->n + n <= 2 * most + 64 &&
 	       b->bytes + bytes + guards <=
 		   budget_most(&env->pace.bytes_out, most_bytes) &&
 	       b->arena.total + bytes <= 4 * env->pace.batch_bytes;
+}
+
+struct batch_size batch_size_of(const struct batch *b)
+{
+	return (struct batch_size){b->n, b->bytes, b->key_bytes};
+}
+
+void batch_size_add(struct batch_size *size, struct slice key,
+		    struct content content)
+{
+	size->n++;
+	size->bytes += key.n + content_size(content);
+	size->key_bytes += key.n;
+}
+
+bool batch_may_pack(const struct route_env *env, struct batch_size size)
+{
+	size_t note = note_bytes(env, size.n, size.key_bytes);
+
+	return store_may_pack(env->target, size.n, size.bytes + note);
+}
+
+bool batch_may_add(const struct batch *b, const struct route_env *env,
+		   struct slice key, struct content content)
+{
+	struct batch_size size = batch_size_of(b);
+
+	batch_size_add(&size, key, content);
+	return batch_may_pack(env, size);
 }

@@ -191,6 +191,11 @@ struct batch {
 	/* A scan has seen no key at the target between those of the batch; see
 	 * store_write.in_gap. */
 	bool in_gap;
+	/* It had changes before its last transaction of the source began. */
+	bool has_earlier_transaction;
+	/* One transaction of the source makes it larger than batch_may_pack()
+	 * allows. It goes out in one write all the same. */
+	bool stays_whole;
 
 	/* When the batch is done, everything up to `index` is at the target:
 	 * the checkpoint may move there. False: it stays. */
@@ -291,5 +296,20 @@ bool batch_has_intent_id(const struct batch *b, int64_t id);
  * arena. */
 bool batch_fits(const struct batch *b, const struct route_env *env, size_t most,
 		size_t n, size_t bytes);
+
+/* The size of some items; the members are those of a batch. */
+struct batch_size {
+	size_t n, bytes, key_bytes;
+};
+
+struct batch_size batch_size_of(const struct batch *b);
+void batch_size_add(struct batch_size *size, struct slice key,
+		    struct content content);
+
+/* store_may_pack() for these items and, with `ha`, their note. */
+bool batch_may_pack(const struct route_env *env, struct batch_size size);
+/* The same for the batch with one more item. */
+bool batch_may_add(const struct batch *b, const struct route_env *env,
+		   struct slice key, struct content content);
 
 #endif /* KV_BATCH_H */

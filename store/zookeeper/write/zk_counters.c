@@ -24,15 +24,13 @@
  * The requests go over the connections that the two stores read with. If one is
  * lost, the request ends with that error. What was raised stays so.
  */
+#include "store/internal/packing.h"
 #include "store/zookeeper/tree/zk_contender.h"
 #include "store/zookeeper/tree/zk_impl.h"
 
 /* Directories whose Stats are read at once, and steps in a multi. */
 #define DIRS_MAX 256
 #define STEPS_MAX 1000
-/* The size of a multi. Its entry in the server's log is larger than the
- * request, and has the same limit. */
-#define MULTI_BYTES ((size_t)256 * 1024)
 /* A step without its two paths, at most. */
 #define STEP_BYTES 128
 #define CHILD "/.kvmirror-counter"
@@ -381,7 +379,9 @@ static void sent_cb(struct zk_query *q)
 static void send_multi(struct counters *c)
 {
 	struct jute_out *o = &c->multi.call.frame;
-	size_t max = KV_MIN(MULTI_BYTES, c->to->session->packet / 2);
+	/* The entry in the server's log is larger than the request, and has the
+	 * same limit. */
+	size_t max = KV_MIN(STORE_PACKED_BYTES, c->to->session->packet / 2);
 	size_t n = 0;
 	struct slice last = {0};
 	enum zk_op *ops = c->ops;

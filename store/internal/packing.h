@@ -1,0 +1,31 @@
+/* packing.h: how much kvmirror packs into one write. It is not installed.
+ *
+ * Some servers keep their last writes in memory by count, whatever their size:
+ * ZooKeeper 500, about three times each, and etcd 5,000 or more. If all of them
+ * were as large as the server allows, it would run out of memory. */
+#ifndef KV_STORE_PACKING_H
+#define KV_STORE_PACKING_H
+
+#include "store/store_ops.h"
+
+/* A flag that the backend of such a server sets in `open`; directories.h has
+ * the next bit. */
+enum { STORE_RETAINS_WRITES = 1 << 14 };
+
+#define STORE_PACKED_BYTES ((size_t)128 * 1024)
+
+static inline bool store_retains_writes(const struct store *st)
+{
+	return (st->flags & STORE_RETAINS_WRITES) != 0;
+}
+
+/* May `n_ops` operations, with `bytes` of keys, values and attrs, share a write
+ * although they need not be atomic? A single one always fits. */
+static inline bool store_may_pack(const struct store *st, size_t n_ops,
+				  size_t bytes)
+{
+	return n_ops <= 1 || !store_retains_writes(st) ||
+	       bytes + n_ops * st->uri->prefix_n <= STORE_PACKED_BYTES;
+}
+
+#endif /* KV_STORE_PACKING_H */
