@@ -233,6 +233,9 @@ void route_begin_recover(struct route *r)
 		return;
 	}
 	b = recover_batch(r, false);
+	/* Intents do not show which of the stream's writes were transactions.
+	 */
+	b->stays_whole = !r->env.pos.cp.hold.reconciling;
 	n_reads = choose_reads(&r->env, b);
 	if (n_reads > 0) {
 		LOG_INFO("checking unconfirmed writes of the last run",

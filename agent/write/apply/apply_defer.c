@@ -80,6 +80,7 @@ bool apply_park(struct apply *a)
 		to = batch_new(a->batch->born_ms);
 	}
 	to->move = !to->lent;
+	to->stays_whole = to->stays_whole || a->batch->stays_whole;
 	move_waiting(a, to);
 	if (park->batch == NULL) {
 		park->role = ROLE_SETTLES;

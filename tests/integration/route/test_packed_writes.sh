@@ -103,6 +103,23 @@ await 60 shows_defaults
 check "a hand-over" is_packed far /shared
 proc_stop agent || fail "the agent ended with $?"
 
+# ---- a kill before the write of a transaction -------------------------------------
+follow=(sync "$(etcd_uri etcd /release)" "$(etcd_uri far /release)" --state "$T/release.state")
+check "a key" ectl etcd put /release/first 1
+check "its copy" "$KVMIRROR" "${follow[@]}"
+check "a transaction" ectl etcd txn < <(
+	echo
+	for i in {1..20}; do printf 'put /release/k%s %010000d\n' "$i" 0; done
+	printf '\n\n'
+)
+KVMIRROR_POINTS=apply.intent_saved=kill agent_start killed "${follow[@]}" --follow
+await 30 proc_ended killed
+proc_kill killed
+agent_start again "${follow[@]}" --follow
+await 60 "$KVMIRROR_RELEASE" diff "${follow[@]:1:2}"
+equal "it stays whole" 20 "$(largest_write far /release)"
+proc_stop again || fail "sync ended with $?"
+
 # ---- a refill -------------------------------------------------------------------
 cat >"$T/refill.yaml" <<EOF
 state: $T/refill.state
