@@ -84,10 +84,7 @@ void delete_loaded(struct route_env *env)
 	}
 }
 
-/* Could the reconcile delete copies whose keys were missing at the checkpoint
- * already? They are held, or were kept by an earlier `delete: never`. A replay
- * would not report those. */
-static bool has_older_deletes(const struct route_env *env)
+bool delete_has_older(const struct route_env *env)
 {
 	const struct state_hold *hold = &env->pos.cp.hold;
 
@@ -103,7 +100,7 @@ static bool has_older_deletes(const struct route_env *env)
 
 void delete_set_replaces_replay(struct route_env *env, bool replaces_replay)
 {
-	env->fuse.replaces_replay = replaces_replay && !has_older_deletes(env);
+	env->fuse.replaces_replay = replaces_replay && !delete_has_older(env);
 }
 
 void delete_reconcile_begins(struct route_env *env)

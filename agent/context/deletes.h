@@ -130,6 +130,10 @@ void delete_clear_pending(struct route_env *env);
 
 /* Call this when the checkpoint and the counts of the lists are loaded. */
 void delete_loaded(struct route_env *env);
+/* Could a reconcile delete copies whose keys were missing at the checkpoint
+ * already? They are held, or were kept by an earlier `delete: never`. A replay
+ * would not report those. */
+bool delete_has_older(const struct route_env *env);
 /* Notes whether the reconcile replaces a replay of a proven history. The fuse
  * then neither limits nor counts the deletes of mirrored keys. */
 void delete_set_replaces_replay(struct route_env *env, bool replaces_replay);

@@ -439,7 +439,9 @@ void route_history_checked(struct history_check *check)
 	} else if (must_prove_history(r)) {
 		r->scan.has_begun_again |= may_have_stale_page(r);
 		route_stop(r); /* the stage CHECK leads to AUDIT */
-	} else if (has_missed_much(r)) {
+	} else if (has_missed_much(r) && !delete_has_older(&r->env)) {
+		/* Beside older deletes, the fuse would hold the new ones too.
+		 */
 		check_past(r);
 	} else if (!route_stop_at_new_mark(r)) {
 		resume(r);

@@ -278,6 +278,21 @@ static void foreign_keys_still_count(void **state KV_UNUSED)
 
 /* ---- no comparison ---- */
 
+static void new_deletes_do_not_join_a_hold(void **state KV_UNUSED)
+{
+	begin(APP_WITH(STRICT));
+	kill_agent(host_a);
+	erase(east, "/app/a");
+	erase(east, "/app/b");
+	put(east, "/other", "1");
+	fake_compact(east, east->index);
+	start_agent(host_a);
+	expect_hold();
+	have_long_outage();
+	AWAIT(count_keys(west, "/app/old", "") == 0);
+	assert_true(has(west, "/app/a", "1"));
+}
+
 static void the_watch_has_what_was_compacted(void **state KV_UNUSED)
 {
 	east->kind.watch_buffers = true;
@@ -342,6 +357,7 @@ int main(int argc, char **argv)
 	    STORY(a_compacted_history_proves_nothing),
 	    STORY(held_deletes_stay_held),
 	    STORY(foreign_keys_still_count),
+	    STORY(new_deletes_do_not_join_a_hold),
 	    STORY(the_watch_has_what_was_compacted),
 	    STORY(a_history_gets_every_change),
 	    STORY(only_other_trees_are_busy),
