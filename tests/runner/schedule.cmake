@@ -26,7 +26,7 @@ set(WAITING_TESTS
   "^conformance/(consul|etcd|zk).*/lease$ 60"
   "^integration/test_(consul_watching|etcd_backend|cut_etcd)$ 70"
   "^integration/test_(lease_etcd|etcd_watching|lag|single_pass|consul_proxies)$ 45"
-  "^integration/test_(consul_hiding|consul_lease|consul_regained|consul_recreated|consul_partition|consul_relayed|cli_lock_consul|zk_gone|names)$ 30"
+  "^integration/test_(consul_hiding|consul_lease|consul_regained|consul_recreated|consul_partition|consul_relayed|consul_small|cli_lock_consul|zk_gone|names)$ 30"
   "^integration/test_cutover_connections$ 40"
   "^conformance/(consul/lock|(consul|etcd).*/server)$ 30")
 include(ProcessorCount)

@@ -68,10 +68,11 @@ def ask(method, path, body, token):
 def is_filtered(path, headers, reply):
     """Does this list lack a key that existed at its index?"""
     root = pathlib.Path("root")
-    if "?keys" not in path or "separator=" in path or not root.exists():
+    if not ("?keys" in path or "?recurse" in path) or "separator=" in path or not root.exists():
         return False
     whole = ask("GET", path.split("?")[0] + "?recurse", b"", root.read_text().strip())[2]
-    index, listed = int(dict(headers)["X-Consul-Index"]), set(json.loads(reply or "[]"))
+    index = int(dict(headers)["X-Consul-Index"])
+    listed = {entry if "?keys" in path else entry["Key"] for entry in json.loads(reply or "[]")}
     return any(p["CreateIndex"] <= index and p["Key"] not in listed for p in json.loads(whole or "[]"))
 
 
@@ -81,7 +82,7 @@ class Relay(http.server.BaseHTTPRequestHandler):
 
     def forward(self, body):
         status, headers, reply = ask(self.command, self.path, body, self.headers.get("X-Consul-Token"))
-        if status in (200, 404) and is_filtered(self.path, headers, reply):
+        if self.command == "GET" and status in (200, 404) and is_filtered(self.path, headers, reply):
             headers.append(("X-Consul-Results-Filtered-By-ACLs", "true"))
         return status, headers, reply
 

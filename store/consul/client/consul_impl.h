@@ -61,9 +61,10 @@ struct consul {
 	uint32_t txn_ops;   /* operations that a transaction takes */
 	/* average value of the latest keys, in bytes; 0: not known */
 	size_t pair_size;
-	bool sizes_judged;   /* caps.names_tell_versions is final */
-	uint64_t quiet_ms;   /* CONSUL_QUIET_MS; tests set less */
-	uint64_t last_index; /* see consul_last_index */
+	size_t largest_value; /* of all that were read */
+	bool sizes_judged;    /* caps.names_tell_versions is final */
+	uint64_t quiet_ms;    /* CONSUL_QUIET_MS; tests set less */
+	uint64_t last_index;  /* see consul_last_index */
 	uint64_t last_index_epoch;
 	struct list listings;
 	unsigned n_listings;
@@ -108,6 +109,7 @@ struct consul_list {
 	uint64_t wait_index;
 	uint64_t wait_ms; /* ... or this time is over */
 	bool folded;	  /* list a folder as one name */
+	bool pairs;	  /* list values and indexes, too */
 };
 void consul_list_path(const struct consul *c, struct http_call *call,
 		      const struct consul_list *l);

@@ -192,7 +192,7 @@ static void add_list(const struct consul *c, struct consul_buf *b,
 {
 	buf_str(b, "/v1/kv/");
 	buf_url(b, slice_of(l->prefix.p, n));
-	buf_str(b, "?keys");
+	buf_str(b, l->pairs ? "?recurse" : "?keys");
 	add_params(c, b, l->how);
 	if (l->folded) {
 		buf_str(b, "&separator=/");

@@ -358,6 +358,7 @@ void fetch_take(struct consul *c, struct consul_item *it,
 	it->flags = e->flags;
 	it->value = e->value;
 	c->pair_size = c->pair_size - c->pair_size / 8 + (e->value.n + 8) / 8;
+	c->largest_value = KV_MAX(c->largest_value, e->value.n);
 }
 
 static void take_entry(struct fetch *f, struct consul_item *it,

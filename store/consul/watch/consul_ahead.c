@@ -17,8 +17,6 @@
 /* The size that one answer should have, and that it may have. */
 #define RUN_BYTES ((size_t)512 * 1024)
 #define RUN_BYTES_MAX (4 * RUN_BYTES)
-/* What an answer has for a key, besides its name and its value. */
-#define PAIR_BYTES 128
 /* Fewer names fit into one transaction. */
 #define RUN_LEAST 64
 
@@ -37,7 +35,7 @@ static bool next_run(struct consul_watch *cw, struct probe_range *r)
 	struct watch_ahead *a = &cw->ahead;
 
 	while (a->at < a->end) {
-		size_t each = names_at(&cw->fresh, a->at).n + PAIR_BYTES +
+		size_t each = names_at(&cw->fresh, a->at).n + WATCH_PAIR_BYTES +
 			      cw->c->pair_size / 3 * 4;
 		size_t most = KV_MAX(RUN_BYTES / each, (size_t)1);
 

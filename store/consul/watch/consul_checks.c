@@ -418,7 +418,7 @@ static void add_item(struct consul_watch *cw, const struct consul_names *x,
 
 	*it = (struct consul_item){
 	    .key = names_at(x, pos), .pos = (uint32_t)pos, .gone = gone};
-	if (!gone) {
+	if (!gone && (!cw->lists_pairs || small_is_unchanged(cw, pos))) {
 		ahead_fill(cw, pos, it);
 	}
 	if (!gone && (cw->todo[pos] & TODO_CREATED) == 0 &&
@@ -537,7 +537,9 @@ static void check_with_permit(struct store_watch *w)
 
 void section_probe_done(struct consul_watch *cw)
 {
-	if (watch_may_hold(cw->w, bytes_for_checks(cw), check_with_permit)) {
+	size_t bytes = cw->ahead.arena.total + bytes_for_checks(cw);
+
+	if (watch_may_hold(cw->w, bytes, check_with_permit)) {
 		start_checks(cw);
 	}
 }

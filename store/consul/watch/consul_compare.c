@@ -69,22 +69,27 @@ static void begin_names(struct http_call *call)
 					   .flags_garbled = true};
 }
 
-void names_start(struct consul_watch *cw, bool wait,
+void names_start(struct consul_watch *cw, uint64_t wait_ms,
 		 void (*done)(struct http_call *call))
 {
 	struct http_call *call = &cw->call;
-	uint64_t ms = http_wait_ms(cw->c->http, HTTP_WAIT_LONG_MS);
+	bool wait = wait_ms > 0;
 
+	ahead_clear(cw);
+	/* Short waits would bring the pairs of a quiet tree too often. */
+	cw->lists_pairs = wait_ms == HTTP_WAIT_LONG_MS && small_is_likely(cw);
 	consul_list_path(
 	    cw->c, call,
 	    &(struct consul_list){.prefix = cw->prefix,
 				  .how = CONSUL_CONSISTENT,
 				  .wait_index = wait ? cw->found_to : 0,
-				  .wait_ms = ms});
-	call->wait_ms = wait ? ms : 0;
+				  .wait_ms = wait_ms,
+				  .pairs = cw->lists_pairs});
+	call->wait_ms = wait_ms;
 	call->need_epoch = cw->epoch;
 	call->gzip = true;
-	call->data = on_piece;
+	call->data = cw->lists_pairs ? NULL : on_piece;
+	call->max_reply = cw->lists_pairs ? small_answer_limit(cw) : 0;
 	call->again = begin_names;
 	call->done = done;
 	call->ctx = cw;
@@ -107,6 +112,7 @@ void names_drop(struct consul_watch *cw)
 	call->wait_ms = 0;
 	call->need_epoch = 0;
 	call->gzip = false;
+	call->max_reply = 0;
 }
 
 static bool watches_whole_tree(const struct consul_watch *cw)
@@ -134,7 +140,7 @@ int names_taken(struct consul_watch *cw, struct http_call *call,
 	if (rv == KV_OK && !watch_same_epoch(cw, call->epoch)) {
 		return KV_NOT_REACHABLE;
 	}
-	if (rv == KV_OK && call->code == 200 &&
+	if (rv == KV_OK && call->code == 200 && !cw->lists_pairs &&
 	    names_end(&cw->reader) != KV_OK) {
 		rv = kv_fail(&call->err, cw->reader.status,
 			     "consul: the list of names is not understood");
@@ -144,7 +150,11 @@ int names_taken(struct consul_watch *cw, struct http_call *call,
 	}
 	*index = call->head.index;
 	err = call->err;
-	cw->list_bytes = call->bytes;
+	if (cw->lists_pairs) {
+		cw->pairs_bytes = call->bytes;
+	} else {
+		cw->list_bytes = call->bytes;
+	}
 	cw->listed_ms = sched_now(cw->c->st->sched);
 	names_drop(cw);
 	if (rv != KV_OK) {
@@ -264,7 +274,7 @@ static void compare(struct consul_watch *cw)
 		return;
 	}
 	if (cw->fresh.n > WATCH_SECTION && !cw->has_indexes &&
-	    !cw->mostly_changed) {
+	    !cw->mostly_changed && !cw->lists_pairs) {
 		section_probe_start(cw);
 		return;
 	}
@@ -391,6 +401,11 @@ static void on_awaited_names(struct http_call *call)
 	bool has_run_out = has_waited_in_full(cw);
 	uint64_t index;
 
+	if (cw->lists_pairs && !small_take_answer(cw, call)) {
+		names_drop(cw);
+		watch_round_start(cw, true);
+		return;
+	}
 	if (names_taken(cw, call, &index) != KV_OK) {
 		return;
 	}
@@ -418,10 +433,16 @@ static void on_awaited_names(struct http_call *call)
 		watch_round_start(cw, true);
 		return;
 	}
-	if (call->code != 200) {
+	if (call->code != 200 || cw->lists_pairs) {
 		cw->began_ms = sched_now(cw->c->st->sched);
 	}
 	compare_at(cw, index);
+}
+
+void names_end_wait(struct consul_watch *cw)
+{
+	names_drop(cw);
+	names_start(cw, 1, on_awaited_names);
 }
 
 static void on_index(struct http_call *call)
@@ -431,7 +452,7 @@ static void on_index(struct http_call *call)
 	if (!watch_take_index(cw, call)) {
 		return;
 	}
-	names_start(cw, false, on_forced_names);
+	names_start(cw, 0, on_forced_names);
 }
 
 void watch_round_repeat(struct consul_watch *cw)
@@ -449,7 +470,8 @@ void watch_round_start(struct consul_watch *cw, bool forced)
 	cw->began_ms = sched_now(cw->c->st->sched);
 	cw->began_bytes = cw->c->http->bytes;
 	if (!forced) {
-		names_start(cw, true, on_awaited_names);
+		names_start(cw, http_wait_ms(cw->c->http, HTTP_WAIT_LONG_MS),
+			    on_awaited_names);
 		return;
 	}
 	watch_index_path(cw, &cw->call);

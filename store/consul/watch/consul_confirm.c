@@ -56,7 +56,7 @@ static bool lists_neighbours(const struct consul_watch *cw)
 static bool is_waiting(const struct consul_watch *cw)
 {
 	return cw->next != NULL && cw->call.wait_ms > 0 &&
-	       http_going(&cw->call) && cw->reader.state == 0 && !cw->unsure;
+	       http_going(&cw->call) && !names_are_arriving(cw) && !cw->unsure;
 }
 
 static void on_tree_index(struct http_call *call)

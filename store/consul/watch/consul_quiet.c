@@ -8,7 +8,10 @@
  * changed: some 40 KB for 20,000 keys, which is 140 MB a day. Ending the wait
  * before costs a new connection, and few bytes. No change is missed, because
  * the next wait names the last known index: a change in between is answered at
- * once. */
+ * once.
+ *
+ * A wait for the pairs of a small tree is ended likewise. Its names are listed
+ * instead, because they show a change of rights, and cost less. */
 #include "store/consul/watch/consul_watch.h"
 
 static void on_index(struct http_call *call)
@@ -74,17 +77,6 @@ bool quiet_may_wait_on(const struct consul_watch *cw, uint64_t index)
 	return !is_check_due && has_same_index && has_same_names(cw);
 }
 
-static void on_quiet(struct sched_timer *t)
-{
-	struct consul_watch *cw =
-	    kv_container_of(t, struct consul_watch, quiet);
-
-	if (cw->reader.state == 0) {
-		names_drop(cw);
-		quiet_check(cw);
-	} /* otherwise the answer is arriving */
-}
-
 /* May the tree have keys whose names the watch has never seen? Only a list
  * shows that they have become readable. */
 static bool suspects_hidden_keys(const struct consul_watch *cw)
@@ -98,17 +90,44 @@ static bool suspects_hidden_keys(const struct consul_watch *cw)
 	       now - cw->unexplained_ms < WATCH_LIST_MS;
 }
 
-void quiet_start(struct consul_watch *cw)
+/* May a wait end without any list? A short one is not worth saving. */
+static bool may_skip_names(const struct consul_watch *cw)
 {
-	struct sched *s = cw->c->st->sched;
+	uint64_t now = sched_now(cw->c->st->sched);
 
-	/* When many calls wait, waits are short anyway. */
-	if (cw->list_bytes <= WATCH_LIST_BYTES || cw->one_key ||
-	    needs_lists(cw) || suspects_hidden_keys(cw) ||
-	    cw->call.wait_ms < HTTP_WAIT_LONG_MS ||
-	    sched_now(s) - cw->listed_ms > WATCH_LIST_MS) {
+	return cw->list_bytes > WATCH_LIST_BYTES && !cw->one_key &&
+	       !needs_lists(cw) && !suspects_hidden_keys(cw) &&
+	       now - cw->listed_ms <= WATCH_LIST_MS;
+}
+
+static void on_quiet(struct sched_timer *t)
+{
+	struct consul_watch *cw =
+	    kv_container_of(t, struct consul_watch, quiet);
+
+	if (names_are_arriving(cw)) {
 		return;
 	}
-	cw->quiet.fire = on_quiet;
-	sched_timer_start(s, &cw->quiet, cw->c->quiet_ms);
+	if (may_skip_names(cw)) {
+		names_drop(cw);
+		quiet_check(cw);
+	} else {
+		names_end_wait(cw);
+	}
+}
+
+void quiet_start(struct consul_watch *cw)
+{
+	bool has_long_pairs =
+	    cw->lists_pairs && cw->pairs_bytes > WATCH_LIST_BYTES;
+
+	/* When many calls wait, waits are short anyway. */
+	if (cw->call.wait_ms < HTTP_WAIT_LONG_MS) {
+		return;
+	}
+	if (has_long_pairs || may_skip_names(cw)) {
+		cw->quiet.fire = on_quiet;
+		sched_timer_start(cw->c->st->sched, &cw->quiet,
+				  cw->c->quiet_ms);
+	}
 }

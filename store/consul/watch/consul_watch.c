@@ -459,8 +459,9 @@ static void maybe_start_batch(struct consul_watch *cw)
 {
 	size_t rows = KV_MIN(cw->plan_n - cw->plan_at, (size_t)BATCH_ROWS);
 	size_t each = KV_MAX(cw->c->pair_size, WATCH_VALUE_GUESS);
+	size_t bytes = cw->ahead.arena.total + rows * each;
 
-	if (watch_may_hold(cw->w, rows * each, read_with_permit)) {
+	if (watch_may_hold(cw->w, bytes, read_with_permit)) {
 		start_batch(cw);
 	}
 }
@@ -589,7 +590,7 @@ static void on_first_index(struct http_call *call)
 	} else if (cw->one_key) {
 		start_pair(cw);
 	} else {
-		names_start(cw, false, on_first_names);
+		names_start(cw, 0, on_first_names);
 	}
 }
 

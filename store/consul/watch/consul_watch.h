@@ -15,7 +15,9 @@
  * What a round costs for a tree of n names: the names twice at most, some
  * hundred bytes for each section of up to 256 keys, and about 100 bytes (two
  * thirds of them sent) for each key of the sections that changed. Only values
- * that changed are read, unless a guess about a large change is wrong.
+ * that changed are read, unless a guess about a large change is wrong. A small
+ * tree costs less: its wait brings all pairs, and only the keys that changed
+ * are checked (consul_small.c).
  *
  * Rounds keep a pause, so that many changes share one. The pause is as long as
  * the last round took, but a round that received few bytes has a short one
@@ -62,6 +64,8 @@
 /* A changed value may be much larger than those seen so far. It counts as at
  * least so many bytes against the watch's allowance. */
 #define WATCH_VALUE_GUESS ((size_t)8 * 1024)
+/* What `?recurse` answers for a key, besides its name and its value. */
+#define WATCH_PAIR_BYTES 128
 
 /* consul_name.index of a name that was listed, and whose key turned out to be
  * missing. */
@@ -174,6 +178,10 @@ struct consul_watch {
 	struct arena values;
 	/* Such reads brought many bytes that had not changed. */
 	bool reads_are_heavy;
+	bool lists_pairs; /* the round's list has pairs, not only names */
+	/* How many keys the tree had when such a list was too long or of no
+	 * use; or 0. Pairs are tried again when half of the keys are gone. */
+	size_t unfit_keys;
 	struct watch_ahead ahead;
 	size_t guessed_to; /* see guess_next() in consul_checks.c */
 	struct fetch fetch;
@@ -189,7 +197,8 @@ struct consul_watch {
 	bool neighbours_denied;
 	/* length of the last list of names, as packed as it came */
 	uint64_t list_bytes;
-	uint64_t listed_ms;   /* when it came */
+	uint64_t pairs_bytes; /* likewise, of the last list of pairs */
+	uint64_t listed_ms;   /* when the last list of either kind came */
 	uint64_t list_index;  /* the index of the tree that it showed */
 	bool list_hides_keys; /* see consul_list_hides_keys() */
 	uint64_t checked_ms;  /* when the store's index was last read */
@@ -248,9 +257,9 @@ void watch_fail_went_back(struct consul_watch *cw, struct slice key);
 /* Fails because the token may not read the one key that is watched. */
 void watch_fail_hidden(struct consul_watch *cw, struct slice key);
 
-/* Reads the names into `fresh`. wait: the server answers when something has
- * changed after `found_to`. */
-void names_start(struct consul_watch *cw, bool wait,
+/* Reads the names into `fresh`. The server waits up to `wait_ms` for a change
+ * after `found_to`. */
+void names_start(struct consul_watch *cw, uint64_t wait_ms,
 		 void (*done)(struct http_call *call));
 /* Call it with the answer to names_start. KV_OK: `fresh` is sorted, and *index
  * is what the list stands for. Else the watch has failed. */
@@ -264,6 +273,22 @@ bool watch_keep_known(struct consul_watch *cw, struct slice key,
 
 /* Ends the call for names, so that cw->call can be used for another. */
 void names_drop(struct consul_watch *cw);
+/* Replaces the wait with one for names that runs out at once. */
+void names_end_wait(struct consul_watch *cw);
+
+static inline bool names_are_arriving(const struct consul_watch *cw)
+{
+	return cw->reader.state != 0 || cw->call.reply.n > 0;
+}
+
+/* Is the tree probably small enough to wait for its pairs (consul_small.c)? */
+bool small_is_likely(const struct consul_watch *cw);
+size_t small_answer_limit(const struct consul_watch *cw);
+/* Fills `fresh` and `ahead` from a list of pairs. False: the names have to be
+ * listed instead. Errors of the request are left to names_taken. */
+bool small_take_answer(struct consul_watch *cw, const struct http_call *call);
+/* Does that list show that name number `pos` needs no check? */
+bool small_is_unchanged(const struct consul_watch *cw, size_t pos);
 
 /* Call it when a list is waited for. When nothing changes, it ends the wait
  * before the server would answer with all names (consul_quiet.c); then
