@@ -469,6 +469,10 @@ void watch_round_start(struct consul_watch *cw, bool forced)
 	cw->forced = forced;
 	cw->began_ms = sched_now(cw->c->st->sched);
 	cw->began_bytes = cw->c->http->bytes;
+	if (!forced && small_needs_sample(cw)) {
+		small_sample_start(cw);
+		return;
+	}
 	if (!forced) {
 		names_start(cw, http_wait_ms(cw->c->http, HTTP_WAIT_LONG_MS),
 			    on_awaited_names);

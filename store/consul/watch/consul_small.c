@@ -8,7 +8,8 @@
  * it can bring a value that was written after the token had lost them.
  *
  * Consul cannot limit an answer, or tell its size beforehand. So the size is
- * estimated from the values that the store has read. */
+ * estimated from the values that the store has read. After a restart these are
+ * few, so a watch first reads a sample from all over the tree. */
 #include "store/consul/watch/consul_watch.h"
 
 /* With more keys, or more bytes after compression, it costs less to list the
@@ -20,6 +21,8 @@
 /* The most that the server should have to encode if the estimate is wrong, and
  * all values are as large as the largest one so far. */
 #define WORST_BYTES ((size_t)8 << 20)
+/* So many values of Consul's default maximum size fit into WORST_BYTES. */
+#define SAMPLE_KEYS ((size_t)16)
 /* A tree that was not watched for so long may have grown to any size. */
 #define UNWATCHED_MS 5000
 
@@ -61,6 +64,50 @@ bool small_is_likely(const struct consul_watch *cw)
 		return false;
 	}
 	return has_few_keys(cw) && has_small_values(cw);
+}
+
+bool small_needs_sample(const struct consul_watch *cw)
+{
+	return !cw->sampled && cw->known.n > SAMPLE_KEYS && small_is_likely(cw);
+}
+
+/* Only the sizes matter, and fetch_take() has noted them. */
+static void on_sample(struct fetch *f)
+{
+	struct consul_watch *cw =
+	    kv_container_of(f, struct consul_watch, fetch);
+
+	arena_free(&cw->values);
+	if (f->err.status != KV_OK) {
+		watch_fail(cw, &f->err);
+		return;
+	}
+	cw->sampled = true;
+	watch_round_start(cw, false);
+}
+
+void small_sample_start(struct consul_watch *cw)
+{
+	PRE(cw->plan_at == cw->plan_n && cw->known.n > SAMPLE_KEYS);
+	kv_free(cw->items);
+	cw->items = kv_calloc(SAMPLE_KEYS, sizeof *cw->items);
+	if (cw->items == NULL) {
+		watch_fail_memory(cw);
+		return;
+	}
+	for (size_t i = 0; i < SAMPLE_KEYS; i++) {
+		size_t pos = i * (cw->known.n - 1) / (SAMPLE_KEYS - 1);
+
+		cw->items[i].key = names_at(&cw->known, pos);
+	}
+	cw->fetch = (struct fetch){.consul = cw->c,
+				   .items = cw->items,
+				   .n = SAMPLE_KEYS,
+				   .kind = FETCH_GET,
+				   .how = CONSUL_CONSISTENT,
+				   .arena = &cw->values,
+				   .done = on_sample};
+	fetch_start(&cw->fetch);
 }
 
 /* Would a list of names have the same name in the next position? */

@@ -17,6 +17,7 @@ struct story {
 	struct store *st;
 	struct store_watch *watch;
 	size_t allowance;
+	struct sched_task permit_changed;
 	struct store_next next;
 	bool pulled;
 	/* Since the last pull began: */
@@ -135,6 +136,11 @@ static int tear_down(void **state)
 	return 0;
 }
 
+static void on_permit_changed(struct sched_task *task KV_UNUSED)
+{
+	fail_msg("a small change waits for a permit");
+}
+
 /* Like a route, it reads the tree before it watches it. */
 static void watch_tree(struct story *x, size_t keys, size_t value_n)
 {
@@ -146,7 +152,8 @@ static void watch_tree(struct story *x, size_t keys, size_t value_n)
 	CHECK_STATUS(scan.err, KV_OK);
 	store_page_free(scan.page);
 	x->watch = ew_watch_now(&x->w.e, x->st, "", 0, &index);
-	store_watch_limit(x->watch, &x->allowance, NULL);
+	x->permit_changed.run = on_permit_changed;
+	store_watch_limit(x->watch, &x->allowance, &x->permit_changed);
 }
 
 static void begin_pull(struct story *x)
@@ -245,6 +252,7 @@ static void expect_cheap(struct story *x, const char *key, const char *value)
 static void a_change_among_100_keys_costs_one_query(void **state)
 {
 	watch_tree(*state, 100, 100);
+	assert_true(waits_for_pairs(*state));
 	expect_cheap(*state, KEY, "changed");
 	expect_cheap(*state, "/new", "created");
 	expect_cheap(*state, KEY, NULL);
@@ -253,6 +261,7 @@ static void a_change_among_100_keys_costs_one_query(void **state)
 static void a_change_among_1000_keys_costs_one_query(void **state)
 {
 	watch_tree(*state, 1000, 10);
+	assert_true(waits_for_pairs(*state));
 	expect_cheap(*state, KEY, "changed");
 }
 
@@ -274,6 +283,7 @@ static void an_answer_that_is_too_long_is_given_up(void **state)
 	struct story *x = *state;
 
 	watch_tree(x, 20, 10);
+	assert_true(waits_for_pairs(x));
 	(void)change(x, "/large", noise(400000));
 	assert_int_equal(x->pair_waits, 1);
 	assert_true(x->requests > 2);
@@ -287,6 +297,17 @@ static void large_values_are_not_asked_for(void **state)
 	/* The scan reads it first, so the recent values are small. */
 	set(x, "/a", noise(400000));
 	watch_tree(x, 100, 10);
+	assert_false(waits_for_pairs(x));
+}
+
+/* As after a restart, the store has read only some small values. */
+static void a_sample_finds_large_values(void **state)
+{
+	struct story *x = *state;
+
+	set(x, "/z", noise(400000));
+	watch_tree(x, 200, 10);
+	assert_int_equal(consul_of(x->st)->largest_value, 10);
 	assert_false(waits_for_pairs(x));
 }
 
@@ -336,8 +357,10 @@ static void begin_wait(struct story *x)
 	begin_pull(x);
 	test_loop_until(&x->w.e.loop, &x->waits);
 	assert_int_equal(x->pair_waits, 1);
-	/* This request follows the wait through the relay. */
-	CHECK_STATUS(ew_get(&x->w.e, x->st, KEY), KV_OK);
+	/* Consul does not confirm a wait, and one request can overtake it. */
+	for (unsigned i = 0; i < 10; i++) {
+		CHECK_STATUS(ew_get(&x->w.e, x->st, KEY), KV_OK);
+	}
 }
 
 static void expect_hidden_keys(struct story *x)
@@ -393,9 +416,9 @@ static void a_quiet_tree_shows_lost_rights_by_its_names(void **state)
 	watch_tree(x, 100, 400);
 	assert_true(waits_for_pairs(x));
 	plain = bytes_of_plain_query(x);
-	before = c->http->bytes;
 	c->quiet_ms = 500;
 	begin_wait(x);
+	before = c->http->bytes;
 	consul_server_allow(x->w.server, PART);
 	expect_hidden_keys(x);
 	assert_in_range(c->http->bytes - before, 1, plain / 2);
@@ -411,6 +434,7 @@ int main(void)
 	    STORY(a_tree_grows_and_shrinks),
 	    STORY(an_answer_that_is_too_long_is_given_up),
 	    STORY(large_values_are_not_asked_for),
+	    STORY(a_sample_finds_large_values),
 	    STORY(the_answer_must_fit_the_allowance),
 	    STORY(deletes_and_recreated_keys_need_a_witness),
 	    STORY(a_garbled_name_is_unreadable),
