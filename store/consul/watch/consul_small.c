@@ -16,6 +16,8 @@
  * names and find the sections that changed. */
 #define SMALL_KEYS 1024
 #define SMALL_PACKED_BYTES ((uint64_t)32 * 1024)
+/* More bytes of values will hardly compress to that size. */
+#define SMALL_VALUE_BYTES (4 * SMALL_PACKED_BYTES)
 /* A longer answer is not read to its end. */
 #define ANSWER_BYTES ((size_t)512 * 1024)
 /* The most that the server should have to encode if the estimate is wrong, and
@@ -50,6 +52,7 @@ static bool has_small_values(const struct consul_watch *cw)
 		return false; /* no value has been read yet */
 	}
 	return each <= small_answer_limit(cw) / cw->known.n &&
+	       c->pair_size <= SMALL_VALUE_BYTES / cw->known.n &&
 	       c->largest_value <= WORST_BYTES / cw->known.n;
 }
 
