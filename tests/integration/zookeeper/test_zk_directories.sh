@@ -117,8 +117,8 @@ check "the job is gone" is_gone /hub/queue/job
 check "the queue is not" czxid_of /hub/queue
 
 note "a queue stays although the includes name only its jobs"
-jobs=(/work/{first/job,second/job,tenants/a/queue/job})
-included=("$KVMIRROR" sync "$(zk_uri a /work)" "$(zk_uri a /worked)" --max-delete 100%
+jobs=(/busy/{first/job,second/job,tenants/a/queue/job})
+included=("$KVMIRROR" sync "$(zk_uri a /busy)" "$(zk_uri a /mirrored)" --max-delete 100%
 	--include '/first/**' --include '/second/j*' --include '/tenants/*/queue/*')
 for job in "${jobs[@]}"; do
 	client "put $job 1"
@@ -126,7 +126,7 @@ done
 check "first copy" "${included[@]}"
 client "${jobs[@]/#/del }"
 check "the deletes" "${included[@]}"
-for job in "${jobs[@]/work/worked}"; do
+for job in "${jobs[@]/busy/mirrored}"; do
 	check "$job" is_gone "$job"
 	check "its queue" czxid_of "${job%/job}"
 done
