@@ -303,6 +303,7 @@ static int consul_open(struct store *st, struct kv_err *err)
 	}
 	c->st = st;
 	c->quiet_ms = CONSUL_QUIET_MS;
+	c->unfit_ms = CONSUL_UNFIT_MS;
 	st->why_unreadable = consul_why_unreadable;
 	list_init(&c->listings);
 	rv = find_client(st, c, err);

@@ -34,6 +34,8 @@
 /* Waits whose answer would be long are ended after this time (consul_quiet.c).
  */
 #define CONSUL_QUIET_MS 24000
+/* How long a watch remembers that its tree is not small (consul_small.c). */
+#define CONSUL_UNFIT_MS 3600000
 
 #define CONSUL_SESSION 36      /* length of a session's id */
 #define CONSUL_TTL_MAX_S 86400 /* the longest TTL of a session */
@@ -61,10 +63,10 @@ struct consul {
 	uint32_t txn_ops;   /* operations that a transaction takes */
 	/* average value of the latest keys, in bytes; 0: not known */
 	size_t pair_size;
-	size_t largest_value; /* of all that were read */
-	bool sizes_judged;    /* caps.names_tell_versions is final */
-	uint64_t quiet_ms;    /* CONSUL_QUIET_MS; tests set less */
-	uint64_t last_index;  /* see consul_last_index */
+	bool sizes_judged;   /* caps.names_tell_versions is final */
+	uint64_t quiet_ms;   /* CONSUL_QUIET_MS; tests set less */
+	uint64_t unfit_ms;   /* CONSUL_UNFIT_MS; likewise */
+	uint64_t last_index; /* see consul_last_index */
 	uint64_t last_index_epoch;
 	struct list listings;
 	unsigned n_listings;

@@ -133,6 +133,9 @@ static bool send_lane(struct fetch_lane *lane)
 	consul_txn_path(f->consul, &call->path, f->how);
 	call->values = true;
 	call->max_reply = n == 1 ? CONSUL_MAX_PAIR : 0;
+	if (f->max_reply != 0) {
+		call->max_reply = f->max_reply;
+	}
 	call->done = on_answer;
 	call->ctx = lane;
 	http_start(f->consul->http, call);
@@ -358,7 +361,6 @@ void fetch_take(struct consul *c, struct consul_item *it,
 	it->flags = e->flags;
 	it->value = e->value;
 	c->pair_size = c->pair_size - c->pair_size / 8 + (e->value.n + 8) / 8;
-	c->largest_value = KV_MAX(c->largest_value, e->value.n);
 }
 
 static void take_entry(struct fetch *f, struct consul_item *it,
@@ -546,6 +548,9 @@ static void on_answer(struct http_call *call)
 	}
 	if (http_excess_of(call) != HTTP_EXCESS_NONE) {
 		split_request(lane);
+	} else if (call->too_long && f->max_reply != 0) {
+		f->too_long = true;
+		fail_fetch(f, &call->err);
 	} else if (call->too_long && f->kind == FETCH_GET) {
 		ask_fewer(lane);
 	} else if (call->code == 409 && call->err.status == KV_OK) {
@@ -568,6 +573,7 @@ void fetch_start(struct fetch *f)
 	f->busy = 0;
 	f->session_tries = 0;
 	f->epoch = 0;
+	f->too_long = false;
 	f->task.run = run_done;
 	kv_err_clear(&f->err);
 	for (size_t i = 0; i < FETCH_LANES; i++) {

@@ -90,9 +90,13 @@ struct fetch {
 	 * were not read stay ITEM_UNKNOWN; ignore those behind the first such
 	 * item. The first item is always read. 0: read all. */
 	size_t max_bytes;
+	/* A longer answer ends the fetch with an error and `too_long`. 0: the
+	 * usual limits apply, and long answers are read in parts. */
+	size_t max_reply;
 	struct arena *arena; /* takes values and sessions */
 	void (*done)(struct fetch *f);
 	/* out */
+	bool too_long;
 	struct kv_err err;
 	uint64_t epoch; /* the lowest epoch of its answers */
 	/* private */

@@ -469,8 +469,7 @@ void watch_round_start(struct consul_watch *cw, bool forced)
 	cw->forced = forced;
 	cw->began_ms = sched_now(cw->c->st->sched);
 	cw->began_bytes = cw->c->http->bytes;
-	if (!forced && small_needs_sample(cw)) {
-		small_sample_start(cw);
+	if (!forced && small_maybe_sample(cw)) {
 		return;
 	}
 	if (!forced) {

@@ -8,8 +8,9 @@
  * it can bring a value that was written after the token had lost them.
  *
  * Consul cannot limit an answer, or tell its size beforehand. So the size is
- * estimated from the values that the store has read. After a restart these are
- * few, so a watch first reads a sample from all over the tree. */
+ * estimated from the values that the store read last. These may not be
+ * typical, so whenever a tree begins to seem small, the watch first reads a
+ * sample from all over it. */
 #include "store/consul/watch/consul_watch.h"
 
 /* With more keys, or more bytes after compression, it costs less to list the
@@ -20,10 +21,7 @@
 #define SMALL_VALUE_BYTES (4 * SMALL_PACKED_BYTES)
 /* A longer answer is not read to its end. */
 #define ANSWER_BYTES ((size_t)512 * 1024)
-/* The most that the server should have to encode if the estimate is wrong, and
- * all values are as large as the largest one so far. */
-#define WORST_BYTES ((size_t)8 << 20)
-/* So many values of Consul's default maximum size fit into WORST_BYTES. */
+/* With Consul's default limit for a value, a sample has at most 8 MiB. */
 #define SAMPLE_KEYS ((size_t)16)
 /* A tree that was not watched for so long may have grown to any size. */
 #define UNWATCHED_MS 5000
@@ -34,11 +32,25 @@ size_t small_answer_limit(const struct consul_watch *cw)
 	return KV_MIN(ANSWER_BYTES, watch_allowance(cw->w) / 2);
 }
 
-static bool has_few_keys(const struct consul_watch *cw)
+static void note_unfit(struct consul_watch *cw)
 {
-	if (cw->unfit_keys != 0 && cw->known.n > cw->unfit_keys / 2) {
+	cw->unfit_keys = KV_MAX(cw->known.n, cw->fresh.n);
+	cw->unfit_since_ms = sched_now(cw->c->st->sched);
+	cw->sampled = false;
+}
+
+/* A tree is tried again when half of its keys are gone, or after a much later
+ * round. Time alone is not enough: a quiet tree would be read for nothing. */
+static bool is_still_unfit(const struct consul_watch *cw)
+{
+	if (cw->unfit_keys == 0 || cw->known.n <= cw->unfit_keys / 2) {
 		return false;
 	}
+	return cw->ended_ms <= cw->unfit_since_ms + cw->c->unfit_ms;
+}
+
+static bool has_few_keys(const struct consul_watch *cw)
+{
 	return cw->known.n > 0 && cw->known.n <= SMALL_KEYS;
 }
 
@@ -52,8 +64,7 @@ static bool has_small_values(const struct consul_watch *cw)
 		return false; /* no value has been read yet */
 	}
 	return each <= small_answer_limit(cw) / cw->known.n &&
-	       c->pair_size <= SMALL_VALUE_BYTES / cw->known.n &&
-	       c->largest_value <= WORST_BYTES / cw->known.n;
+	       c->pair_size <= SMALL_VALUE_BYTES / cw->known.n;
 }
 
 bool small_is_likely(const struct consul_watch *cw)
@@ -66,12 +77,7 @@ bool small_is_likely(const struct consul_watch *cw)
 	if (sched_now(cw->c->st->sched) - seen_ms > UNWATCHED_MS) {
 		return false;
 	}
-	return has_few_keys(cw) && has_small_values(cw);
-}
-
-bool small_needs_sample(const struct consul_watch *cw)
-{
-	return !cw->sampled && cw->known.n > SAMPLE_KEYS && small_is_likely(cw);
+	return !is_still_unfit(cw) && has_few_keys(cw) && has_small_values(cw);
 }
 
 /* Only the sizes matter, and fetch_take() has noted them. */
@@ -81,15 +87,19 @@ static void on_sample(struct fetch *f)
 	    kv_container_of(f, struct consul_watch, fetch);
 
 	arena_free(&cw->values);
-	if (f->err.status != KV_OK) {
+	if (f->err.status != KV_OK && !f->too_long) {
 		watch_fail(cw, &f->err);
 		return;
 	}
-	cw->sampled = true;
+	if (f->too_long || !has_small_values(cw)) {
+		note_unfit(cw);
+	} else {
+		cw->sampled = true;
+	}
 	watch_round_start(cw, false);
 }
 
-void small_sample_start(struct consul_watch *cw)
+static void start_sample(struct consul_watch *cw)
 {
 	PRE(cw->plan_at == cw->plan_n && cw->known.n > SAMPLE_KEYS);
 	kv_free(cw->items);
@@ -108,9 +118,23 @@ void small_sample_start(struct consul_watch *cw)
 				   .n = SAMPLE_KEYS,
 				   .kind = FETCH_GET,
 				   .how = CONSUL_CONSISTENT,
+				   .max_reply = small_answer_limit(cw),
 				   .arena = &cw->values,
 				   .done = on_sample};
 	fetch_start(&cw->fetch);
+}
+
+bool small_maybe_sample(struct consul_watch *cw)
+{
+	if (!small_is_likely(cw)) {
+		cw->sampled = false;
+		return false;
+	}
+	if (cw->sampled || cw->known.n <= SAMPLE_KEYS) {
+		return false;
+	}
+	start_sample(cw);
+	return true;
 }
 
 /* Would a list of names have the same name in the next position? */
@@ -160,7 +184,7 @@ bool small_take_answer(struct consul_watch *cw, const struct http_call *call)
 		ok = take_pairs(cw, slice_of(call->reply.p, call->reply.n));
 	}
 	if (!ok || call->bytes > SMALL_PACKED_BYTES) {
-		cw->unfit_keys = KV_MAX(cw->known.n, cw->fresh.n);
+		note_unfit(cw);
 	}
 	return ok;
 }

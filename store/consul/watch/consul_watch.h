@@ -178,11 +178,12 @@ struct consul_watch {
 	struct arena values;
 	/* Such reads brought many bytes that had not changed. */
 	bool reads_are_heavy;
-	bool sampled;	  /* see small_sample_start() */
+	bool sampled;	  /* the tree has seemed small since its last sample */
 	bool lists_pairs; /* the round's list has pairs, not only names */
-	/* How many keys the tree had when such a list was too long or of no
-	 * use; or 0. Pairs are tried again when half of the keys are gone. */
+	/* How many keys the tree had when a sample or such a list was too long
+	 * or of no use, or 0; and when that was. */
 	size_t unfit_keys;
+	uint64_t unfit_since_ms;
 	struct watch_ahead ahead;
 	size_t guessed_to; /* see guess_next() in consul_checks.c */
 	struct fetch fetch;
@@ -284,9 +285,9 @@ static inline bool names_are_arriving(const struct consul_watch *cw)
 
 /* Is the tree probably small enough to wait for its pairs (consul_small.c)? */
 bool small_is_likely(const struct consul_watch *cw);
-bool small_needs_sample(const struct consul_watch *cw);
-/* Reads a few values to improve that estimate, and then starts the round. */
-void small_sample_start(struct consul_watch *cw);
+/* Call it before a wait. True: it first reads a few values to check that
+ * estimate, and then starts the round again. */
+bool small_maybe_sample(struct consul_watch *cw);
 size_t small_answer_limit(const struct consul_watch *cw);
 /* Fills `fresh` and `ahead` from a list of pairs. False: the names have to be
  * listed instead. Errors of the request are left to names_taken. */

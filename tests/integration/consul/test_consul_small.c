@@ -307,7 +307,7 @@ static void a_sample_finds_large_values(void **state)
 
 	set(x, "/z", noise(400000));
 	watch_tree(x, 200, 10);
-	assert_int_equal(consul_of(x->st)->largest_value, 10);
+	assert_in_range(consul_of(x->st)->pair_size, 1, 32);
 	assert_false(waits_for_pairs(x));
 }
 
@@ -320,6 +320,61 @@ static void the_answer_must_fit_the_allowance(void **state)
 	assert_false(waits_for_pairs(x));
 	x->allowance = (size_t)1 << 20;
 	assert_true(waits_for_pairs(x));
+}
+
+static void an_answer_is_given_up_at_the_allowance(void **state)
+{
+	struct story *x = *state;
+
+	x->allowance = (size_t)64 * 1024;
+	watch_tree(x, 20, 10);
+	assert_true(waits_for_pairs(x));
+	(void)change(x, "/large", noise(30000));
+	assert_int_equal(x->pair_waits, 1);
+	assert_true(x->requests > 2);
+}
+
+static void a_sample_is_given_up_at_the_allowance(void **state)
+{
+	struct story *x = *state;
+	struct consul *c = consul_of(x->st);
+	uint64_t before;
+
+	x->allowance = (size_t)128 * 1024;
+	set(x, "/z", noise(300000));
+	watch_tree(x, 140, 10);
+	before = c->http->bytes;
+	assert_false(waits_for_pairs(x));
+	assert_in_range(c->http->bytes - before, 1, 2 * x->allowance);
+	assert_in_range(c->pair_size, 1, 32); /* it has not read that value */
+}
+
+static void a_large_value_is_forgotten(void **state)
+{
+	struct story *x = *state;
+
+	watch_tree(x, 100, 100);
+	(void)change(x, "/large", noise(400000));
+	(void)change(x, "/large", NULL);
+	/* These changes bring the average size down again. */
+	for (unsigned i = 0; i < 40; i++) {
+		assert_false(waits_for_pairs(x));
+	}
+	consul_of(x->st)->unfit_ms = 0;
+	assert_true(waits_for_pairs(x));
+	expect_cheap(x, KEY, "changed");
+}
+
+static void a_tree_is_sampled_before_each_new_try(void **state)
+{
+	struct story *x = *state;
+
+	consul_of(x->st)->unfit_ms = 0;
+	watch_tree(x, 20, 10);
+	(void)change(x, "/large", noise(400000));
+	for (unsigned i = 0; i < 30; i++) {
+		assert_false(waits_for_pairs(x));
+	}
 }
 
 /* ---- what it notices ----------------------------------------------------- */
@@ -436,6 +491,10 @@ int main(void)
 	    STORY(large_values_are_not_asked_for),
 	    STORY(a_sample_finds_large_values),
 	    STORY(the_answer_must_fit_the_allowance),
+	    STORY(an_answer_is_given_up_at_the_allowance),
+	    STORY(a_sample_is_given_up_at_the_allowance),
+	    STORY(a_large_value_is_forgotten),
+	    STORY(a_tree_is_sampled_before_each_new_try),
 	    STORY(deletes_and_recreated_keys_need_a_witness),
 	    STORY(a_garbled_name_is_unreadable),
 	    STORY(a_revoked_token_gets_no_value),
