@@ -15,6 +15,9 @@
 #define EXAMPLE "example "
 #define PEAK "peak_" /* and a place in fuse.peaks */
 
+/* The values of "keeps_drift". Versions before 0.9 take both for the first. */
+enum { FOR_SETTINGS = 1, FOR_REPLAY = 2 };
+
 /* The members of struct state_hold. Each is saved as hold_NAME unless it is 0.
  */
 /* clang-format off */
@@ -129,7 +132,8 @@ void counters_print(const struct state_checkpoint *cp, char text[COUNTERS_MAX])
 #undef X
 	p = print_peaks(cp, p);
 	if (cp->is_settings_pass && !cp->complete) {
-		p += sprintf(p, "keeps_drift=1 ");
+		p += sprintf(p, "keeps_drift=%d ",
+			     cp->replaces_replay ? FOR_REPLAY : FOR_SETTINGS);
 	}
 	if (d->counted) {
 		p += sprintf(p, "dropped=%" PRIu64 " ", d->n);
@@ -152,6 +156,7 @@ static void counter_set(struct state_checkpoint *cp, const char *name, size_t n,
 		cp->source_run = value;
 	} else if (slice_eq(given, slice_str("keeps_drift"))) {
 		cp->is_settings_pass = value != 0;
+		cp->replaces_replay = value == FOR_REPLAY;
 	} else if (slice_eq(given, slice_str("dropped"))) {
 		cp->dropped.counted = true;
 		cp->dropped.n = value;

@@ -274,6 +274,7 @@ static int refilter(struct state *st, int64_t route,
 	}
 	if (status == KV_OK && (cp.complete || cp.is_settings_pass)) {
 		cp.is_settings_pass = same_policies;
+		cp.replaces_replay = false;
 		cp.complete = false;
 		status = checkpoint_save(st, route, &cp, err);
 	}

@@ -302,9 +302,10 @@ struct state_checkpoint {
 	struct state_doubt doubt;
 	struct state_counters counters;
 	struct state_dropped dropped;
-	/* Without `complete`: only a changed setting or a long backlog calls
+	/* Without `complete`: only a changed setting or a long outage calls
 	 * for the reconcile, so it spares keys that only the target changed. */
 	bool is_settings_pass;
+	bool replaces_replay; /* with it: only the outage does */
 	/* For the source and the target: hashes of the identities that it had
 	 * before it was replaced, the latest first; or 0. */
 	uint64_t former[2][STATE_FORMER];

@@ -4,6 +4,7 @@
 
 #include "agent/context/position.h"
 #include "agent/rules/fuse.h"
+#include "store/base/log.h"
 
 const char *delete_why_text(enum delete_why why)
 {
@@ -100,7 +101,8 @@ bool delete_has_older(const struct route_env *env)
 
 void delete_set_replaces_replay(struct route_env *env, bool replaces_replay)
 {
-	env->fuse.replaces_replay = replaces_replay && !delete_has_older(env);
+	env->fuse.replaces_replay = replaces_replay;
+	position_set_replaces_replay(env, replaces_replay);
 }
 
 void delete_reconcile_begins(struct route_env *env)
@@ -129,11 +131,11 @@ static uint64_t count_recent(struct route_env *env, uint64_t keys)
 	return fuse_recent_net(position_edit_fuse(env), now, keys);
 }
 
-static enum state_hold_cause ask_fuse(const struct route_env *env,
-				      const struct delete_load *load,
-				      uint64_t recent,
-				      const struct state_hold *hold,
-				      char *reason, size_t cap)
+static enum state_hold_cause judge_load(const struct route_env *env,
+					const struct delete_load *load,
+					uint64_t recent,
+					const struct state_hold *hold,
+					char *reason, size_t cap)
 {
 	struct state_fuse fuse = env->pos.cp.fuse;
 	struct fuse_in in = {.rule = env->conf->max_delete,
@@ -149,10 +151,20 @@ static enum state_hold_cause ask_fuse(const struct route_env *env,
 				 fuse_recent(&fuse, sched_wall(env->sched)),
 			     .hold = *hold};
 
-	if (env->fuse.replaces_replay) {
-		in.deletes = 0;
-	}
 	return fuse_judge(&in, reason, cap);
+}
+
+/* A replay's deletes would pass. It would not have deleted revived keys. */
+static enum state_hold_cause ask_fuse(const struct route_env *env,
+				      const struct delete_load *load,
+				      uint64_t recent,
+				      const struct state_hold *hold,
+				      char *reason, size_t cap)
+{
+	if (env->fuse.replaces_replay && hold->cause != STATE_HOLD_REVIVED) {
+		return STATE_HOLD_NONE;
+	}
+	return judge_load(env, load, recent, hold, reason, cap);
 }
 
 enum state_hold_cause delete_must_wait(struct route_env *env,
@@ -262,6 +274,21 @@ static bool is_release_of_job(const struct route_env *env,
 	       env->pos.cp.hold.cause != STATE_HOLD_NONE;
 }
 
+static void warn_if_above_limit(struct route_env *env,
+				const struct delete_load *load)
+{
+	char reason[KV_ERR_TEXT_MAX];
+
+	if (judge_load(env, load, count_recent(env, load->keys),
+		       &env->pos.cp.hold, reason,
+		       sizeof reason) != STATE_HOLD_NONE) {
+		LOG_WARN("the source deleted keys during the outage; "
+			 "max_delete does not hold these deletes",
+			 LOG_S("route", env->conf->name),
+			 LOG_U("keys", load->ours + load->foreign));
+	}
+}
+
 bool delete_judge_scan(struct route_env *env, const struct delete_load *load,
 		       char *reason, size_t cap)
 {
@@ -272,6 +299,9 @@ bool delete_judge_scan(struct route_env *env, const struct delete_load *load,
 		    delete_must_wait(env, load, reason, cap) != STATE_HOLD_NONE;
 		env->fuse.is_released =
 		    !env->fuse.tripped && is_release_of_job(env, load);
+	}
+	if (env->fuse.replaces_replay && !env->fuse.tripped) {
+		warn_if_above_limit(env, load);
 	}
 	return env->fuse.tripped;
 }
@@ -339,10 +369,9 @@ enum delete_verdict delete_judge(struct route_env *env, enum delete_why why,
 void delete_count(struct route_env *env, enum delete_why why, bool ours)
 {
 	bool is_released = why == DELETE_RELEASED || env->fuse.is_released;
-	bool is_in_history = ours && env->fuse.replaces_replay;
 
 	env->fuse.unsaved += ours ? 1 : 0;
-	if (is_released || is_in_history || env->rejoins) {
+	if (is_released || env->fuse.replaces_replay || env->rejoins) {
 		if (ours) {
 			fuse_excuse(position_edit_fuse(env));
 		}

@@ -135,7 +135,7 @@ void delete_loaded(struct route_env *env);
  * would not report those. */
 bool delete_has_older(const struct route_env *env);
 /* Notes whether the reconcile replaces a replay of a proven history. The fuse
- * then neither limits nor counts the deletes of mirrored keys. */
+ * then neither limits nor counts its deletes, and foreign keys stay. */
 void delete_set_replaces_replay(struct route_env *env, bool replaces_replay);
 /* Call these when a reconcile begins, and when it has ended. */
 void delete_reconcile_begins(struct route_env *env);

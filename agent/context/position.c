@@ -128,6 +128,13 @@ void position_set_incomplete(struct route_env *env)
 void position_set_settings_pass(struct route_env *env, bool is_settings_pass)
 {
 	env->pos.private_cp.is_settings_pass = is_settings_pass;
+	env->pos.private_cp.replaces_replay = false;
+}
+
+void position_set_replaces_replay(struct route_env *env, bool replaces_replay)
+{
+	ERGO(replaces_replay, env->pos.cp.is_settings_pass);
+	env->pos.private_cp.replaces_replay = replaces_replay;
 }
 
 void position_note_unnamed(struct route_env *env, uint64_t index)

@@ -51,6 +51,7 @@ void position_saved(struct route_env *env, uint64_t index);
 void position_set_incomplete(struct route_env *env);
 /* Does only a changed setting call for that reconcile? */
 void position_set_settings_pass(struct route_env *env, bool is_settings_pass);
+void position_set_replaces_replay(struct route_env *env, bool replaces_replay);
 /* Until `index` the source may have had a key that neither the ledger nor a
  * list names. */
 void position_note_unnamed(struct route_env *env, uint64_t index);

@@ -366,6 +366,13 @@ void route_start(struct route *r)
 	route_step(r);
 }
 
+void route_note_outage(struct route *r)
+{
+	if (r->stage == STAGE_IDLE) {
+		r->trouble.has_kept_running = true;
+	}
+}
+
 void route_reconcile(struct route *r)
 {
 	route_restart(r, NULL);

@@ -193,6 +193,8 @@ struct route_trouble {
 	uint64_t target_doubted_ms;
 	/* The source's latest index when the stream last made progress. */
 	uint64_t moved_at;
+	/* If the route is far behind, no stop or pause is the reason. */
+	bool has_kept_running;
 	bool checks_past; /* see maybe_skip_replay() */
 };
 

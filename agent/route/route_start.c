@@ -199,13 +199,12 @@ static bool versions_are_enough(const struct route *r)
 /* Is a changed setting the only cause of the reconcile? Then nobody has asked
  * to overwrite what applications wrote at the target. Nor has a scheduled job
  * that runs a reverse route: an overlooked client may still use the old store.
- * Nor has a route that is merely far behind. */
-static bool is_settings_pass(const struct route *r, const char *why)
+ * Nor has a route that would otherwise replay the history. */
+static bool is_settings_pass(const struct route *r, bool replaces_replay)
 {
 	const struct route_env *env = &r->env;
 	bool stands_in_for_watch =
-	    why == far_behind ||
-	    (r->p.conf->is_file_pass && r->p.conf->way_back);
+	    replaces_replay || (r->p.conf->is_file_pass && r->p.conf->way_back);
 	bool may_spare = env->pos.cp.complete ? stands_in_for_watch
 					      : env->pos.cp.is_settings_pass;
 	bool has_no_reason = r->restart.reconciles && r->restart.why == NULL;
@@ -219,18 +218,33 @@ static bool is_settings_pass(const struct route *r, const char *why)
 		 r->check.target_lacks);
 }
 
-/* Could the route have replayed the source's history instead of reconciling?
- * The checkpoint stays until the reconcile has ended, so this also holds for
- * one that begins again, even at another agent. */
-static bool replaces_replay(const struct route *r)
+/* Does the route reconcile only to spare the source a replay after an outage?
+ * The checkpoint remembers that for a reconcile that begins again, even at
+ * another agent. After a stop or a pause, the reconcile is an ordinary one: a
+ * person may have stopped the route to protect the target. */
+static bool could_replay(const struct route *r, const char *why)
 {
 	const struct state_checkpoint *cp = &r->env.pos.cp;
 	bool is_proven =
 	    cp->index != 0 && !r->check.is_unproven && route_reports_deletes(r);
 
-	return r->p.follow && cp->is_settings_pass &&
-	       r->load.match == STATE_ROUTE_SAME && is_proven &&
-	       is_far_behind(r, cp->index);
+	if (!r->p.follow || !is_proven || delete_has_older(&r->env)) {
+		return false;
+	}
+	if (!cp->complete) {
+		return cp->replaces_replay;
+	}
+	return why == far_behind && r->trouble.has_kept_running;
+}
+
+/* Decides what the reconcile, if there is one, may overwrite and delete. */
+static void choose_kind_of_pass(struct route *r, const char *why)
+{
+	bool replaces_replay = could_replay(r, why);
+	bool keeps_drift = why != NULL && is_settings_pass(r, replaces_replay);
+
+	position_set_settings_pass(&r->env, keeps_drift);
+	delete_set_replaces_replay(&r->env, keeps_drift && replaces_replay);
 }
 
 void route_conclude_check(struct route *r, struct stage_facts *f)
@@ -254,9 +268,7 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	f->needs_audit = route_needs_audit(r, f->reconciles);
 	r->scan.audit.is_clean = false;
 	r->restart.why_class = why_class_of(r);
-	position_set_settings_pass(&r->env,
-				   why != NULL && is_settings_pass(r, why));
-	delete_set_replaces_replay(&r->env, replaces_replay(r));
+	choose_kind_of_pass(r, why);
 	/* The watch has met something that a restore would explain, such as a
 	 * new key with an old index. */
 	if (f->reconciles && !r->env.pos.cp.is_settings_pass &&

@@ -259,6 +259,7 @@ static int order_reconcile(struct state *st, struct state_summary *journal,
 	struct state_checkpoint *cp = &journal->checkpoint;
 
 	cp->is_settings_pass = cp->is_settings_pass || cp->complete;
+	cp->replaces_replay = false;
 	cp->complete = false;
 	/* If the source has gone back since, the route must notice. */
 	cp->source_index =

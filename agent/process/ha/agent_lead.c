@@ -135,6 +135,7 @@ static void changed_cb(void *ctx)
 		blame_store(&s.error, COUNT_TARGET);
 		count_error(&r->failures, &s.error,
 			    sched_wall(r->agent->p.sched));
+		route_note_outage(r->route);
 	} else if (s.role == LEAD_STANDBY) {
 		LOG_INFO("standing by", LOG_S("route", r->conf.name));
 	}
