@@ -43,16 +43,30 @@ static bool is_out_of_sight(const struct route_env *env,
 	       !env->rejoins;
 }
 
+/* A replay deletes only keys that the source had, and so does a reconcile in
+ * its place. */
+static bool would_outlast_replay(const struct route_env *env,
+				 const struct state_row *row)
+{
+	enum state_row_kind kind = state_row_base_kind(row);
+
+	return env->fuse.replaces_replay &&
+	       (kind == STATE_ROW_NONE || kind == STATE_ROW_GONE);
+}
+
 static enum conf_delete delete_policy_of(const struct route_env *env,
 					 const struct decide_read *read)
 {
 	bool is_extra = read->source == NULL && read->target != NULL;
 
-	if (env->conf->delete_policy == CONF_DELETE_ALL && is_extra &&
-	    is_out_of_sight(env, read->target)) {
+	if (env->conf->delete_policy != CONF_DELETE_ALL || !is_extra) {
+		return env->conf->delete_policy;
+	}
+	if (is_out_of_sight(env, read->target) ||
+	    would_outlast_replay(env, read->row)) {
 		return CONF_DELETE_OWNED;
 	}
-	return env->conf->delete_policy;
+	return CONF_DELETE_ALL;
 }
 
 /* Only a live source with leases may replace a key on a client's lease. After a
