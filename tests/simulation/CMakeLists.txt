@@ -18,7 +18,7 @@ foreach(call begin commit route_open backlog_put backlog_drop backlog_clear sort
   target_link_options(sim PRIVATE -Wl,--wrap=state_${call})
 endforeach()
 foreach(call seed_lend state_open state_close lead_open lead_start route_open route_start
-    route_close)
+    route_close delete_reconcile_begins)
   target_link_options(sim PRIVATE -Wl,--wrap=${call})
 endforeach()
 
@@ -66,6 +66,7 @@ kv_test(simulation/seeds-2 simulation
 kv_test(simulation/seeds-sanitized simulation sim --seeds 10001..10800 --enough 200)
 kv_test(simulation/far simulation ${SIM_MANY} --far --seeds 1..600 --enough 200)
 kv_test(simulation/far-sanitized simulation sim --far --seeds 601..660 --enough 20)
+kv_test(simulation/behind simulation ${SIM_MANY} --behind --seeds 1..600 --coverage --enough 200)
 kv_test(simulation/ha simulation ${SIM_MANY} --ha --seeds 1..1000 --coverage --enough 300)
 kv_test(simulation/ha-far simulation ${SIM_MANY} --ha --far --seeds 1..60 --enough 30)
 kv_test(simulation/ha-sanitized simulation

@@ -96,6 +96,7 @@ struct sim_plan {
 	X(older_states)         \
 	X(filters_changed)      \
 	X(reconciles)           \
+	X(catch_ups)            \
 	X(followed)             \
 	X(held)                 \
 	X(failed_phase)         \
@@ -238,6 +239,7 @@ struct sim_person {
 struct sim {
 	uint64_t seed;
 	enum fake_plant plant;
+	bool behind;   /* see draw_behind() */
 	bool far;      /* see draw_far() */
 	struct ha *ha; /* NULL: one agent, without `ha` */
 	struct sim_plan plan;

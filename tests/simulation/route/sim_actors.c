@@ -746,11 +746,30 @@ static void misfortune(struct sim *sim)
 	}
 }
 
+/* --behind: the source changes while the target is down. */
+static void fall_behind(struct sim *sim)
+{
+	struct fake_world *w = &sim->target;
+
+	w->outage_until_ms = w->sched->now_ms + sim_range(&sim->rand, 10, 3000);
+	trace("target: down until %llu",
+	      (unsigned long long)w->outage_until_ms);
+	fake_cut(w);
+	for (uint64_t n = sim_range(&sim->rand, 3, 12); n > 0; n--) {
+		source_tx(sim, 1);
+	}
+}
+
 void actors_act(struct sim *sim)
 {
 	uint64_t roll = sim_below(&sim->rand, 100);
 
 	sim->counts->actions++;
+	if (sim->behind && sim->agent.status.phase == ROUTE_FOLLOWING &&
+	    one_in(sim, 2)) {
+		fall_behind(sim);
+		return;
+	}
 	if (sim->far && !one_in(sim, 4)) {
 		source_tx(sim, 1);
 		return;

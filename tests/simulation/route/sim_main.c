@@ -1,14 +1,15 @@
 /* sim_main.c: the simulation of a route. It has the options of seeds.h, and:
  *
- *   --far   a distant target, with several writes under way
- *   --ha    two or three agents take turns, see ha.h
+ *   --behind  a source whose history is soon too long to replay
+ *   --far     a distant target, with several writes under way
+ *   --ha      two or three agents take turns, see ha.h
  */
 #include <stdlib.h>
 
 #include "../ha/ha.h"
 #include "../seeds.h"
 
-static bool far, with_ha;
+static bool behind, far, with_ha;
 
 /* In the order of `counters`. */
 struct totals {
@@ -51,6 +52,7 @@ static uint64_t run_seed(const struct seeds_run *run)
 	}
 	sim->seed = run->number;
 	sim->plant = (enum fake_plant)run->plant;
+	sim->behind = behind;
 	sim->far = far;
 	sim->ha = with_ha ? &ha : NULL;
 	sim->mem = run->mem;
@@ -79,13 +81,17 @@ static bool is_among(const char *name, const char *const *names, size_t n)
 static bool must_happen(const char *counter)
 {
 	static const char *const of_ha[] = {HA_COUNT_MAP(SEEDS_NAME) "fenced"};
-	/* These need --plant or --far. "kept_equal" comes once in thousands of
+	/* These need another option. "kept_equal" comes once in thousands of
 	 * seeds, as no value is put twice: identity.story makes it
 	 * happen. */
-	static const char *const optional[] = {"planted", "writes_behind",
-					       "out_of_turn", "kept_equal"};
+	static const char *const optional[] = {"planted", "catch_ups",
+					       "writes_behind", "out_of_turn",
+					       "kept_equal"};
 	bool needs_ha = is_among(counter, of_ha, KV_COUNT(of_ha));
 
+	if (behind) {
+		return strcmp(counter, "catch_ups") == 0;
+	}
 	if (with_ha) {
 		return needs_ha;
 	}
@@ -94,6 +100,10 @@ static bool must_happen(const char *counter)
 
 static int take_option(const char *option, const char *next KV_UNUSED)
 {
+	if (strcmp(option, "--behind") == 0) {
+		behind = true;
+		return 1;
+	}
 	if (strcmp(option, "--far") == 0) {
 		far = true;
 		return 1;
@@ -115,7 +125,8 @@ int main(int argc, char **argv)
 					      .n_counters = KV_COUNT(counters),
 					      .must_happen = must_happen,
 					      .option = take_option,
-					      .usage = "[--far] [--ha]"};
+					      .usage =
+						  "[--behind] [--far] [--ha]"};
 
 	return seeds_main(&sim, argc, argv);
 }

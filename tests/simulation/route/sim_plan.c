@@ -375,6 +375,30 @@ static void draw_far(struct sim *sim)
 	p->stop_one_in *= 4;
 }
 
+/* --behind: a source like etcd. A route that has missed only a few changes
+ * compares the stores instead of replaying them. */
+static void draw_behind(struct sim *sim)
+{
+	struct sim_plan *p = &sim->plan;
+	struct fake_kind *k = &sim->source.kind;
+
+	p->told = k->caps.told_deletes = k->caps.resumable = k->at = true;
+	k->czxid = k->runs = k->has_directories = false;
+	k->caps.resume_max = pick(sim, 1, 4);
+	p->one_shot = false;
+	sim->batch_ops = pick(sim, 1, 3); /* they are soon full */
+	p->act_one_in *= 4;
+	p->storm_steps *= 4;
+	p->crash_one_in *= 4;
+	p->stop_one_in *= 4;
+	/* Each catch-up counts the session's keys anew. Only ZooKeeper limits
+	 * them, and its listings show where keys are hidden. */
+	if (p->leases) {
+		sim->target.kind.czxid = sim->target.kind.runs = true;
+		sim->target.kind.keeps_equal = false;
+	}
+}
+
 /* --ha: a route that follows, into a target with transactions. Each take-over
  * needs many steps. */
 static void draw_ha(struct sim *sim)
@@ -422,6 +446,9 @@ void plan_draw(struct sim *sim)
 	draw_conf(sim);
 	draw_leases(sim);
 	draw_skip(sim);
+	if (sim->behind) {
+		draw_behind(sim);
+	}
 	if (sim->far) {
 		draw_far(sim);
 	}

@@ -329,3 +329,14 @@ bool __wrap_seed_lend(struct seed *s, struct slice key)
 	}
 	return lent;
 }
+
+void __real_delete_reconcile_begins(struct route_env *env);
+void __wrap_delete_reconcile_begins(struct route_env *env);
+
+void __wrap_delete_reconcile_begins(struct route_env *env)
+{
+	if (current != NULL && env->fuse.replaces_replay) {
+		current->counts->catch_ups++;
+	}
+	__real_delete_reconcile_begins(env);
+}

@@ -210,6 +210,38 @@ static void an_edit_at_the_target_stays(void **state KV_UNUSED)
 	assert_true(has(west, "/app/b", "edited"));
 }
 
+static void foreign_keys_stay(void **state KV_UNUSED)
+{
+	begin(APP_WITH(STRICT ", delete: all"));
+	erase(east, "/app/a");
+	run(host_a, "wait app", 0, "");
+	put(west, "/app/a", "foreign");
+	put_many(west, "/app/foreign", 2);
+	have_long_outage();
+	expect_recovery(1);
+	assert_int_equal(count_keys(west, "/app/foreign", ""), 2);
+	assert_true(has(west, "/app/a", "foreign"));
+}
+
+static void a_standby_catches_up(void **state KV_UNUSED)
+{
+	begin(HA APP_WITH(STRICT));
+	start_agent(host_b);
+	pass_time(TTL);
+	have_long_outage();
+	kill_agent(host_a);
+	AWAIT(count_keys(west, "/app/old", "") == 0);
+	expect_routine_saves();
+}
+
+static void a_new_agent_continues_it(void **state KV_UNUSED)
+{
+	interrupt_comparison(HA APP_WITH(STRICT));
+	kill_agent(host_a);
+	start_agent(host_b);
+	AWAIT(count_keys(west, "/app/old", "") == 0);
+}
+
 static void in_a_pair(void **state KV_UNUSED)
 {
 	begin(APP_WITH(STRICT) "- {name: back, source: 'fake://west:1/app', "
@@ -267,13 +299,102 @@ static void held_deletes_stay_held(void **state)
 	assert_int_equal(reconciles(), 3);
 }
 
-static void foreign_keys_still_count(void **state KV_UNUSED)
+static void change_both_stores(void)
 {
-	begin(APP_WITH(STRICT ", delete: all"));
-	put_many(west, "/app/foreign", 2);
-	have_long_outage();
+	put(west, "/app/b", "edited");
+	pass_night(east);
+}
+
+static void expect_ordinary_comparison(void)
+{
 	expect_hold();
-	assert_int_equal(count_keys(west, "/app/foreign", ""), 2);
+	assert_true(has(west, "/app/b", "1"));
+}
+
+static void stop_overnight(const char *conf)
+{
+	begin(conf);
+	stop_agent(host_a);
+	change_both_stores();
+	start_agent(host_a);
+}
+
+static void a_stop_is_no_outage(void **state KV_UNUSED)
+{
+	stop_overnight(APP_WITH(STRICT));
+	expect_ordinary_comparison();
+}
+
+static void a_stop_of_all_agents_is_no_outage(void **state KV_UNUSED)
+{
+	stop_overnight(HA APP_WITH(STRICT));
+	expect_ordinary_comparison();
+}
+
+static void a_pause_is_no_outage(void **state KV_UNUSED)
+{
+	begin(APP_WITH(STRICT));
+	run(host_a, "ctl pause app", 0, "");
+	change_both_stores();
+	run(host_a, "ctl resume app", 0, "");
+	expect_ordinary_comparison();
+}
+
+static void foreign_keys_go_after_a_stop(void **state KV_UNUSED)
+{
+	stop_overnight(APP_WITH("delete: all, max_delete: 1000"));
+	put(west, "/app/foreign", "1");
+	expect_recovery(1);
+	assert_true(has(west, "/app/foreign", NULL));
+}
+
+/* The second start finds the new filter in the state already. */
+static void interrupt_change_of_filter(void)
+{
+	put(east, "/app/a", "2");
+	refuse(west, FAKE_WRITES, "/app", KV_NOT_REACHABLE);
+	start_with(host_a, APP_WITH(STRICT ", exclude: [/c]"));
+	AWAIT(refusals(west) > 0);
+	kill_agent(host_a);
+	repair(west);
+	start_agent(host_a);
+}
+
+static void a_new_filter_is_no_outage(void **state KV_UNUSED)
+{
+	begin(APP_WITH(STRICT));
+	stop_agent(host_a);
+	pass_night(east);
+	interrupt_change_of_filter();
+	expect_hold();
+}
+
+static void a_new_filter_ends_the_exception(void **state KV_UNUSED)
+{
+	interrupt_comparison(APP_WITH(STRICT));
+	kill_agent(host_a);
+	interrupt_change_of_filter();
+	await_text(host_a, "ctl release", 120 * SECONDS);
+}
+
+static void a_compaction_ends_the_exception(void **state KV_UNUSED)
+{
+	interrupt_comparison(APP_WITH(STRICT));
+	kill_agent(host_a);
+	fake_compact(east, east->index);
+	start_agent(host_a);
+	await_text(host_a, "ctl release", 120 * SECONDS);
+}
+
+static void a_new_leader_keeps_a_hold(void **state KV_UNUSED)
+{
+	stop_overnight(HA APP_WITH(STRICT));
+	expect_hold();
+	take_down(west);
+	pass_time(60 * SECONDS);
+	change_other_tree(east);
+	repair(west);
+	expect_hold();
 }
 
 /* ---- no comparison ---- */
@@ -351,12 +472,22 @@ int main(int argc, char **argv)
 	    STORY(the_leader_loses_its_lock_twice),
 	    STORY(routes_give_up_their_turns),
 	    STORY(an_edit_at_the_target_stays),
+	    STORY(foreign_keys_stay),
+	    STORY(a_standby_catches_up),
+	    STORY(a_new_agent_continues_it),
 	    STORY(in_a_pair),
 	    STORY(at_a_shared_target),
 	    STORY(on_a_reverse_route),
 	    STORY(a_compacted_history_proves_nothing),
 	    STORY(held_deletes_stay_held),
-	    STORY(foreign_keys_still_count),
+	    STORY(a_stop_is_no_outage),
+	    STORY(a_stop_of_all_agents_is_no_outage),
+	    STORY(a_pause_is_no_outage),
+	    STORY(foreign_keys_go_after_a_stop),
+	    STORY(a_new_filter_is_no_outage),
+	    STORY(a_new_filter_ends_the_exception),
+	    STORY(a_compaction_ends_the_exception),
+	    STORY(a_new_leader_keeps_a_hold),
 	    STORY(new_deletes_do_not_join_a_hold),
 	    STORY(the_watch_has_what_was_compacted),
 	    STORY(a_history_gets_every_change),
