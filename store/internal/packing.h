@@ -21,11 +21,6 @@ static inline bool store_retains_writes(const struct store *st)
 
 /* May `n_ops` operations, with `bytes` of keys, values and attrs, share a write
  * although they need not be atomic? A single one always fits. */
-static inline bool store_may_pack(const struct store *st, size_t n_ops,
-				  size_t bytes)
-{
-	return n_ops <= 1 || !store_retains_writes(st) ||
-	       bytes + n_ops * st->uri->prefix_n <= STORE_PACKED_BYTES;
-}
+bool store_may_pack(const struct store *st, size_t n_ops, size_t bytes);
 
 #endif /* KV_STORE_PACKING_H */

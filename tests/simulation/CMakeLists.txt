@@ -7,11 +7,15 @@ target_link_libraries(sim_core PUBLIC kv_agent)
 # Every step searches the lists of timers, which is slow without inlining.
 set_source_files_properties(sim_sched.c PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Debug>:-O2>)
 
+add_library(sim_packed OBJECT packed.c)
+target_link_libraries(sim_packed PUBLIC sim_core)
+target_link_options(sim_packed INTERFACE -Wl,--wrap=store_may_pack -Wl,--wrap=store_write)
+
 add_executable(sim ha/ha_agent.c ha/ha_check.c ha/ha_run.c ha/ha_wrap.c
   route/sim_actors.c route/sim_agent.c route/sim_check.c route/sim_contest.c
   route/sim_day.c route/sim_final.c route/sim_main.c route/sim_orders.c route/sim_plan.c
   route/sim_rights.c route/sim_run.c route/sim_session.c route/sim_wrap.c)
-target_link_libraries(sim PRIVATE sim_core sqlite_setup)
+target_link_libraries(sim PRIVATE sim_core sim_packed sqlite_setup)
 target_link_options(sim PRIVATE -rdynamic)
 foreach(call begin commit route_open backlog_put backlog_drop backlog_clear sort_put
     orders_save group_begin group_end replay)
@@ -26,7 +30,7 @@ endforeach()
 add_executable(duo pair/duo_agent.c pair/duo_check.c pair/duo_contest.c pair/duo_era.c
   pair/duo_main.c pair/duo_order.c pair/duo_plan.c pair/duo_plant.c pair/duo_revived.c
   pair/duo_steer.c)
-target_link_libraries(duo PRIVATE sim_core sqlite_setup)
+target_link_libraries(duo PRIVATE sim_core sim_packed sqlite_setup)
 target_link_options(duo PRIVATE -rdynamic)
 foreach(call state_commit reverse_hand_over reverse_note_unreported reverse_row admission_enter
     env_is_overtaken reconcile)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "store/internal/creation.h"
+#include "store/internal/packing.h"
 
 static struct fake_store *store_of(const struct store *st)
 {
@@ -819,6 +820,9 @@ static int op_open(struct store *st, struct kv_err *err)
 	st->caps = fs->w->kind.caps;
 	st->keeps_history = fs->w->kind.keeps_history;
 	st->session_limit = fs->w->kind.session_limit;
+	if (fs->w->kind.packed_bytes > 0) {
+		st->flags |= STORE_RETAINS_WRITES;
+	}
 	fake_member_open(fs);
 	return KV_OK;
 }

@@ -115,6 +115,7 @@ struct fake_kind {
 	 * with a prefix do not see the meta keys. */
 	bool hides_meta;
 	uint32_t session_limit; /* see store_session_limit() */
+	size_t packed_bytes;	/* see packed.h; 0: no limit */
 };
 
 /* Chances in 1000 of what goes wrong with a request. */
@@ -125,6 +126,12 @@ struct fake_faults {
 	unsigned timed_out;   /* not done, and known not to be */
 	unsigned refused;     /* at submission */
 };
+
+/* What the seeds of packed.h exercised. X(name). */
+#define PACKED_COUNT_MAP(X)                                       \
+	X(packed_writes)                                          \
+	X(packed_behind) X(packed_whole) X(excused_packed_repeat) \
+	    X(excused_packed_list)
 
 /* Counted over all seeds, so that a run shows what it exercised. X(name). */
 #define FAKE_COUNT_MAP(X)    \
@@ -182,6 +189,7 @@ struct fake_faults {
 	X(rewinds)           \
 	X(same_identity)     \
 	X(early_answers)     \
+	PACKED_COUNT_MAP(X)  \
 	X(fenced)            \
 	X(planted)
 

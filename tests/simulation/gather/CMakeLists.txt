@@ -6,7 +6,7 @@ foreach(call admission_enter admission_blocks_others
     state_commit state_orders_load state_released_page superseded_save_need)
   target_link_options(gather PRIVATE -Wl,--wrap=${call})
 endforeach()
-target_link_libraries(gather PRIVATE sim_core sqlite_setup)
+target_link_libraries(gather PRIVATE sim_core sim_packed sqlite_setup)
 set_target_properties(gather PROPERTIES
   RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests/simulation)
 

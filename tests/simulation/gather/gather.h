@@ -14,6 +14,7 @@
 #define GATHER_H
 
 #include "tests/simulation/harness.h"
+#include "tests/simulation/packed.h"
 #include "tests/simulation/seeds.h"
 
 #define ROUTES HARNESS_ROUTES
@@ -25,6 +26,7 @@ extern const char *const key_names[KEYS];
 
 /* Counted over all seeds. X(name). */
 #define GATHER_COUNT_MAP(X)     \
+	PACKED_COUNT_MAP(X)     \
 	X(crashes)              \
 	X(restarts)             \
 	X(pauses)               \
@@ -75,7 +77,8 @@ enum gather_plant {
 
 /* What may happen in a seed. */
 struct gather_plan {
-	bool moves; /* users move keys between sources, unchanged */
+	bool moves;  /* users move keys between sources, unchanged */
+	bool bursts; /* users change several keys at once */
 	bool faults, pauses, reorders, filters, clients, outages;
 	enum conf_conflict conflict;
 };

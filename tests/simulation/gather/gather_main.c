@@ -1,5 +1,5 @@
 /* gather_main.c: the command line, and the course of a seed.
- * It has the options of seeds.h.
+ * It has the options of seeds.h and packed.h.
  */
 #include "gather.h"
 
@@ -44,6 +44,9 @@ static uint64_t run_seed(const struct seeds_run *run)
 		course[i](g);
 	}
 	harness_free(&g->harness);
+#define X(name) g->counts->name += g->fake_counts.name;
+	PACKED_COUNT_MAP(X)
+#undef X
 	return seeds_outcome(&g->sched);
 }
 
@@ -60,6 +63,8 @@ int main(int argc, char **argv)
 	static const char *const counters[] = {GATHER_COUNT_MAP(SEEDS_NAME)};
 	static const struct simulation gather = {.name = "gather",
 						 .run = run_seed,
+						 .option = packed_take_option,
+						 .usage = "[--packed]",
 						 .plants = plants,
 						 .n_plants = KV_COUNT(plants),
 						 .counters = counters,

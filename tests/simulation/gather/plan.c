@@ -95,6 +95,10 @@ void plan_draw(struct gather *g, const struct seeds_run *run)
 	for (size_t i = 0; i < g->n; i++) {
 		draw_route(g, i, has_fuse);
 	}
+	if (packed_is_chosen(run->number)) {
+		packed_draw(&g->target, 4, 14);
+		g->plan.bursts = true;
+	}
 	fake_begin(&g->target);
 	fake_put(&g->target, slice_str(FOREIGN_KEY), slice_str("x"),
 		 FAKE_FOREIGN);

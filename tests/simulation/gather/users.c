@@ -36,6 +36,28 @@ static void change_source(struct gather *g, size_t key)
 	write_key(&any_route(g)->source, key, value, FAKE_OWNER);
 }
 
+/* Puts several keys, in one or more transactions. */
+static void write_burst(struct gather *g, size_t first)
+{
+	struct fake_world *w = &any_route(g)->source;
+	size_t n = (size_t)sim_range(&g->rand, 2, KEYS);
+
+	fake_begin(w);
+	for (size_t i = 0; i < n; i++) {
+		const char *name = key_names[(first + i) % KEYS];
+		struct slice value = new_value(g);
+
+		if (i > 0 && !one_in(g, 4)) {
+			fake_end(w);
+			fake_begin(w);
+		}
+		trace("user of %s: %s = %.*s at %llu", w->name, name,
+		      VALUE_ARGS(value), (unsigned long long)w->index);
+		fake_put(w, slice_str(name), value, FAKE_OWNER);
+	}
+	fake_end(w);
+}
+
 static void move_key(struct gather *g, size_t key)
 {
 	const struct gather_route *to = any_route(g);
@@ -70,6 +92,8 @@ void users_act(struct gather *g)
 	}
 	if (g->plan.clients && one_in(g, 8)) {
 		change_target(g, key);
+	} else if (g->plan.bursts && one_in(g, 4)) {
+		write_burst(g, key);
 	} else if (g->plan.moves) {
 		move_key(g, key);
 	} else {

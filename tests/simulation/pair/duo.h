@@ -95,6 +95,7 @@ struct duo_plan {
 
 /* Counted over all seeds. X(name). */
 #define DUO_COUNT_MAP(X)        \
+	PACKED_COUNT_MAP(X)     \
 	X(steps)                \
 	X(starts)               \
 	X(crashes)              \

@@ -8,10 +8,11 @@
  * Before they close, some seeds have a day with a contested key. Some delete
  * keys, restore either store, and go through storm and rest again.
  *
- * Its options are those of seeds.h.
+ * Its options are those of seeds.h and packed.h.
  */
 #include <stdlib.h>
 
+#include "../packed.h"
 #include "../seeds.h"
 #include "duo.h"
 
@@ -334,6 +335,9 @@ static uint64_t run_seed(const struct seeds_run *run)
 	duo_plant_set(DUO_PLANT_none);
 	harness_free(&d->harness);
 	state_copy_clear(&d->old_state);
+#define X(name) d->counts->name += faults.name;
+	PACKED_COUNT_MAP(X)
+#undef X
 	outcome = seeds_outcome(&d->sched);
 	free(d);
 	return outcome;
@@ -346,6 +350,8 @@ int main(int argc, char **argv)
 						   DUO_EXCUSE_MAP(SEEDS_NAME)};
 	static const struct simulation duo = {.name = "duo",
 					      .run = run_seed,
+					      .option = packed_take_option,
+					      .usage = "[--packed]",
 					      .plants = plants,
 					      .n_plants = KV_COUNT(plants),
 					      .counters = counters,

@@ -1,6 +1,7 @@
 /* duo_plan.c: what kind of run a seed stands for; what users and faults do. */
 #include <stdio.h>
 
+#include "../packed.h"
 #include "agent/route/history_check.h"
 #include "agent/rules/filter.h"
 #include "duo.h"
@@ -368,6 +369,21 @@ void duo_unrest(struct duo *d)
 	d->plan.act_one_in = pick(d, 10, 60);
 }
 
+static void draw_packed(struct duo *d)
+{
+	size_t side = pick(d, 0, 1);
+
+	packed_draw(&d->worlds[side], 10, 40);
+	if (one_in(d, 2)) {
+		packed_draw(&d->worlds[1 - side], 10, 40);
+	}
+	/* Writes are under way together only if their keys differ. */
+	d->plan.n_keys = pick(d, 8, 40);
+	d->plan.storm_steps *= 2;
+	d->plan.crash_one_in *= 2;
+	d->plan.stop_one_in *= 2;
+}
+
 void duo_plan(struct duo *d)
 {
 	sim_rand_init(&d->rand, d->seed, 3);
@@ -375,6 +391,9 @@ void duo_plan(struct duo *d)
 	draw_world(d, 0);
 	draw_world(d, 1);
 	draw_conf(d);
+	if (packed_is_chosen(d->seed)) {
+		draw_packed(d);
+	}
 	draw_keys(d);
 	d->sched.fifo = one_in(d, 4);
 	d->sched.hurry = one_in(d, 3) ? 0 : pick(d, 4, 40);

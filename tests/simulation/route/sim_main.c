@@ -1,4 +1,5 @@
-/* sim_main.c: the simulation of a route. It has the options of seeds.h, and:
+/* sim_main.c: the simulation of a route. It has the options of seeds.h and
+ * packed.h, and:
  *
  *   --behind  a source whose history is soon too long to replay
  *   --far     a distant target, with several writes under way
@@ -7,6 +8,7 @@
 #include <stdlib.h>
 
 #include "../ha/ha.h"
+#include "../packed.h"
 #include "../seeds.h"
 
 static bool behind, far, with_ha;
@@ -98,7 +100,7 @@ static bool must_happen(const char *counter)
 	return !needs_ha && !is_among(counter, optional, KV_COUNT(optional));
 }
 
-static int take_option(const char *option, const char *next KV_UNUSED)
+static int take_option(const char *option, const char *next)
 {
 	if (strcmp(option, "--behind") == 0) {
 		behind = true;
@@ -112,21 +114,21 @@ static int take_option(const char *option, const char *next KV_UNUSED)
 		with_ha = true;
 		return 1;
 	}
-	return 0;
+	return packed_take_option(option, next);
 }
 
 int main(int argc, char **argv)
 {
-	static const struct simulation sim = {.name = "sim",
-					      .run = run_seed,
-					      .plants = plant_names,
-					      .n_plants = KV_COUNT(plant_names),
-					      .counters = counters,
-					      .n_counters = KV_COUNT(counters),
-					      .must_happen = must_happen,
-					      .option = take_option,
-					      .usage =
-						  "[--behind] [--far] [--ha]"};
+	static const struct simulation sim = {
+	    .name = "sim",
+	    .run = run_seed,
+	    .plants = plant_names,
+	    .n_plants = KV_COUNT(plant_names),
+	    .counters = counters,
+	    .n_counters = KV_COUNT(counters),
+	    .must_happen = must_happen,
+	    .option = take_option,
+	    .usage = "[--behind] [--far] [--ha] [--packed]"};
 
 	return seeds_main(&sim, argc, argv);
 }

@@ -1,6 +1,8 @@
 /* sim_plan.c: what kind of run a seed stands for. */
 #include <stdio.h>
 
+#include "../packed.h"
+#include "agent/journal/journal.h"
 #include "agent/route/history_check.h"
 #include "agent/rules/filter.h"
 #include "sim.h"
@@ -431,6 +433,20 @@ static void draw_ha(struct sim *sim)
 	c->scan_page += 4;
 }
 
+static void draw_packed(struct sim *sim)
+{
+	size_t note =
+	    sim->ha == NULL ? 0 : JOURNAL_NOTE_FIXED + 2 * JOURNAL_NOTE_OP;
+
+	packed_draw(&sim->target, note + 20, note + 120);
+	if (sim->ha == NULL &&
+	    !sim->far) { /* time to get past the first copy */
+		sim->plan.storm_steps *= 2;
+		sim->plan.crash_one_in *= 2;
+		sim->plan.stop_one_in *= 2;
+	}
+}
+
 uint64_t sim_lease_ms(const struct sim *sim)
 {
 	return sim->plan.leases ? sim->conf.lease_ttl * UINT64_C(1000) : 0;
@@ -454,6 +470,9 @@ void plan_draw(struct sim *sim)
 	}
 	if (sim->ha != NULL) {
 		draw_ha(sim);
+	}
+	if (packed_is_chosen(sim->seed)) {
+		draw_packed(sim);
 	}
 	rights_draw(sim);
 	draw_keys(sim);
