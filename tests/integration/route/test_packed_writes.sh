@@ -81,6 +81,7 @@ publish 50 b
 await_far_trees
 equal "a transaction stays whole" "50 50 50" \
 	"$(largest_write etcd /copy) $(largest_write far /pair) $(largest_write far /shared)"
+equal "also at ZooKeeper" 50 "$(largest_write far /zk)"
 equal "none is torn" 0 "$(sum_of torn)"
 
 publish 200 c
@@ -136,5 +137,60 @@ agent_start agent run -c "$T/refill.yaml"
 await 60 "$KVMIRROR_RELEASE" refill app --dry-run -c "$T/refill.yaml"
 check "the refill" "$KVMIRROR_RELEASE" refill app -c "$T/refill.yaml"
 equal "its writes" 13 "$(largest_write etcd /defaults)"
+
+# ---- a rejoin -------------------------------------------------------------------
+check "a failover" "$KVMIRROR_RELEASE" failover app --force -c "$T/refill.yaml"
+publish 200 e
+check "new values" "$KVMIRROR_RELEASE" sync "sqlite:$FILE" \
+	"$(etcd_uri far /standby)" --state "$T/standby.state"
+check "the rejoin" "$KVMIRROR_RELEASE" failover app --rejoin -c "$T/refill.yaml"
+await 60 has_published_values "$(etcd_uri etcd /defaults)"
+equal "its writes" 13 "$(largest_write etcd /defaults)"
 proc_stop agent || fail "the agent ended with $?"
+
+# ---- ha: the journal's note takes the room of one value -------------------------
+cat >"$T/ha.yaml" <<EOF
+state: $T/ha.state
+ha: true
+routes:
+  - {name: ha, source: "$(etcd_uri etcd /ha)", target: "$FAR/ha"}
+EOF
+copy_file=(sync "sqlite:$FILE" "$(etcd_uri etcd /ha)" --state "$T/file.state")
+check "a source" "$KVMIRROR_RELEASE" "${copy_file[@]}"
+agent_start agent run -c "$T/ha.yaml"
+await 60 has_published_values "$(etcd_uri far /ha)"
+equal "a first copy with ha" 12 "$(largest_write far /ha)"
+check "it follows" "$KVMIRROR_RELEASE" wait ha -c "$T/ha.yaml"
+publish 200 f
+check "transactions of 13 values" "$KVMIRROR_RELEASE" "${copy_file[@]}"
+await 60 has_published_values "$(etcd_uri far /ha)"
+equal "they stay whole, and apart" 13 "$(largest_write far /ha)"
+proc_stop agent || fail "the agent ended with $?"
+
+# ---- a ZooKeeper source after a gap ---------------------------------------------
+follow=(sync "$(zk_uri zk /gap)" "$(etcd_uri far /gap)" --state "$T/gap.state")
+check "a znode" zk_do zk <<<'put /gap/multi/first 1'
+check "its copy" "$KVMIRROR_RELEASE" "${follow[@]}"
+check "a multi, and single writes" zk_do zk < <(
+	echo begin
+	for i in {1..20}; do printf 'put /gap/multi/k%s %010000d\n' "$i" 0; done
+	echo commit
+	for i in {1..40}; do printf 'put /gap/k%s %010000d\n' "$i" 0; done
+)
+agent_start agent "${follow[@]}" --follow
+await 60 "$KVMIRROR_RELEASE" diff "${follow[@]:1:2}"
+equal "the multi stays whole" 20 "$(largest_write far /gap/multi)"
+equal "the single writes are packed" 13 "$(largest_write far /gap)"
+proc_stop agent || fail "sync ended with $?"
+
+# ---- a recursive delete of 300 KB of names --------------------------------------
+current_revision() { ectl etcd get / -w json | jq .header.revision; }
+check "long names" ectl etcd txn < <(
+	echo
+	for i in {1..100}; do printf 'put /purge/dir/%03000d 1\n' "$i"; done
+	printf '\n\n'
+)
+before=$(current_revision)
+check "the delete" "$KVMIRROR" store delete --recursive "$(etcd_uri etcd /purge)" /dir
+equal "its writes" 3 $(($(current_revision) - before))
 echo PASS
