@@ -19,6 +19,11 @@ int packed_take_option(const char *option, const char *next KV_UNUSED)
 	return 1;
 }
 
+bool packed_has_option(void)
+{
+	return chooses_all;
+}
+
 bool packed_is_chosen(uint64_t seed)
 {
 	return chooses_all || seed % 10 >= 8;

@@ -8,6 +8,7 @@
 
 /* For simulation.option: --packed chooses every seed. */
 int packed_take_option(const char *option, const char *next);
+bool packed_has_option(void);
 
 /* Without that option, the seeds that end in 8 or 9 are chosen. */
 bool packed_is_chosen(uint64_t seed);

@@ -97,6 +97,7 @@ void plan_draw(struct gather *g, const struct seeds_run *run)
 	}
 	if (packed_is_chosen(run->number)) {
 		packed_draw(&g->target, 4, 14);
+		g->target.kind.latency /= 2; /* a lull must clear the backlog */
 		g->plan.bursts = true;
 	}
 	fake_begin(&g->target);

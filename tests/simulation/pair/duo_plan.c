@@ -377,6 +377,9 @@ static void draw_packed(struct duo *d)
 	if (one_in(d, 2)) {
 		packed_draw(&d->worlds[1 - side], 10, 40);
 	}
+	for (size_t i = 0; i < 2; i++) { /* a scan must end within seconds */
+		d->worlds[i].kind.caps.scan_page += 4;
+	}
 	/* Writes are under way together only if their keys differ. */
 	d->plan.n_keys = pick(d, 8, 40);
 	d->plan.storm_steps *= 2;

@@ -471,7 +471,7 @@ void plan_draw(struct sim *sim)
 	if (sim->ha != NULL) {
 		draw_ha(sim);
 	}
-	if (packed_is_chosen(sim->seed)) {
+	if (sim->behind ? packed_has_option() : packed_is_chosen(sim->seed)) {
 		draw_packed(sim);
 	}
 	rights_draw(sim);
