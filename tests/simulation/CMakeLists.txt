@@ -84,6 +84,7 @@ kv_test(simulation/replay simulation sim --seeds 1..40 --repeat)
 set(FIRST_SEED_overtakes 212)
 set(FIRST_SEED_no-fence 696)
 set(FIRST_SEED_note-apart 201)
+set(FIRST_SEED_blind_watch 1780)
 
 # search_options(OUT PLANT LAST_SEED)
 function(search_options out plant last)
