@@ -1,7 +1,11 @@
 /* follow_pack.c: keeps batches within what may be packed into one write to the
  * target (store/internal/packing.h). The step WRITE would divide a larger
  * batch, but it knows nothing of transactions, and needs a round trip for each
- * part. */
+ * part.
+ *
+ * A change never replaces an older one in a sealed batch, although that would
+ * save writes. Readers of the target could then see a pointer before the data
+ * that the source wrote ahead of it. */
 #include "agent/read/follow/follow_int.h"
 
 #include "agent/read/change.h"
