@@ -69,7 +69,8 @@ struct follow {
 
 	/* Batches, from the one being filled to the one being written. */
 	struct batch *open;
-	bool in_transaction; /* the open batch ends within a transaction */
+	uint64_t added_index; /* of the change that it got last */
+	bool in_transaction;  /* the open batch ends within a transaction */
 	bool transaction_is_split; /* that transaction is spread over several
 				      batches */
 	struct list sealed;

@@ -54,7 +54,8 @@ bool follow_may_go_beside(struct follow *f, const struct batch *b);
 /* May these changes, which have different keys, join the open batch? */
 bool follow_may_pack(const struct follow *f, const struct store_change *changes,
 		     size_t n);
-/* Call this before a change is added: seals the open batch if it is full. */
+/* Call this before a change of f->pulled is added: seals the open batch if it
+ * is full. */
 void follow_make_room(struct follow *f, const struct store_change *c);
 
 #endif /* KV_FOLLOW_INT_H */

@@ -52,13 +52,43 @@ bool follow_may_pack(const struct follow *f, const struct store_change *changes,
 
 /* After a gap, ZooKeeper's watch reports all that it finds as one transaction,
  * only because the checkpoint cannot move before the end. */
-static bool begins_other_write(const struct follow *f,
-			       const struct store_change *c)
+static bool joins_writes(const struct store *source)
 {
-	const struct store_caps *caps = store_capabilities(f->env->source);
+	const struct store_caps *caps = store_capabilities(source);
 
-	return !caps->told_deletes && !caps->local_indexes &&
-	       c->index != f->open->items[f->open->n - 1].source_index;
+	return !caps->told_deletes && !caps->local_indexes;
+}
+
+/* May the source's write that begins with the pulled change `c` join the open
+ * batch? Its changes have one index. */
+static bool write_fits(const struct follow *f, const struct store_change *c)
+{
+	const struct store_change *end = f->pulled->changes + f->pulled->n;
+	const struct store_change *last = c;
+
+	while (!last->tx_end && last + 1 < end && last[1].index == c->index) {
+		last++;
+	}
+	if (!last->tx_end && last + 1 == end && f->pulled->partial) {
+		return false; /* the next pull may have more of it */
+	}
+	return follow_may_pack(f, c, (size_t)(last - c) + 1);
+}
+
+/* For the places where a batch may end although the watch's transaction goes
+ * on: would the batch become too large? */
+static bool is_packed_full(const struct follow *f, const struct store_change *c)
+{
+	bool begins_write = !f->in_transaction || c->index != f->added_index;
+
+	if (!store_retains_writes(f->env->target)) {
+		return false;
+	}
+	if (f->transaction_is_split) {
+		return !follow_may_pack(f, c, 1);
+	}
+	return joins_writes(f->env->source) && begins_write &&
+	       !write_fits(f, c);
 }
 
 /* The open batch has the start of a transaction that cannot stay whole, so it
@@ -100,11 +130,10 @@ void follow_make_room(struct follow *f, const struct store_change *c)
 		} else {
 			follow_seal(f);
 		}
-	} else if (!f->in_transaction) {
-		f->open->has_earlier_transaction = true;
-	} else if ((f->transaction_is_split || begins_other_write(f, c)) &&
-		   !follow_may_pack(f, c, 1)) {
+	} else if (is_packed_full(f, c)) {
 		f->in_transaction = false; /* this seal tears nothing */
 		follow_seal(f);
+	} else if (!f->in_transaction) {
+		f->open->has_earlier_transaction = true;
 	}
 }

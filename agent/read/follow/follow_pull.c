@@ -148,6 +148,7 @@ static void change_to_batch(struct follow *f, const struct store_change *c)
 		note_number(f->env, mapped.key);
 	}
 	f->in_transaction = true;
+	f->added_index = c->index;
 	fill_item(f, c, &mapped);
 }
 
