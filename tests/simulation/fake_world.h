@@ -128,10 +128,9 @@ struct fake_faults {
 };
 
 /* What the seeds of packed.h exercised. X(name). */
-#define PACKED_COUNT_MAP(X)                                       \
-	X(packed_writes)                                          \
-	X(packed_behind) X(packed_whole) X(excused_packed_repeat) \
-	    X(excused_packed_list)
+#define PACKED_COUNT_MAP(X) \
+	X(packed_writes)    \
+	X(packed_behind) X(packed_whole) X(excused_packed_repeat)
 
 /* Counted over all seeds, so that a run shows what it exercised. X(name). */
 #define FAKE_COUNT_MAP(X)    \

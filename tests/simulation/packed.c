@@ -137,26 +137,6 @@ static bool repeats_open_writes(const struct apply *a)
 	return a->role == ROLE_SETTLES && a->batch->stays_whole;
 }
 
-/* Among the changes that a comparison of lists finds, the route does not look
- * for the end of a transaction. So one can join a batch that has no room for
- * it. */
-static bool adds_listed_transaction(const struct apply *a, size_t limit)
-{
-	const struct fake_world *source = world_of(a->env->source);
-
-	if (!compares_lists(a) || !a->batch->stays_whole) {
-		return false;
-	}
-	for (size_t i = 0; i < source->n_txs; i++) {
-		struct batch_size rest = size_without(a, &source->txs[i]);
-
-		if (rest.n == 1 || rest.bytes <= limit) {
-			return true;
-		}
-	}
-	return false;
-}
-
 static void trace_write(const struct apply *a)
 {
 	for (size_t i = 0; i < a->write.n_ops; i++) {
@@ -178,9 +158,7 @@ static void check_write(const struct apply *a)
 		w->counts->packed_writes++;
 	} else if (writes_one_transaction(a)) {
 		w->counts->packed_whole++;
-	} else if (!EXCUSED(w->counts, packed_repeat, repeats_open_writes(a)) &&
-		   !EXCUSED(w->counts, packed_list,
-			    adds_listed_transaction(a, limit))) {
+	} else if (!EXCUSED(w->counts, packed_repeat, repeats_open_writes(a))) {
 		trace_write(a);
 		run_fail("packing: %zu keys of several transactions take %zu "
 			 "bytes, and the limit is %zu",
