@@ -86,7 +86,7 @@ static const char *reconcile_reason(const struct route *r)
 		return r->lease.why_new;
 	}
 	if (!cp->complete) {
-		return "first copy";
+		return cp->replaces_replay ? far_behind : "first copy";
 	}
 	if (!cp->owners && store_has_leases(r->env.target)) {
 		return "an older kvmirror may have adopted keys that are "
