@@ -91,8 +91,6 @@ static inline void upkeep_hurry_watch(struct upkeep *u, uint64_t index)
 	if (!upkeep_streams(u) || upkeep_has_passed(u, index)) {
 		return;
 	}
-	/* Keys that are due are read again only once the watch has answered. */
-	index = KV_MAX(index, follow_reached(u->stream));
 	if (index > KV_MAX(u->stream->want, u->wants.index)) {
 		upkeep_want(u)->index = index;
 	}

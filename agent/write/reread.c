@@ -65,13 +65,13 @@ void reread_hand_over(struct route_env *env, struct batch *b)
 	sched_post(env->sched, env->watch.task);
 }
 
-bool reread_is_pending(struct route_env *env)
+bool reread_is_pending(struct route_env *env, uint64_t passed)
 {
 	return !list_empty(&env->rereads) ||
-	       unreported_due(&env->unreported, env->pos.reached) != NULL;
+	       unreported_due(&env->unreported, passed) != NULL;
 }
 
-struct batch *reread_next(struct route_env *env)
+struct batch *reread_next(struct route_env *env, uint64_t passed)
 {
 	struct list *first = list_pop_front(&env->rereads);
 	struct unreported_key *k;
@@ -80,13 +80,12 @@ struct batch *reread_next(struct route_env *env)
 	if (first != NULL) {
 		return kv_container_of(first, struct batch, link);
 	}
-	if (!reread_is_pending(env)) {
+	if (!reread_is_pending(env, passed)) {
 		return NULL;
 	}
 	b = batch_new(sched_now(env->sched));
 	while (b->n < env->pace.batch_ops &&
-	       (k = unreported_due(&env->unreported, env->pos.reached)) !=
-		   NULL) {
+	       (k = unreported_due(&env->unreported, passed)) != NULL) {
 		reread_add(b, k->key, k->source_key, 0);
 		unreported_drop(&env->unreported, k);
 	}

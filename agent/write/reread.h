@@ -34,12 +34,13 @@ struct batch *reread_make_room(struct route_env *env, struct batch *b);
  * from here on. NULL does nothing. */
 void reread_hand_over(struct route_env *env, struct batch *b);
 
-/* Is there any key to be read? */
-bool reread_is_pending(struct route_env *env);
+/* Is there any key to be read, once the stream has applied all changes up to
+ * the index `passed`? */
+bool reread_is_pending(struct route_env *env, uint64_t passed);
 
 /* Takes out the next batch: one that was handed over, else one of keys from
  * env->unreported. The caller owns it. NULL: there is none. */
-struct batch *reread_next(struct route_env *env);
+struct batch *reread_next(struct route_env *env, uint64_t passed);
 
 /* Drops all batches that were handed over. The state still knows their keys. */
 void reread_clear(struct route_env *env);

@@ -148,17 +148,34 @@ void follow_abort(struct follow *f)
 	sched_post(f->env->sched, &f->task);
 }
 
+/* If nothing is under way: how far the watch has come, even silently. Else 0.
+ */
+static uint64_t idle_at(const struct follow *f)
+{
+	if (!follow_is_idle(f) || f->more) {
+		return 0;
+	}
+	if (f->watch == NULL) {
+		return f->position;
+	}
+	return KV_MAX(f->position, store_watch_reached(f->watch));
+}
+
+uint64_t follow_passed(const struct follow *f)
+{
+	return KV_MAX(f->env->pos.reached, idle_at(f));
+}
+
 uint64_t follow_reached(const struct follow *f)
 {
 	uint64_t applied = KV_MAX(f->env->pos.cp.index, f->env->pos.saved);
+	uint64_t watched = idle_at(f);
 
-	if (!follow_is_idle(f) || f->more) {
+	/* The watch's silence says nothing about keys that it does not know. */
+	if (unreported_is_due(&f->env->unreported, watched)) {
 		return applied;
 	}
-	applied = KV_MAX(applied, f->position);
-	return f->watch == NULL
-		   ? applied
-		   : KV_MAX(applied, store_watch_reached(f->watch));
+	return KV_MAX(applied, watched);
 }
 
 /* The first batch in the lanes with changes that are not at the target. */

@@ -7,6 +7,9 @@
 /* follow.c */
 /* Starts whatever can be started. Call it after every event. */
 void follow_step(struct follow *f);
+/* The index up to which the lanes have dealt with all that the watch reports.
+ * Unlike follow_reached(), it ignores keys that must be read again. */
+uint64_t follow_passed(const struct follow *f);
 
 /* follow_pull.c */
 /* The batch that is being filled. It is created if there is none. */

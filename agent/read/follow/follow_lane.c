@@ -104,12 +104,13 @@ static bool open_is_due(const struct follow *f)
  * there is none, or it cannot start yet. */
 static struct batch *next_reread(struct follow *f)
 {
+	uint64_t passed = follow_passed(f);
 	struct batch *b;
 
-	if (f->paused || !reread_is_pending(f->env)) {
+	if (f->paused || !reread_is_pending(f->env, passed)) {
 		return NULL;
 	}
-	b = reread_next(f->env);
+	b = reread_next(f->env, passed);
 	if (!apply_unpark(&f->park, b)) {
 		list_push_front(&f->env->rereads, &b->link);
 		b = NULL;

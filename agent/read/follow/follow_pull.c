@@ -484,6 +484,9 @@ static void on_confirmed(void *ctx)
 {
 	struct follow *f = ctx;
 
+	if (f->env->unreported.n > 0) {
+		sched_post(f->env->sched, &f->task); /* some may be due */
+	}
 	f->confirmed(f);
 }
 

@@ -111,7 +111,8 @@ static bool runs_smoothly(const struct follow *f)
 			return false;
 		}
 	}
-	return apply_is_idle(&f->park) && !reread_is_pending(f->env);
+	return apply_is_idle(&f->park) &&
+	       !reread_is_pending(f->env, follow_passed(f));
 }
 
 /* How long after the start of the last batch may this one start, unless it is

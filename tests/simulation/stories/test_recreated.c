@@ -274,6 +274,42 @@ static void a_job_lists_a_changed_source_once(void **state KV_UNUSED)
 	assert_in_range(count_listed_pages_of_job(), 1, unchanged + 2);
 }
 
+/* The watch reports a delete, and the route's own read finds the key again. The
+ * next delete leaves the tree as the watch last saw it. */
+static void delete_behind_a_silent_watch(void)
+{
+	east->kind.silent = true;
+	east->kind.caps.asks_by_name = false;
+	begin_mirror(APP);
+	stall(east, FAKE_READS, "/app/c");
+	erase(east, "/app/c");
+	AWAIT(refusals(east) > 0);
+	stall(east, FAKE_WATCHES, "");
+	put(east, "/app/c", "2");
+	AWAIT(has(west, "/app/c", "2"));
+	pass_time(1 * SECONDS);
+	erase(east, "/app/c");
+	repair(east);
+}
+
+static void its_next_delete_is_copied_soon(void **state KV_UNUSED)
+{
+	delete_behind_a_silent_watch();
+	pass_time(10 * SECONDS);
+	assert_true(has(west, "/app/c", NULL));
+}
+
+static void wait_covers_its_next_delete(void **state KV_UNUSED)
+{
+	delete_behind_a_silent_watch();
+	stall(east, FAKE_READS, "/app/c");
+	pass_time(5 * SECONDS); /* the watch confirms its silence */
+	run(host_a, "wait app --timeout 3s", 1, "");
+	repair(east);
+	run(host_a, "wait app", 0, "");
+	assert_true(has(west, "/app/c", NULL));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -293,6 +329,10 @@ int main(int argc, char **argv)
 	    FROM_SERVERS(a_job_finds_one_key),
 	    FROM_SERVERS(a_job_offers_it_back_with_a_hold),
 	    FROM(etcd, a_job_lists_a_changed_source_once),
+	    FROM(consul, its_next_delete_is_copied_soon),
+	    FROM(zookeeper, its_next_delete_is_copied_soon),
+	    FROM(consul, wait_covers_its_next_delete),
+	    FROM(zookeeper, wait_covers_its_next_delete),
 	};
 
 	story_take_arguments(argc, argv);
