@@ -47,6 +47,8 @@ struct agent_lead {
 	bool runs; /* route_start was called */
 	struct sched_timer limit;
 	void (*closed)(void *r);
+	/* This process has led the route or stood by for it. */
+	bool has_had_role;
 };
 
 struct agent_route {

@@ -369,7 +369,7 @@ void route_start(struct route *r)
 void route_note_outage(struct route *r)
 {
 	if (r->stage == STAGE_IDLE) {
-		r->trouble.has_kept_running = true;
+		r->trouble.gap = GAP_OF_OUTAGE;
 	}
 }
 

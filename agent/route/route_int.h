@@ -193,8 +193,8 @@ struct route_trouble {
 	uint64_t target_doubted_ms;
 	/* The source's latest index when the stream last made progress. */
 	uint64_t moved_at;
-	/* If the route is far behind, no stop or pause is the reason. */
-	bool has_kept_running;
+	/* Why the route has missed changes, if it has. */
+	enum { GAP_OF_STOP, GAP_OF_PAUSE, GAP_OF_OUTAGE } gap;
 	bool checks_past; /* see maybe_skip_replay() */
 };
 

@@ -232,9 +232,9 @@ static bool could_replay(const struct route *r, const char *why)
 		return false;
 	}
 	if (!cp->complete) {
-		return cp->replaces_replay;
+		return cp->replaces_replay && r->trouble.gap != GAP_OF_PAUSE;
 	}
-	return why == far_behind && r->trouble.has_kept_running;
+	return why == far_behind && r->trouble.gap == GAP_OF_OUTAGE;
 }
 
 /* Decides what the reconcile, if there is one, may overwrite and delete. */

@@ -432,7 +432,7 @@ void route_begin_paused(struct route *r)
 	route_end_turn(r);
 	kv_err_clear(&r->trouble.error);
 	reverse_rests(&r->env, r->load.intents, r->load.n);
-	r->trouble.has_kept_running = false;
+	r->trouble.gap = GAP_OF_PAUSE;
 }
 
 static bool has_open_writes(const struct route_load *l)

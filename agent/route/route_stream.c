@@ -128,7 +128,7 @@ static void note_progress(struct route *r)
 
 void route_begin_follow(struct route *r)
 {
-	r->trouble.has_kept_running = true;
+	r->trouble.gap = GAP_OF_OUTAGE;
 	note_progress(r);
 	route_end_turn(r);
 	seed_trim(&r->seed);

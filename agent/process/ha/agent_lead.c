@@ -71,10 +71,12 @@ void agent_reopen(struct agent_route *r)
 	struct agent_route *next;
 	struct conf_route conf = {0};
 	struct lead_sharing sharing = {0};
+	bool has_had_role = false;
 
 	PRE(r->pass.ended == NULL);
 	if (r->lead != NULL) {
 		sharing = lead_sharing(r->lead->lead);
+		has_had_role = r->lead->has_had_role;
 	}
 	again->agent = r->agent;
 	memcpy(again->name, r->conf.name, n);
@@ -85,6 +87,7 @@ void agent_reopen(struct agent_route *r)
 	agent_rank(next, r->rank);
 	if (next->lead != NULL) {
 		lead_continue_sharing(next->lead->lead, sharing);
+		next->lead->has_had_role = has_had_role;
 	}
 }
 
@@ -135,9 +138,14 @@ static void changed_cb(void *ctx)
 		blame_store(&s.error, COUNT_TARGET);
 		count_error(&r->failures, &s.error,
 			    sched_wall(r->agent->p.sched));
-		route_note_outage(r->route);
+		if (l->has_had_role) {
+			route_note_outage(r->route);
+		}
 	} else if (s.role == LEAD_STANDBY) {
 		LOG_INFO("standing by", LOG_S("route", r->conf.name));
+	}
+	if (s.role == LEAD_LEADER || s.role == LEAD_STANDBY) {
+		l->has_had_role = true;
 	}
 	if ((s.role == LEAD_LEADER || s.role == LEAD_OFF) && !l->runs) {
 		l->runs = true;

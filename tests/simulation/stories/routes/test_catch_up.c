@@ -386,6 +386,26 @@ static void a_compaction_ends_the_exception(void **state KV_UNUSED)
 	await_text(host_a, "ctl release", 120 * SECONDS);
 }
 
+static void a_pause_ends_the_exception(void **state KV_UNUSED)
+{
+	interrupt_comparison(APP_WITH(STRICT));
+	take_down(west);
+	run(host_a, "ctl pause app", 0, "");
+	repair(west);
+	pass_time(60 * SECONDS);
+	run(host_a, "ctl resume app", 0, "");
+	await_text(host_a, "ctl release", 120 * SECONDS);
+}
+
+static void a_start_before_the_target_is_no_outage(void **state KV_UNUSED)
+{
+	stop_overnight(HA APP_WITH(STRICT));
+	take_down(west);
+	pass_time(20 * SECONDS);
+	repair(west);
+	expect_ordinary_comparison();
+}
+
 static void a_new_leader_keeps_a_hold(void **state KV_UNUSED)
 {
 	stop_overnight(HA APP_WITH(STRICT));
@@ -487,6 +507,8 @@ int main(int argc, char **argv)
 	    STORY(a_new_filter_is_no_outage),
 	    STORY(a_new_filter_ends_the_exception),
 	    STORY(a_compaction_ends_the_exception),
+	    STORY(a_pause_ends_the_exception),
+	    STORY(a_start_before_the_target_is_no_outage),
 	    STORY(a_new_leader_keeps_a_hold),
 	    STORY(new_deletes_do_not_join_a_hold),
 	    STORY(the_watch_has_what_was_compacted),
