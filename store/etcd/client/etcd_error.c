@@ -69,7 +69,7 @@ static const struct row rows[] = {
     /* The write may have been done in spite of this: see etcd_full.c. A lock's
        key goes with its lease, which is revoked after any error. */
     {8, "database space exceeded", KV_NO_SPACE, KV_NO_SPACE, ETCD_REMEDY_NONE,
-     "compact and defragment the server, then disarm its alarm"},
+     "pause the route, compact and defragment etcd, then disarm its alarm"},
     {8, "larger than max", KV_TOO_LARGE, KV_TOO_LARGE, ETCD_REMEDY_SMALLER,
      "the server's --max-request-bytes"},
     {8, "too many requests", KV_NOT_REACHABLE, KV_NOT_REACHABLE,
