@@ -46,6 +46,18 @@ static inline bool saved_file_is_routine(uint64_t time_ms)
 	return time_ms == saved_file_day(time_ms);
 }
 
+/* May the file have a rehearsal's values? Then no command is suggested for it,
+ * since that would write them to production. `forgotten` is the generation of
+ * the route's last --forget, which is a time. The file with the values that it
+ * discards is dated back to that time; an older one may be that of an earlier
+ * rehearsal. */
+static inline bool saved_file_is_forgotten(uint64_t time_ms, bool is_lost,
+					   uint64_t forgotten)
+{
+	return time_ms <= forgotten && !is_lost &&
+	       !saved_file_is_routine(time_ms);
+}
+
 struct saved_file {
 	const char *path;
 	const char *route;   /* see saved_file_route */

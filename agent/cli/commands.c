@@ -207,7 +207,7 @@ static const struct cli_command commands[] = {
 	{"failover", FAILOVER, 0, CLI_ARGS_MAX, cmd_failover,
 	 .synopsis = "ROUTE... | --all [options]",
 	 .summary = "make the target primary when the source is dead",
-	 .common = "config dry-run all rejoin back force",
+	 .common = "config dry-run all rejoin back force forget",
 	 .example =
 	 "  kvmirror failover app -c kvmirror.yaml --dry-run\n"
 	 "  kvmirror failover app -c kvmirror.yaml\n"
@@ -220,7 +220,10 @@ static const struct cli_command commands[] = {
 	 "Several routes fail over independently, and the exit code is the worst.\n"
 	 "\n"
 	 "When the old store is back, --rejoin saves the values that only it has,\n"
-	 "makes it equal to the new primary, and keeps it so as ROUTE-back.\n",
+	 "makes it equal to the new primary, and keeps it so as ROUTE-back.\n"
+	 "\n"
+	 "End a rehearsal with --forget, which is the same as `cutover --forget`.\n"
+	 "--rejoin would overwrite the store that the applications still use.\n",
 	 .exit_codes =
 	 "  0  success\n"
 	 "  1  refused, as when the source still answers, or --all took no route\n"

@@ -54,6 +54,13 @@ static bool is_of_loss(const struct files *f, uint64_t time_ms)
 	       saved_file_is_lost(f->r->state, f->r->route, time_ms);
 }
 
+static bool is_forgotten(const struct report_replaced *r, uint64_t time_ms)
+{
+	return saved_file_is_forgotten(
+	    time_ms, saved_file_is_lost(r->state, r->route, time_ms),
+	    r->forgotten);
+}
+
 static uint64_t find_last(const struct files *f)
 {
 	if (f->r->values == 0) {
@@ -93,7 +100,8 @@ static json_t *describe(const struct files *f, uint64_t time_ms)
 	json_add_uint(object, "file_ms", time_ms);
 	json_add_uint(object, "file_values", count_values(r, time_ms, path));
 	json_add_text(object, "file", path);
-	json_add_text(object, "restore", restore);
+	json_add_text(object, "restore",
+		      is_forgotten(r, time_ms) ? NULL : restore);
 	json_add_text(object, "command", command);
 	json_add_bool(object, "of_loss", is_of_loss(f, time_ms));
 	kv_free(path);
@@ -140,6 +148,10 @@ static void add_files(json_t *object, const struct files *f)
 		shown += json_number_of(file, "file_values");
 		if (f->times[i] == last) {
 			(void)json_object_update_existing(object, file);
+		}
+		if (is_forgotten(f->r, f->times[i])) {
+			json_decref(file);
+			continue;
 		}
 		(void)json_array_insert_new(list, n_lost, file);
 		if (json_is_true(json_object_get(file, "of_loss"))) {
@@ -202,6 +214,7 @@ json_t *report_replaced(const struct report_replaced *r)
 	json_add_text(object, "restore", NULL);
 	json_add_uint(object, "rollback_ms", r->known->rollback_ms);
 	json_add_uint(object, "rollback_from_ms", r->known->rollback_from_ms);
+	json_add_uint(object, "forgotten_ms", r->forgotten);
 	json_add_uint(object, "files", f.n);
 	json_add_text(object, "overwrites", NULL);
 	json_add_bool(object, "needs_pause", false);

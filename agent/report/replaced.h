@@ -14,6 +14,7 @@ struct report_replaced {
 	const char *route;
 	struct bring_back stores; /* its URIs are NULL if they are not known */
 	uint64_t hold_began_ms;	  /* 0: no deletes are held */
+	uint64_t forgotten;	  /* see saved_file_is_forgotten() */
 	bool has_failed_over;	  /* and the old store has yet to rejoin */
 	bool has_ha; /* `known` may describe another agent's file */
 	/* For the result of a single pass: when it began. Otherwise 0. */

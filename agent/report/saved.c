@@ -278,7 +278,8 @@ static void hide_former_trouble(struct state_summary *r)
 {
 	r->held = 0;
 	r->hold = 0;
-	r->checkpoint.doubt = (struct state_doubt){0};
+	r->checkpoint.doubt =
+	    (struct state_doubt){.forgotten = r->checkpoint.doubt.forgotten};
 	r->live.held[0] = '\0';
 	r->live.error[0] = '\0';
 	r->live.error_side = 0;

@@ -273,6 +273,7 @@ void status_json_replaced(json_t *object, const struct report_status *s)
 				    .route = s->route.name,
 				    .stores = s->stores,
 				    .hold_began_ms = s->route.hold_began_ms,
+				    .forgotten = s->route.doubt.forgotten,
 				    .has_ha = s->ha.role != AGENT_ALONE};
 
 	r.has_failed_over = s->route.awaits_rejoin;

@@ -9,6 +9,11 @@ add_executable(released_store_calls store_calls.c)
 target_link_libraries(released_store_calls PRIVATE kv_sqlite PkgConfig::CMOCKA)
 kv_test(released/store_calls unit released_store_calls)
 
+add_executable(released_abbreviations abbreviations.c)
+target_link_libraries(released_abbreviations PRIVATE kv_testlib)
+target_compile_definitions(released_abbreviations PRIVATE RELEASED_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
+kv_test(released/abbreviations unit released_abbreviations)
+
 file(GLOB RELEASED_TESTS CONFIGURE_DEPENDS test_*.sh)
 foreach(script ${RELEASED_TESTS})
   get_filename_component(name ${script} NAME_WE)

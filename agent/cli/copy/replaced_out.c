@@ -66,11 +66,16 @@ void replaced_out(const char *command, const json_t *replaced, uint64_t deleted)
 	uint64_t n = json_number_of(replaced, "values");
 	char what[PART_MAX];
 
-	if (json_array_size(files) == 0) {
+	if (json_text_of(replaced, "file")[0] == '\0') {
+		return;
+	}
+	say_what_happened(n, deleted, what);
+	if (json_array_size(files) == 0) { /* they are a rehearsal's */
+		(void)cli_complain(CLI_OK, "%s: %s; see %s", command, what,
+				   json_text_of(replaced, "file"));
 		return;
 	}
 	print_extent(command, files, n);
-	say_what_happened(n, deleted, what);
 	if (strcmp(json_text_of(replaced, "overwrites"), "source") == 0) {
 		(void)cli_complain(CLI_OK,
 				   "%s: %s. If the source should have %s too "

@@ -32,6 +32,9 @@ uint64_t status_saved_values(const json_t *route)
 	if (has_more && !json_is_object(json_object_get(route, "ha"))) {
 		return number(replaced, "values");
 	}
+	if (json_array_size(files) == 0) { /* the last file is a rehearsal's */
+		return number(replaced, "file_values");
+	}
 	return report_count_values(files);
 }
 
@@ -95,9 +98,10 @@ static void print_commands(struct out *o, const json_t *route)
 		out_text(o,
 			 "  to see the keys of %s: kvmirror status %s --list "
 			 "replaced%s\n",
-			 summary_count(more, sizeof more,
-				       number(replaced, "files") - n,
-				       "more saved file", "more saved files"),
+			 summary_count(
+			     more, sizeof more, number(replaced, "files") - n,
+			     n > 0 ? "more saved file" : "saved file",
+			     n > 0 ? "more saved files" : "saved files"),
 			 LONG_ROUTE_WORD(word(route, "name")),
 			 suggest_options());
 	}

@@ -273,8 +273,33 @@ int cmd_cutover(const struct cli *cli, struct cli_args *args)
 	return args->dry_run ? check_each(cli, args) : change_each(cli, args);
 }
 
+/* `failover --forget` is another name for `cutover --forget`. */
+static int forget_failover(const struct cli *cli, struct cli_args *args)
+{
+	if (args->rejoin) {
+		return cli_complain(CLI_USAGE,
+				    "failover: use either --forget, which ends "
+				    "a rehearsal and overwrites the target, or "
+				    "--rejoin, which overwrites the old store");
+	}
+	if (args->back || args->force || args->save != NULL) {
+		return cli_complain(CLI_USAGE,
+				    "failover: --forget cannot be combined "
+				    "with --back, --force or --save");
+	}
+	if (args->all || args->n_args == 0) {
+		return cli_complain(
+		    CLI_USAGE, "failover: --forget needs the names of routes%s",
+		    args->all ? " instead of --all" : "");
+	}
+	return cmd_cutover(cli, args);
+}
+
 int cmd_failover(const struct cli *cli, struct cli_args *args)
 {
+	if (args->forget) {
+		return forget_failover(cli, args);
+	}
 	if (check_names(args) != CLI_OK) {
 		return CLI_USAGE;
 	}

@@ -1,5 +1,6 @@
 /* saved_values.c: the commands write to the primary. At the other store, the
- * route would replace the values again. */
+ * route would replace the values again. --forget gets no command, because its
+ * values are a test's, and the primary is production. */
 #include "agent/cli/switch/saved_values.h"
 
 #include "agent/cli/summary.h"
@@ -14,8 +15,8 @@ bool saved_values_are_expected(const json_t *c)
 	       result_count(c, "overwritten") + result_count(c, "deleted") > 0;
 }
 
-/* The saved values may be older than the primary's, or those of a rehearsal.
- * So the command that overwrites nothing comes first. */
+/* The saved values may be older than the primary's, so
+ * the command that overwrites nothing comes first. */
 static void print_commands(struct out *err, const json_t *c)
 {
 	const char *command = json_text_of(c, "restore");
@@ -37,24 +38,25 @@ void saved_values_print(struct out *o, const json_t *c, bool is_final)
 	uint64_t saved = json_number_of(c, "saved_keys");
 	char values[SUMMARY_MAX];
 
-	if (json_text_of(c, "restore")[0] == '\0') {
-		return;
-	}
 	out_flush(o);
-	if (saved > 0) {
-		out_text(&err, "Saved %s of %s%s.\n",
-			 summary_count(values, sizeof values, saved, "value",
-				       "values"),
-			 result_old_store(c), is_final ? "" : " so far");
-		print_commands(&err, c);
+	(void)summary_count(values, sizeof values, saved, "value", "values");
+	if (!result_has(c, "kind", "forget")) {
+		if (!result_has(c, "restore", "")) {
+			out_text(&err, "Saved %s of %s.\n", values,
+				 result_old_store(c));
+			print_commands(&err, c);
+		}
+	} else if (saved > 0) {
+		out_text(&err, "Saved %s of %s%s in %s\n", values,
+			 result_old_store(c), is_final ? "" : " so far",
+			 json_text_of(c, "saved_file"));
 	} else if (!is_final && saved_values_are_expected(c)) {
 		out_text(&err,
 			 "The agent that runs the route saves the values of "
-			 "%s. There, this names the FILE:\n      kvmirror "
+			 "%s. There, this lists them:\n      kvmirror "
 			 "status %s --list replaced%s\n",
 			 result_old_store(c),
 			 LONG_ROUTE_WORD(json_text_of(c, "route")),
 			 suggest_options());
-		print_commands(&err, c);
 	}
 }

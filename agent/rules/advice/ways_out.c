@@ -255,7 +255,7 @@ static const struct way end_rehearsal = {
 	.name = "forget",
 	.when = "If it was a rehearsal, and {source} is intact and still in use",
 	.effect = WAY_OVERWRITES_TARGET,
-	.steps = {{"kvmirror cutover {route} --forget{switch}", 0}}};
+	.steps = {{"kvmirror failover {route} --forget{switch}", 0}}};
 
 static const struct way end_rehearsal_elsewhere = {
 	.name = "forget",

@@ -13,6 +13,7 @@
 #include "store/base/scope.h"
 
 #define STREAM_FILE_MS (3600U * 1000)
+#define RECENT_FORGET_MS ((uint64_t)24 * 3600 * 1000)
 #define IDLE_MS 1000 /* until the file is closed */
 /* The free space is measured again after this many bytes, or this part of the
  * room. On disk, a pair can take five times its estimated size. */
@@ -72,11 +73,19 @@ static void log_file(const struct replaced *r)
 	const struct conf_route *conf = r->env->conf;
 	struct bring_back stores = bring_back_of(conf);
 	enum bring_back_way way = bring_back_way(&stores);
-	char *command = bring_back_command(&stores, way, r->path);
+	char *command;
 	enum log_level level = saved_file_is_routine(r->open.time_ms)
 				   ? LOG_LEVEL_INFO
 				   : LOG_LEVEL_WARN;
 
+	if (saved_file_is_forgotten(r->open.time_ms, r->open.is_lost,
+				    r->env->pos.cp.doubt.forgotten)) {
+		LOG_OUTCOME(
+		    "replaced values are saved", LOG_S("route", conf->name),
+		    LOG_U("values", r->open.values), LOG_S("file", r->path));
+		return;
+	}
+	command = bring_back_command(&stores, way, r->path);
 	LOG_TOPIC(TOPIC_OUTCOME, level, "replaced values are saved",
 		  LOG_S("route", conf->name), LOG_U("values", r->open.values),
 		  LOG_S("file", r->path),
@@ -112,17 +121,17 @@ static void close_file(void *ctx)
 	r->logged = (struct env_log_limit){0};
 }
 
-/* An earlier run may have begun today's file. */
-static const struct file *routine_file(struct replaced *r)
+/* The group's file with this time, which an earlier run may have begun. */
+static const struct file *file_at(struct replaced *r, uint64_t time_ms)
 {
 	const struct state_replaced *known = &r->env->pos.cp.replaced;
-	struct file *f = &r->files[REPLACED_ROUTINE];
-	uint64_t today = saved_file_day(sched_wall(r->env->sched));
+	struct file *f = &r->files[r->occasion];
 
-	if (f->time_ms != today) {
-		*f = (struct file){
-		    .time_ms = today,
-		    .values = known->file_ms == today ? known->file_values : 0};
+	if (f->time_ms != time_ms) {
+		*f = (struct file){.time_ms = time_ms,
+				   .values = known->file_ms == time_ms
+						 ? known->file_values
+						 : 0};
 	}
 	return f;
 }
@@ -137,6 +146,25 @@ static bool saves_loss(const struct replaced *r)
 		return r->env->pos.cp.hold.replaced != 0;
 	}
 	return r->occasion == REPLACED_RETURNED || env_source_went_back(r->env);
+}
+
+/* Does the group have values that --forget discards? */
+static bool saves_rehearsal(const struct replaced *r)
+{
+	const struct state_checkpoint *cp = &r->env->pos.cp;
+
+	if (cp->doubt.released != STATE_RELEASED_FORGET ||
+	    r->occasion != REPLACED_PASS) {
+		return false;
+	}
+	if (saves_loss(r) || r->env->conf->is_once) {
+		return false;
+	}
+	/* A new state also finds the notice of a rehearsal that is long over.
+	 */
+	return cp->counters.reconciles > 0 ||
+	       sched_wall(r->env->sched) <
+		   cp->doubt.forgotten + RECENT_FORGET_MS;
 }
 
 static bool needs_new_file(const struct replaced *r, const struct file *f)
@@ -160,7 +188,15 @@ static const struct file *file_of_group(struct replaced *r)
 	    KV_MAX(sched_wall(r->env->sched), r->env->pos.cp.hold.began_ms);
 
 	if (r->occasion == REPLACED_ROUTINE) {
-		return routine_file(r);
+		return file_at(r, saved_file_day(sched_wall(r->env->sched)));
+	}
+	if (needs_new_file(r, f) && saves_rehearsal(r)) {
+		/* See saved_file_is_forgotten(). */
+		uint64_t time_ms =
+		    KV_MIN(wall_ms, r->env->pos.cp.doubt.forgotten);
+
+		r->newest_ms = KV_MAX(r->newest_ms, time_ms);
+		return file_at(r, time_ms);
 	}
 	if (needs_new_file(r, f)) {
 		r->newest_ms = KV_MAX(wall_ms, r->newest_ms + 1);

@@ -215,7 +215,7 @@ equal "the command ran once" ran "$(cat freezes)"
 equal "no mark is pending" 0 "$(pending)"
 refuse "a wrong name" 2 kv_here cutover one four --forget
 check "nothing was forgotten" is_phase one CUT
-check "forget" kv_here cutover two three --forget
+check "forget" kv_here failover two three --forget
 refuse "two is not cut" 1 kv_here cutover one two --finish
 await 20 is_phase one-back FOLLOWING
 for name in two three; do

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# test_rehearsal.sh: after `failover --force` and `cutover --forget`, the target
-# follows its sources again, whatever the route's policies are.
+# test_rehearsal.sh: after `failover --force` and `--forget`, the target follows its
+# sources again, whatever the route's policies are. No command is offered that would
+# write the rehearsal's values to production.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 need_etcd
 . "$(dirname "$0")/../../lib/shell/stores.bash"
@@ -26,6 +27,60 @@ begin_with_setting() {
 	on_route wait
 }
 
+# offers_no_command ARGUMENTS...
+offers_no_command() {
+	on_route "$@"
+	equal "$*: commands" '' "$(grep 'kvmirror sync' "$T/check.out")"
+}
+
+status_offers_no_command() {
+	offers_no_command status --json
+	offers_no_command status --verbose
+	said "saved before being replaced"
+}
+
+note "options that contradict --forget"
+for option in --rejoin --back --force --save=file --all; do
+	refuse "$option" 2 "$KVMIRROR" failover app --forget "$option"
+	said_like "failover: .*--forget.* ${option%=*}"
+done
+refuse "no route" 2 "$KVMIRROR" failover --forget
+said "needs the names of routes"
+
+note "the rehearsal's values are saved, but not offered"
+begin_with_setting /offer 'drift: repair'
+on_route failover --force
+said "kvmirror failover app --forget"
+store_put west /offer/k1 rehearsal
+offers_no_command failover --forget --dry-run
+check "a dry run changes nothing" target_has /k1 rehearsal
+offers_no_command failover --forget
+on_route wait
+status_offers_no_command
+stop_agent
+equal "the log" '' "$(grep 'kvmirror sync' "$T/agent.log")"
+status_offers_no_command
+equal "the saved value" rehearsal "$("$KVMIRROR" store get "sqlite:$(echo "$STATE"-saved-*.sqlite)" /k1)"
+
+note "nor during and after the next rehearsal, which a job follows"
+on_route failover --force
+status_offers_no_command
+store_put west /offer/k2 rehearsal
+offers_no_command cutover --forget --json
+offers_no_command sync
+said "1 value of the target was saved"
+agent_start agent run -c app.yaml
+on_route wait
+status_offers_no_command
+
+note "the value of a later conflict is offered"
+store_put west /offer/k3 client
+source_put /k3 changed
+on_route wait
+on_route status --verbose
+said "kvmirror sync sqlite:"
+stop_agent
+
 for policy in stop target-wins; do
 	note "with conflict: $policy, the route's own old copies are not conflicts"
 	begin_with_setting "/$policy" "conflict: $policy"
@@ -42,8 +97,9 @@ note "with ha, drift: keep does not keep the rehearsal's values"
 begin_with_setting /ha 'drift: keep' 'ha: {ttl: 5s}'
 on_route failover --force
 store_put west /ha/k1 rehearsal
-on_route cutover --forget
+offers_no_command failover --forget
 await 30 same
+status_offers_no_command
 stop_agent
 
 note "without an agent, the other route of a shared target is repaired too"

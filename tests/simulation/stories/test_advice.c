@@ -126,7 +126,7 @@ static void after_a_failover(void **state KV_UNUSED)
 	begin_mirror(APP);
 	run(host_a, "failover app --force", 0, "");
 	run(host_a, "failover app --back", 1, "kvmirror status app");
-	all_name(commands, "cutover app --forget");
+	all_name(commands, "failover app --forget");
 	follow(commands, "failover app --rejoin");
 }
 

@@ -77,7 +77,7 @@ static void force_and_rejoin_need_names(void **state KV_UNUSED)
 
 	type(host_a, "failover app cfg --force", 0);
 	shows_once("kvmirror failover app cfg --rejoin");
-	shows_once("kvmirror cutover app cfg --forget");
+	shows_once("kvmirror failover app cfg --forget");
 	put(east, "/cfg/b", "uncopied");
 	type(host_a, "failover app cfg --rejoin", 0);
 	shows_once("saved 1 key of the old store");
@@ -350,7 +350,7 @@ static void all_leaves_a_cutover_alone(void **state KV_UNUSED)
 	take_down(east);
 	type(host_a, "failover --all", 0);
 	shows_once("app: skipped: the target is primary already");
-	shows_once("kvmirror cutover cfg --forget");
+	shows_once("kvmirror failover cfg --forget");
 	repair(east);
 	mirrors_from(host_a, "app", west);
 }

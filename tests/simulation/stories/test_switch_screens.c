@@ -80,20 +80,19 @@ static void a_failover_begins_with_its_result(void **state KV_UNUSED)
 	assert_ptr_equal(
 	    strstr(screen, "west:1 is now primary, with 3 keys as of "),
 	    screen);
-	assert_non_null(strstr(screen, "kvmirror cutover app --forget"));
+	assert_non_null(strstr(screen, "kvmirror failover app --forget"));
 	assert_non_null(strstr(screen, "kvmirror failover app --rejoin"));
 	screen =
 	    on_screen("cutover app --forget", 0, "east:1 is primary again.\n");
 	assert_null(strstr(screen, "bring back"));
 }
 
-static void saved_values_go_to_the_primary(void **state KV_UNUSED)
+static void only_a_rejoin_offers_saved_values(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
 	run(host_a, "failover app --force", 0, "");
 	put(west, "/app/b", "2");
-	run(host_a, "cutover app --forget", 0,
-	    "Z-replaced.sqlite fake://east:1/app ");
+	run(host_a, "cutover app --forget", 0, "Z-replaced.sqlite\n");
 	run(host_a, "failover app --force", 0, "");
 	put(east, "/app/b", "3");
 	run(host_a, "failover app --rejoin", 0, ".sqlite fake://west:1/app ");
@@ -155,7 +154,7 @@ int main(int argc, char **argv)
 	    STORY(a_writer_is_named_with_its_store),
 	    STORY(a_key_gets_one_warning),
 	    STORY(a_failover_begins_with_its_result),
-	    STORY(saved_values_go_to_the_primary),
+	    STORY(only_a_rejoin_offers_saved_values),
 	    STORY(a_switch_back_can_follow_a_rejoin),
 	    STORY(it_can_with_ha_at_either_agent),
 	    STORY(the_wait_for_a_route_has_a_limit),
