@@ -185,6 +185,7 @@ struct conf {
 	size_t n_routes;
 	enum log_level log_level;
 	enum log_format log_format; /* valid when log_format_given */
+	bool log_level_given;
 	bool log_format_given;
 	struct conf_listen admin;
 	struct conf_listen health;

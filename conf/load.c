@@ -178,6 +178,7 @@ static int set_text(struct load *l, const struct row *row, const struct node *n)
 		return set_state(l, n->text);
 	}
 	if (row->place == LOG && strcmp(row->key, "level") == 0) {
+		c->log_level_given = true;
 		return conf_log_level(l->text, &c->log_level, &l->err);
 	}
 	if (row->place == LOG) {

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "agent/admin/api.h"
+#include "agent/context/topic.h"
 #include "agent/cutover/cutover_advice.h"
 #include "store/base/log.h"
 #include "store/base/text/duration.h"
@@ -109,7 +110,7 @@ void api_log_level(struct api_call *c)
 	} else if (conf_log_level(text, &level, &err) != KV_OK) {
 		api_fail(c->q, &err);
 	} else {
-		log_set_level(level);
+		topic_set_log_level(level);
 		LOG_INFO("log level changed", LOG_S("level", text));
 		api_json(c->q, 200, json_pack("{s:b}", "ok", 1));
 	}

@@ -18,6 +18,7 @@
 #include "agent/admin/listener.h"
 #include "agent/admin/local_socket.h"
 #include "agent/admin/tcp_socket.h"
+#include "agent/context/topic.h"
 #include "store/base/files/secret_file.h"
 
 enum kind { LOCAL, ADMIN, HEALTH, KINDS };
@@ -79,6 +80,7 @@ static const char *token_of(struct entrance *d)
 		if (read_token(d, &err) == KV_OK) {
 			LOG_INFO("token reloaded",
 				 LOG_S("file", d->token.path));
+			topic_say("Reloaded the token in %s.", d->token.path);
 		} else {
 			LOG_WARN("no token is valid now",
 				 LOG_S("error", err.text));
@@ -200,6 +202,7 @@ static void log_open(const struct entrance *d)
 	LOG_INFO("listening", LOG_S("listener", names[d->kind]),
 		 LOG_S("address",
 		       tcp_socket_address(listener_fd(d->listener), address)));
+	topic_say("Listening on %s (%s).", address, names[d->kind]);
 	if (d->kind == ADMIN && !d->loopback && d->conf.cert_file == NULL) {
 		LOG_WARN(
 		    "admin.listen has no TLS: anyone who can see the traffic "

@@ -12,6 +12,7 @@
 #include <uv.h>
 
 #include "agent/admin/file_text.h"
+#include "agent/context/topic.h"
 #include "store/base/files/secret_file.h"
 #include "store/base/log.h"
 
@@ -177,6 +178,7 @@ static void renew(struct listener *d)
 		return;
 	}
 	LOG_INFO("certificate reloaded", LOG_S("listen", d->p.name));
+	topic_say("Reloaded the certificate of %s.", d->p.name);
 	web_close(d->web, false);
 	d->web = fresh;
 	d->open++;

@@ -30,12 +30,8 @@
 #define TOPICS_OF_A_COPY \
 	(TOPIC_CONFLICT | TOPIC_QUARANTINE | TOPIC_RETRY | TOPIC_FAILURE)
 
-static void filter_log(const struct announce *a)
+static void filter_log(void)
 {
-	if (a->kind == ANNOUNCE_RUN) {
-		topic_set_muted(TOPIC_STEP);
-		return;
-	}
 	topic_set_muted(topic_muted() | TOPICS_OF_A_COPY);
 	log_set_level(LOG_LEVEL_WARN); /* see say_following */
 }
@@ -46,7 +42,7 @@ bool announce_replaces_log(const struct cli_args *args, const struct conf *conf)
 		return false;
 	}
 	return conf == NULL ||
-	       (conf->log_level == LOG_LEVEL_INFO && !conf->log_format_given);
+	       (!conf->log_level_given && !conf->log_format_given);
 }
 
 /* What all routes do at the moment. */
@@ -353,7 +349,7 @@ void announce_start(struct announce *a, struct agent *agent,
 			       .replaces_log = replaces_log,
 			       .until_ms = sched_now(sched)};
 	if (a->is_on && replaces_log) {
-		filter_log(a);
+		filter_log();
 	}
 	progress_start(&a->line, sched, text_cb, a);
 }

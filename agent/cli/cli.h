@@ -124,7 +124,8 @@ int cli_main(const struct store_registry *registry, int argc, char **argv);
 struct cli_log {
 	enum log_level level;
 	enum log_format format;
-	bool format_given; /* false: text on a terminal, else JSON */
+	bool format_given;   /* false: text on a terminal, else JSON */
+	bool uses_sentences; /* in place of info lines: `run` on a terminal */
 };
 
 /* Works out the log settings from the options and, where `conf` is not NULL,

@@ -4,11 +4,13 @@
  *   -c FILE ----------> conf_check --> URIs checked --> struct conf
  *   SOURCE TARGET, ... --------------> URIs checked --> struct conf_route
  */
+#include "agent/cli/announce.h"
 #include "agent/cli/cli.h"
 #include "agent/cli/cli_int.h"
 #include "agent/cli/edits/slips.h"
 #include "agent/cli/edits/sync_file.h"
 #include "agent/cli/state_path.h"
+#include "agent/context/topic.h"
 #include "agent/process/agent.h"
 #include "agent/process/check.h"
 #include "agent/read/prefix/slashes.h"
@@ -376,6 +378,9 @@ int cli_log_of(const struct cli_args *args, const struct conf *conf,
 		out->format = conf->log_format;
 		out->format_given = out->format_given || conf->log_format_given;
 	}
+	out->uses_sentences = args->command->bit == RUN &&
+			      progress_has_terminal() &&
+			      announce_replaces_log(args, conf);
 	if (args->quiet && out->level != LOG_LEVEL_ERROR) {
 		out->level = LOG_LEVEL_WARN;
 	}
@@ -390,7 +395,11 @@ int cli_log_of(const struct cli_args *args, const struct conf *conf,
 
 void cli_log_set(const struct cli_log *log)
 {
-	log_set_level(log->level);
+	if (log->uses_sentences) {
+		topic_use_sentences(progress_say_above);
+	} else {
+		topic_set_log_level(log->level);
+	}
 	if (log->format_given) {
 		log_set_format(log->format);
 	}

@@ -107,9 +107,9 @@ static int start(struct run *run, struct kv_err *err)
 		return status;
 	}
 	if (!run->args->quiet) {
+		/* cli_log_set() filters the log, also after a reload. */
 		announce_start(&run->announce, run->host.agent, ANNOUNCE_RUN,
-			       run->state_path,
-			       announce_replaces_log(run->args, run->conf));
+			       run->state_path, false);
 	}
 	LOG_STEP("started", LOG_S("version", build_version()),
 		 LOG_S("file", run->args->conf),

@@ -165,6 +165,13 @@ void progress_say(struct progress *p, const char *text)
 	(void)fprintf(stderr, "%s\n", line);
 }
 
+void progress_say_above(const char *text)
+{
+	struct progress any = {.shown = true};
+
+	progress_say(&any, text);
+}
+
 void progress_stop(struct progress *p)
 {
 	if (!p->running) {

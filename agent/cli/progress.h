@@ -39,6 +39,8 @@ uint64_t progress_age_ms(const struct progress *p);
 /* Prints a line that stays. It may be called at any time, also without
  * progress_start. Bytes that do not print become blanks. */
 void progress_say(struct progress *p, const char *text);
+/* The same for a caller that does not know whether a line is shown. */
+void progress_say_above(const char *text);
 /* Removes the line until the next half second. Call it before something is
  * written to standard output, which may be the same terminal. */
 void progress_hide(struct progress *p);

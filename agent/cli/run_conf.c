@@ -428,6 +428,7 @@ static int reload(struct run *run, struct kv_err *err)
 		LOG_INFO("configuration read again",
 			 LOG_S("file", run->args->conf),
 			 LOG_U("routes", conf->n_routes));
+		topic_say("Reloaded %s.", run->args->conf);
 	} else {
 		endpoint_abort(listeners);
 		LOG_ERROR("configuration refused, going on with the old one",

@@ -28,4 +28,14 @@ unsigned topic_muted(void);
 #define LOG_OUTCOME(msg, ...) \
 	LOG_TOPIC(TOPIC_OUTCOME, LOG_LEVEL_WARN, msg, ##__VA_ARGS__)
 
+/* Shows sentences through `show` instead of the log's info lines, until
+ * topic_set_log_level(). */
+void topic_use_sentences(void (*show)(const char *sentence));
+void topic_set_log_level(enum log_level level);
+/* Shows a sentence if they are in use. Call it on the loop thread, beside an
+ * info line that a person must not miss, such as the end of a warning. */
+void topic_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* Lets info lines pass while `log` runs, even if sentences are in use. */
+void topic_log_on_request(void (*log)(void *ctx), void *ctx);
+
 #endif /* KV_TOPIC_H */

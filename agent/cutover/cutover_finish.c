@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "agent/context/topic.h"
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
 #include "agent/cutover/key_count.h"
@@ -337,6 +338,7 @@ static void end(struct finishing *x)
 			 LOG_S("route", x->cut->name),
 			 LOG_U("changed_at_old_store", f->old.changed.n),
 			 LOG_S("unchecked", f->old.unchecked));
+		topic_say("%s: the cutover is finished.", x->cut->name);
 	}
 	sched_unpost(&x->step);
 	list_remove(&x->link);

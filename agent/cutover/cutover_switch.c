@@ -1,5 +1,6 @@
 /* cutover_switch.c: a cutover's requests to the route's keeper (keeper.h): to
  * read the marks, and to switch. */
+#include "agent/context/topic.h"
 #include "agent/cutover/cutover_int.h"
 #include "store/base/log.h"
 
@@ -120,6 +121,11 @@ static void log_switch(const struct cutover *c)
 		LOG_INFO("switched", LOG_S("route", c->name),
 			 LOG_S("by", c->keeper.ask.command));
 	}
+	topic_say("%s: the %s is primary%s.", c->name,
+		  cutover_leads_to_source(&c->st) ? "source" : "target",
+		  c->st.order.kind == CUTOVER_REJOIN
+		      ? ", and the old store has rejoined"
+		      : "");
 }
 
 /* A refusal promises that the route has not switched, and will not. */

@@ -102,8 +102,9 @@ void agent_stop(struct agent *a)
 	sched_post(a->p.sched, &a->stop_task);
 }
 
-static void log_all(struct agent *a)
+static void log_all(void *ctx)
 {
+	struct agent *a = ctx;
 	struct agent_route *r = NULL;
 
 	while ((r = agent_next(a, r)) != NULL) {
@@ -114,7 +115,7 @@ static void log_all(struct agent *a)
 void agent_take_signal(struct agent *a, int signum)
 {
 	if (signum == SIGUSR1) {
-		log_all(a);
+		topic_log_on_request(log_all, a);
 	} else if (signum == SIGHUP) {
 		if (!a->stopping && a->p.reload_asked != NULL) {
 			a->p.reload_asked(a, a->p.ctx);
@@ -151,6 +152,7 @@ static void state_changed_cb(struct state_watch *w, const struct kv_err *err)
 		LOG_ERROR("state file lost", LOG_S("reason", err->text));
 	} else {
 		LOG_INFO("state file is available again");
+		topic_say("The state file is available again.");
 	}
 	while ((r = agent_next(a, r)) != NULL) {
 		if (r->route != NULL && r->started) {

@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 #include "agent/context/position.h"
+#include "agent/context/topic.h"
 #include "agent/route/route_int.h"
 #include "agent/write/apply/unchecked.h"
 #include "agent/write/reverse.h"
@@ -429,6 +430,7 @@ void route_begin_paused(struct route *r)
 	}
 	LOG_INFO("paused", LOG_S("route", r->p.conf->name),
 		 LOG_U("index", r->env.pos.cp.index));
+	topic_say("%s: paused.", r->p.conf->name);
 	route_end_turn(r);
 	kv_err_clear(&r->trouble.error);
 	reverse_rests(&r->env, r->load.intents, r->load.n);
@@ -477,6 +479,7 @@ static void resume_route(struct route *r)
 	    r->env.open.awaits_answers && route_is_paused(r);
 	if (r->stage == STAGE_PAUSED && !route_is_paused(r)) {
 		LOG_INFO("resumed", LOG_S("route", r->p.conf->name));
+		topic_say("%s: resumed.", r->p.conf->name);
 		r->work = WORK_DONE;
 	}
 }
@@ -505,6 +508,7 @@ static void release_route(struct route *r)
 		return;
 	}
 	LOG_INFO("released", LOG_S("route", r->p.conf->name));
+	topic_say("%s: released.", r->p.conf->name);
 	position_edit_doubt(&r->env)->hold = 0;
 	held_end(&r->held);
 	if (r->restart.after == STAGE_HELD) {

@@ -2,6 +2,7 @@
  * into words. */
 #include <stdio.h>
 
+#include "agent/context/topic.h"
 #include "agent/survey/survey_int.h"
 #include "store/base/log.h"
 
@@ -151,6 +152,7 @@ static void log_change(const struct survey *s, const struct roster_verdict *v)
 	} else {
 		LOG_INFO("the servers of a URI no longer disagree",
 			 LOG_S("store", s->uri->shown));
+		topic_say("The servers of %s agree again.", s->uri->shown);
 	}
 }
 

@@ -49,6 +49,8 @@ static void end_hold(struct held *h)
 	if (h->why != WAIT_NONE) {
 		LOG_INFO("no deletes are held any more",
 			 LOG_S("route", h->u->env->conf->name));
+		topic_say("%s: no deletes are held any more.",
+			  h->u->env->conf->name);
 	}
 	held_end(h);
 }

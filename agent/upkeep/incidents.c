@@ -2,6 +2,7 @@
  * and the loss of most keys. */
 #include "agent/upkeep/incidents.h"
 
+#include "agent/context/topic.h"
 #include "store/base/log.h"
 #include "store/base/text/duration.h"
 
@@ -140,6 +141,7 @@ static void maybe_end_outage(struct incidents *c, uint64_t lag_ms)
 		 LOG_S("lasted", duration_about(lasted, sizeof lasted,
 						now - c->began_ms)),
 		 LOG_U("lasted_ms", now - c->began_ms));
+	topic_say("%s: working again after %s.", c->u->env->conf->name, lasted);
 	upkeep_want(c->u)->status_changed = true;
 }
 

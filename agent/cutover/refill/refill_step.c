@@ -1,6 +1,7 @@
 /* refill_step.c: takes a refill through its stages. After an error that may
  * pass, it begins again: every write is guarded, so the next attempt finds what
  * is left to do. */
+#include "agent/context/topic.h"
 #include "agent/cutover/refill/refill_int.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
@@ -223,6 +224,7 @@ static void finish(struct refill *f)
 			 LOG_U("written", st->created.n + st->overwritten.n),
 			 LOG_U("deleted", st->revived.n + st->deleted.n),
 			 LOG_U("left_out", st->left_out.n));
+		topic_say("%s: refilled the source.", st->name);
 	}
 	if (st->saved > 0) {
 		LOG_INFO("the source's previous values are saved",

@@ -1,5 +1,6 @@
 /* fitness_disk.c: can the state file be written? One check serves all routes.
  * It makes a real write, as only that meets every limit and quota. */
+#include "agent/context/topic.h"
 #include "agent/process/ha/fitness_int.h"
 #include "state/summary.h"
 #include "store/base/job.h"
@@ -49,6 +50,7 @@ static void log_change(const struct kv_err *err)
 			 LOG_S("reason", err->text));
 	} else {
 		LOG_INFO("the state file passes its check again");
+		topic_say("The state file passes its check again.");
 	}
 }
 

@@ -12,6 +12,7 @@
  * backend try another server. */
 #include <stdio.h>
 
+#include "agent/context/topic.h"
 #include "agent/process/ha/fitness_int.h"
 #include "agent/route/login_hint.h"
 #include "store/base/log.h"
@@ -99,6 +100,8 @@ static void note(struct fitness_tree *t, struct finding *f,
 	} else {
 		LOG_INFO("a source passes its check again",
 			 LOG_S("source", store_uri(t->store)->shown));
+		topic_say("%s passes its check again.",
+			  store_uri(t->store)->shown);
 	}
 }
 

@@ -11,6 +11,7 @@
  * nothing. So a source that was recognized stays so while the journal names the
  * same stores, and one that was not gets another try with each newer ledger. */
 #include "agent/context/env.h"
+#include "agent/context/topic.h"
 #include "agent/process/ha/fitness_int.h"
 #include "agent/route/fingerprint.h"
 #include "agent/route/recognize.h"
@@ -68,6 +69,7 @@ static void conclude(struct fitness_judge *j, const struct kv_err *err)
 	} else {
 		LOG_INFO("the stores are the journal's",
 			 LOG_S("route", j->name));
+		topic_say("%s: the stores match the journal.", j->name);
 	}
 }
 

@@ -158,6 +158,29 @@ Stopping.
 one: copied 3 keys (9 B) in TIME.
 two: copied 3 keys (9 B) in TIME." "$(plain_screen | sort)"
 
+note "run shows info lines only on request"
+cat >"$T/calm.yaml" <<END
+state: $T/calm.state
+health: {listen: "127.0.0.1:$(free_ports 1)"}
+routes: [{name: app, source: "$A", target: "sqlite:$T/calm.db", verify: {every: 24h}}]
+END
+# agent_shows PATTERN ARGUMENTS...: after this command, the agent's screen has it.
+agent_shows() {
+	check "${*:2}" "$KVMIRROR" "${@:2}" -c "$T/calm.yaml"
+	await 30 is_shown "$1"
+}
+follow_typed run -c "$T/calm.yaml"
+agent_shows '^Listening on 127.0.0.1:' wait
+agent_shows '^Reloaded ' ctl reload
+agent_shows '^app: paused' ctl pause
+agent_shows '^app: resumed' ctl resume
+agent_shows '^Following' ctl verify --wait
+equal "info lines" '' "$(grep level=info "$T/screen")"
+agent_shows 'msg="log level changed"' ctl log-level info
+echo 'log: {level: info}' >>"$T/calm.yaml"
+agent_shows 'msg="configuration read again"' ctl reload
+press_ctrl_c
+
 # ---- status ------------------------------------------------------------------
 headlines() { sed -E '/^ /d; s/[0-9.]+ s behind/LAG/; s/([0-9-]+ )?[0-9:]+ UTC/TIME/' "$T/screen"; }
 
