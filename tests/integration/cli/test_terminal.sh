@@ -159,9 +159,10 @@ one: copied 3 keys (9 B) in TIME.
 two: copied 3 keys (9 B) in TIME." "$(plain_screen | sort)"
 
 note "run shows info lines only on request"
+free_ports 1
 cat >"$T/calm.yaml" <<END
 state: $T/calm.state
-health: {listen: "127.0.0.1:$(free_ports 1)"}
+health: {listen: "127.0.0.1:${PORTS[0]}"}
 routes: [{name: app, source: "$A", target: "sqlite:$T/calm.db", verify: {every: 24h}}]
 END
 # agent_shows PATTERN ARGUMENTS...: after this command, the agent's screen has it.
