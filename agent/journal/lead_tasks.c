@@ -3,7 +3,6 @@
 #include <jansson.h>
 #include <stdio.h>
 
-#include "agent/context/topic.h"
 #include "agent/journal/lead_int.h"
 #include "store/base/job.h"
 #include "store/base/log.h"
@@ -280,7 +279,6 @@ static void begin_term(struct lead *l, const struct journal_found *found)
 	LOG_INFO("leading", LOG_S("route", route),
 		 LOG_S("state", found->loaded ? "from the journal"
 					      : "from the state file"));
-	topic_say("%s: this agent leads.", route);
 	l->bulletin = (struct bulletin){0};
 	journal_open(&l->journal, l->lock, found);
 	(void)snprintf(l->leader, sizeof l->leader, "%s", l->p.me);

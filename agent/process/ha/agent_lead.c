@@ -144,6 +144,8 @@ static void changed_cb(void *ctx)
 	} else if (s.role == LEAD_STANDBY) {
 		LOG_INFO("standing by", LOG_S("route", r->conf.name));
 		topic_say("%s: this agent stands by.", r->conf.name);
+	} else if (s.role == LEAD_LEADER && !l->runs) {
+		topic_say("%s: this agent leads.", r->conf.name);
 	}
 	if (s.role == LEAD_LEADER || s.role == LEAD_STANDBY) {
 		l->has_had_role = true;
