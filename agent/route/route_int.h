@@ -50,7 +50,6 @@
  * its own. */
 enum lost_ledger { LOST_NO_LEDGER, LOST_OTHERS_LEDGER, LOST_OWN_LEDGER };
 
-/* LOAD's job works on this alone, as `status` reads the route meanwhile. */
 /* Another route of a shared target that is not running, with its row in the
  * state; 0: it has none. */
 struct absent_sharer {
@@ -58,6 +57,7 @@ struct absent_sharer {
 	int64_t route;
 };
 
+/* LOAD's job works on this alone, as `status` reads the route meanwhile. */
 struct route_load {
 	uint64_t wall_ms;      /* when the job began */
 	enum lost_ledger lost; /* what this job has found */
