@@ -380,6 +380,7 @@ struct route_env {
 	struct unreported_deletes unreported;
 	/* Batches of keys to read again. Owner: reread.c. */
 	struct list rereads;
+	uint64_t last_reread_id;
 	struct env_disk disk;
 
 	/* Each counter is raised where its event happens. */

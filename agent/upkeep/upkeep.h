@@ -96,13 +96,12 @@ static inline void upkeep_hurry_watch(struct upkeep *u, uint64_t index)
 	}
 }
 
-/* Is the stream done with a batch that it got by reread_hand_over()? Only its
- * address is used, and it may be NULL. */
-static inline bool upkeep_is_reread(const struct upkeep *u,
-				    const struct batch *b)
+/* Is the stream done with the batch for which reread_hand_over() returned this
+ * ID? 0 means that there is no such batch. */
+static inline bool upkeep_is_reread(const struct upkeep *u, uint64_t id)
 {
-	return b == NULL ||
-	       (list_empty(&u->env->rereads) && !follow_carries(u->stream, b));
+	return id == 0 ||
+	       (list_empty(&u->env->rereads) && !follow_carries(u->stream, id));
 }
 
 /* Reports the result of a stage that a part carries out. */

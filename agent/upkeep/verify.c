@@ -234,9 +234,8 @@ static bool repair(struct verifier *v, const struct verify_part *part)
 			add_reread(env, b, &part->found[i]);
 		}
 	}
-	v->repair = b;
-	reread_hand_over(env, b);
-	return v->repair != NULL;
+	v->repair = reread_hand_over(env, b);
+	return v->repair != 0;
 }
 
 static enum state_difference_kind saved_kind(enum diff_kind kind)
@@ -295,7 +294,7 @@ static void part_cb(void *ctx, const struct verify_part *part)
 		return;
 	}
 	v->repaired = false;
-	v->repair = NULL;
+	v->repair = 0;
 	v->next_ms = v->part_ms + keys * 1000 / rate_of(v);
 	v->last = part->upto.n == 0;
 	take_part(v, part);
@@ -364,7 +363,7 @@ static void begin(struct verifier *v)
 	v->keys_before = v->saved.keys;
 	v->next = v->saved;
 	v->repaired = false;
-	v->repair = NULL;
+	v->repair = 0;
 	v->run = verify_open(&p);
 }
 

@@ -51,7 +51,7 @@ struct verifier {
 	uint64_t part_ms;     /* when the part began */
 	uint64_t next_ms;     /* nothing goes on before */
 	uint64_t saved_ms;    /* when a part was saved last */
-	struct batch *repair; /* went to the stream: only its address counts */
+	uint64_t repair;      /* see upkeep_is_reread() */
 	bool repaired;
 
 	/* The job, and what it saves. */

@@ -55,14 +55,19 @@ struct batch *reread_make_room(struct route_env *env, struct batch *b)
 	return batch_new(sched_now(env->sched));
 }
 
-void reread_hand_over(struct route_env *env, struct batch *b)
+uint64_t reread_hand_over(struct route_env *env, struct batch *b)
 {
-	if (b == NULL || env->pair.rests) {
-		batch_free(b); /* the state still knows its keys */
-		return;
+	if (b == NULL) {
+		return 0;
 	}
-	list_push_back(&env->rereads, &b->link);
-	sched_post(env->sched, env->watch.task);
+	b->reread_id = ++env->last_reread_id;
+	if (env->pair.rests) {
+		batch_free(b); /* the state still knows its keys */
+	} else {
+		list_push_back(&env->rereads, &b->link);
+		sched_post(env->sched, env->watch.task);
+	}
+	return env->last_reread_id;
 }
 
 bool reread_is_pending(struct route_env *env, uint64_t passed)

@@ -31,8 +31,9 @@ struct batch_item *reread_add_seen(const struct route_env *env, struct batch *b,
 struct batch *reread_make_room(struct route_env *env, struct batch *b);
 
 /* Gives the route a batch, which it reads as soon as it can. It owns the batch
- * from here on. NULL does nothing. */
-void reread_hand_over(struct route_env *env, struct batch *b);
+ * from here on. Returns an ID that no other batch of the route has. NULL does
+ * nothing, and gives 0. */
+uint64_t reread_hand_over(struct route_env *env, struct batch *b);
 
 /* Is there any key to be read, once the stream has applied all changes up to
  * the index `passed`? */

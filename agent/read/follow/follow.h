@@ -176,8 +176,8 @@ bool follow_only_waits(const struct follow *f);
  * transaction or re-list is incomplete. */
 bool follow_is_settled(const struct follow *f);
 
-/* Does a lane work on this batch? */
-bool follow_carries(const struct follow *f, const struct batch *b);
+/* Does a lane work on the batch with this ID from reread_hand_over()? */
+bool follow_carries(const struct follow *f, uint64_t reread_id);
 
 /* Repeats what failed before `trouble` was called. */
 void follow_retry(struct follow *f);

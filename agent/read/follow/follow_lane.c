@@ -16,10 +16,12 @@ bool follow_lanes_idle(const struct follow *f)
 	return f->n_busy == 0 && apply_is_idle(&f->park);
 }
 
-bool follow_carries(const struct follow *f, const struct batch *b)
+bool follow_carries(const struct follow *f, uint64_t reread_id)
 {
 	for (size_t i = 0; i < f->n_busy; i++) {
-		if (f->lane[i]->batch == b) {
+		const struct batch *b = f->lane[i]->batch;
+
+		if (b != NULL && b->reread_id == reread_id) {
 			return true;
 		}
 	}

@@ -129,7 +129,7 @@ static size_t next_batch_size(const struct contest_retries *c)
 	if (c->stage == CONTEST_TRIES_ALL) {
 		return most;
 	}
-	if (c->handed != NULL && keys_of(c)->n + c->n_handed <= c->n_before) {
+	if (c->handed != 0 && keys_of(c)->n + c->n_handed <= c->n_before) {
 		return KV_MIN(4 * c->n_handed, most);
 	}
 	return KV_MIN(first, most);
@@ -158,10 +158,9 @@ static bool hand_over_due(struct contest_retries *c)
 		batch_free(b);
 		return false;
 	}
-	c->handed = b;
 	c->n_handed = b->n;
 	c->n_before = keys->n;
-	reread_hand_over(env, b);
+	c->handed = reread_hand_over(env, b);
 	return true;
 }
 
@@ -171,7 +170,7 @@ static void end_round(struct contest_retries *c)
 		c->tried_ms = c->began_ms;
 	}
 	c->stage = CONTEST_RESTS;
-	c->handed = NULL;
+	c->handed = 0;
 	scope_timer_start(c->u->run, &c->timer,
 			  KV_MAX(keys_of(c)->n, (size_t)PAUSE_MS), wake, c);
 }
@@ -209,7 +208,7 @@ void contest_step(struct contest_retries *c)
 void contest_follow(struct contest_retries *c)
 {
 	c->stage = CONTEST_RESTS;
-	c->handed = NULL;
+	c->handed = 0;
 	if (keys_of(c)->n > 0) {
 		/* The source's changes go before the first look. */
 		end_round(c);

@@ -25,8 +25,8 @@ struct contest_retries {
 	struct arena arena;	  /* for the names that are read */
 	struct named read;
 	struct scope_work reading;
-	const struct batch *handed; /* see upkeep_is_reread() */
-	size_t n_handed, n_before;  /* its keys, and all at that time */
+	uint64_t handed;	   /* see upkeep_is_reread() */
+	size_t n_handed, n_before; /* its keys, and all at that time */
 	/* For contest_has_tried(): the latest time that was asked about, and
 	 * when its present and its last complete round began. */
 	uint64_t wanted_ms, began_ms, tried_ms;

@@ -84,8 +84,7 @@ static void try_keys(struct room *m)
 	m->tried = true;
 	m->refused = env->counts.no_room;
 	m->quarantined = env->lists.quarantine;
-	m->handed = b;
-	reread_hand_over(env, b);
+	m->handed = reread_hand_over(env, b);
 	m->delay_ms = KV_MIN(m->delay_ms * 2, ROOM_LAST_MS);
 }
 
@@ -170,7 +169,7 @@ void room_follow(struct room *m, bool has_compared)
 	m->delay_ms = ROOM_FIRST_MS;
 	m->tried = false;
 	m->refused = m->u->env->counts.no_room;
-	m->handed = NULL;
+	m->handed = 0;
 	m->is_first_try = !has_compared && has_refused_keys(m->u->env);
 	if (m->is_first_try) {
 		find(m);
@@ -181,7 +180,7 @@ void room_follow(struct room *m, bool has_compared)
 
 static void end_try(struct room *m)
 {
-	m->handed = NULL;
+	m->handed = 0;
 	if (m->u->env->counts.no_room == m->refused) {
 		find(m); /* are there more? */
 		return;
@@ -197,10 +196,10 @@ void room_step(struct room *m)
 	    scope_timer_running(&m->timer)) {
 		return;
 	}
-	if (m->handed == NULL && m->u->env->counts.no_room != m->refused) {
+	if (m->handed == 0 && m->u->env->counts.no_room != m->refused) {
 		m->delay_ms = ROOM_FIRST_MS;
 		start_timer(m);
-	} else if (m->handed != NULL && upkeep_is_reread(m->u, m->handed)) {
+	} else if (m->handed != 0 && upkeep_is_reread(m->u, m->handed)) {
 		end_try(m);
 	}
 }

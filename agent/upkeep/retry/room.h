@@ -28,8 +28,8 @@ struct room {
 	bool tried;	      /* keys were tried */
 	uint64_t refused;     /* env.counts.no_room before they were tried */
 	uint64_t quarantined; /* env.lists.quarantine at that time */
-	const struct batch *handed; /* while they are being tried */
-	bool is_first_try;	    /* since the route has resumed */
+	uint64_t handed;      /* their batch's ID during a try, or 0 */
+	bool is_first_try;    /* since the route has resumed */
 	uint64_t delay_ms, all_delay_ms;
 	struct scope_timer timer, all_timer;
 };

@@ -110,7 +110,7 @@ static void begin_part(struct audit_pass *p)
 	p->upto = slice_of(NULL, 0);
 	p->is_complete = false;
 	p->rounds = 0;
-	p->handed = NULL;
+	p->handed = 0;
 }
 
 static void open_merge(struct audit_pass *p)
@@ -284,11 +284,13 @@ static void judge_suspects(struct audit_pass *p)
 		if (pair == NULL) {
 			add_delete(p, s.source_key);
 		} else {
-			p->handed = b = reread_make_room(env, b);
+			b = reread_make_room(env, b);
 			reread_add_seen(env, b, s.source_key, pair);
 		}
 	}
-	reread_hand_over(env, b);
+	if (b != NULL) {
+		p->handed = reread_hand_over(env, b);
+	}
 	p->n = n;
 	p->read_at = p->read.page->origin.index;
 }
@@ -342,12 +344,14 @@ static void hand_over_deletes(struct audit_pass *p)
 	for (size_t i = 0; i < p->n_deletes; i++) {
 		struct batch_item *it;
 
-		p->handed = b = reread_make_room(env, b);
+		b = reread_make_room(env, b);
 		it = reread_add_seen(env, b, p->deletes[i], NULL);
 		it->why = why;
 		it->may_be_lost = true;
 	}
-	reread_hand_over(env, b);
+	if (b != NULL) {
+		p->handed = reread_hand_over(env, b);
+	}
 }
 
 static void end_part(struct audit_pass *p)

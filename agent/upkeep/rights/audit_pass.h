@@ -79,7 +79,7 @@ struct audit_pass {
 	struct kv_err job_err;
 	struct named read;
 	struct scope_work reading;
-	const struct batch *handed; /* see upkeep_is_reread() */
+	uint64_t handed; /* see upkeep_is_reread() */
 
 	/* Source keys whose deletes were missed. */
 	struct arena deletes_arena;

@@ -114,14 +114,16 @@ static void hand_over_readable(struct hidden_keys *h)
 		if (must_stay(&h->entries[i], pair)) {
 			continue;
 		}
-		h->handed = b = reread_make_room(env, b);
+		b = reread_make_room(env, b);
 		if (h->stage == HIDDEN_AT_SOURCE) {
 			reread_add_seen(env, b, source_key, pair);
 		} else {
 			reread_add(b, key, source_key, 0);
 		}
 	}
-	reread_hand_over(env, b);
+	if (b != NULL) {
+		h->handed = reread_hand_over(env, b);
+	}
 }
 
 /* The audit reads what is below them. */
@@ -201,7 +203,7 @@ static void read_at(struct hidden_keys *h, enum hidden_stage stage)
 static void load_page(struct hidden_keys *h)
 {
 	h->stage = HIDDEN_LOADS;
-	h->handed = NULL;
+	h->handed = 0;
 	scope_submit(h->u->run, &h->job, h->u->env->worker, load_work,
 		     load_done, h);
 }
@@ -209,7 +211,7 @@ static void load_page(struct hidden_keys *h)
 static void end_page(struct hidden_keys *h)
 {
 	/* Neither `wait` nor keys that have become readable are delayed. */
-	bool is_paced = h->has_asked && h->handed == NULL && !h->is_first_round;
+	bool is_paced = h->has_asked && h->handed == 0 && !h->is_first_round;
 
 	if (h->after.n > 0) {
 		h->stage = HIDDEN_LOADS;
@@ -218,7 +220,7 @@ static void end_page(struct hidden_keys *h)
 	}
 	h->stage = HIDDEN_RESTS;
 	h->is_first_round = false;
-	h->handed = NULL;
+	h->handed = 0;
 	pause_for(h, h->pause_ms);
 	h->pause_ms = KV_MIN(2 * h->pause_ms, LAST_PAUSE_MS);
 }
@@ -289,7 +291,7 @@ void hidden_follow(struct hidden_keys *h, bool has_compared)
 	h->pause_ms = FIRST_PAUSE_MS;
 	h->n_before = 0;
 	h->after = slice_of(NULL, 0);
-	h->handed = NULL;
+	h->handed = 0;
 }
 
 void hidden_check_unfit(struct hidden_keys *h)

@@ -45,7 +45,7 @@ struct hidden_keys {
 	bool has_asked; /* a store, for one of its keys */
 	struct named read;
 	struct scope_work reading;
-	const struct batch *handed; /* see upkeep_is_reread() */
+	uint64_t handed; /* see upkeep_is_reread() */
 };
 
 /* Call this when the route begins to follow. `has_compared`: it has just read

@@ -188,6 +188,8 @@ struct batch {
 	size_t key_bytes; /* of the keys alone */
 	size_t idle;	  /* items that the target cannot have */
 	uint64_t born_ms; /* when its first change came in */
+	/* From reread_hand_over(); 0 for any other batch. */
+	uint64_t reread_id;
 	/* A scan has seen no key at the target between those of the batch; see
 	 * store_write.in_gap. */
 	bool in_gap;
