@@ -7,7 +7,6 @@
 
 #include "agent/admin/api.h"
 #include "agent/context/topic.h"
-#include "agent/cutover/cutover_advice.h"
 #include "store/base/log.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shown.h"
@@ -156,16 +155,34 @@ static int take_limit(json_t *body, const char *name, struct conf_route *to,
 	return conf_route_set(to, name, text == NULL ? "" : text, err);
 }
 
-/* After a failover, the route's limits still apply to its rejoin. */
-static int check_limit_applies(struct agent *a, const struct agent_route *r,
-			       struct kv_err *err)
+/* The route's limits, with those of the body in their place. */
+static int take_limits(json_t *body, const struct agent_route *r,
+		       struct conf_route *to, struct kv_err *err)
 {
-	struct route_status st;
-
-	agent_status(r, &st);
-	if (st.phase == ROUTE_CUT && !agent_awaits_rejoin(r)) {
-		return cutover_refuse_cut(a, agent_conf(r)->name, err);
+	to->max_writes = agent_conf(r)->max_writes;
+	to->max_bytes = agent_conf(r)->max_bytes;
+	if (take_limit(body, "max_writes", to, &to->max_writes, err) != KV_OK) {
+		return err->status;
 	}
+	return take_limit(body, "max_bytes", to, &to->max_bytes, err);
+}
+
+/* Limits the direction that runs. A switched route also keeps the limits
+ * itself, for a rejoin or a switch back. */
+static int limit_route(struct agent *a, struct agent_route *r, json_t *body,
+		       struct kv_err *err)
+{
+	struct agent_route *running =
+	    agent_find_running(a, agent_conf(r)->name);
+	struct conf_route own = {0}, of_running = {0};
+
+	if (take_limits(body, r, &own, err) != KV_OK ||
+	    take_limits(body, running, &of_running, err) != KV_OK ||
+	    agent_ask_for_lead(running, false, err) != KV_OK) {
+		return err->status;
+	}
+	agent_limit(r, own.max_writes, own.max_bytes);
+	agent_limit(running, of_running.max_writes, of_running.max_bytes);
 	return KV_OK;
 }
 
@@ -175,27 +192,18 @@ void api_limit(struct api_call *c)
 	static const char *const members[] = {"max_writes", "max_bytes", NULL};
 	struct agent_route *r = api_route(c);
 	json_t *body = r == NULL ? NULL : api_body(c->q, members);
-	struct conf_route to = {0};
 	struct kv_err err = {0};
 
 	if (body == NULL) {
 		return;
 	}
-	to.max_writes = agent_conf(r)->max_writes;
-	to.max_bytes = agent_conf(r)->max_bytes;
 	if (json_object_size(body) == 0) {
 		api_error(c->q, 400,
 			  "expected {\"max_writes\":500}, "
 			  "{\"max_bytes\":\"1M\"} or both; 0 means no limit");
-	} else if (take_limit(body, "max_writes", &to, &to.max_writes, &err) !=
-		       KV_OK ||
-		   take_limit(body, "max_bytes", &to, &to.max_bytes, &err) !=
-		       KV_OK ||
-		   check_limit_applies(c->api->agent, r, &err) != KV_OK ||
-		   agent_ask_for_lead(r, false, &err) != KV_OK) {
+	} else if (limit_route(c->api->agent, r, body, &err) != KV_OK) {
 		api_fail_command(c, &err);
 	} else {
-		agent_limit(r, to.max_writes, to.max_bytes);
 		answer_route(c->api, c->q, r);
 	}
 	json_decref(body);

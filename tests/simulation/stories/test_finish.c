@@ -324,14 +324,13 @@ static void a_way_back_without_a_ledger_needs_a_key(void **state KV_UNUSED)
 	ends(p, 1, "seems to have been wiped");
 }
 
-static void a_cut_route_takes_no_limit(void **state KV_UNUSED)
+static void a_limit_reaches_the_way_back(void **state KV_UNUSED)
 {
 	cut_over();
-	run(host_a, "ctl limit app --max-writes 5", 3,
-	    "route app-back instead");
-	run(host_a, "ctl limit app-back --max-writes 5", 0, "");
+	run(host_a, "ctl limit app --max-writes 5", 0, "");
+	run(host_a, "status app-back --json", 0, "\"max_writes\":5,");
 	run(host_a, FINISH, 0, "");
-	run(host_a, "ctl limit app --max-writes 5", 3, "is finished");
+	run(host_a, "ctl limit app --max-writes 6", 0, "");
 }
 
 static void a_cut_route_explains_only_the_past(void **state KV_UNUSED)
@@ -405,7 +404,7 @@ int main(int argc, char **argv)
 	    STORY(a_switch_back_that_cannot_be_read_still_wins),
 	    STORY(a_dry_run_finishes_nothing),
 	    STORY(no_route_is_finished_unless_all_can_be),
-	    STORY(a_cut_route_takes_no_limit),
+	    STORY(a_limit_reaches_the_way_back),
 	    STORY(a_cut_route_explains_only_the_past),
 	    STORY(a_swap_after_finish_can_be_undone),
 	    STORY(a_route_without_ledger_explains_a_key),
