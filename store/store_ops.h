@@ -90,6 +90,8 @@ struct store {
 	bool (*does_not_parse)(const struct store *st, struct slice key);
 	/* NULL, or see revalidate.h there. */
 	int (*revalidate)(struct store *st, struct store_revalidate *req);
+	/* NULL, or see store_find_full_name() in source.h there. */
+	char *(*find_full_name)(const struct store *st, bool *has_others);
 };
 
 /* The lock that all writes of a store depend on. Stored keys include the prefix

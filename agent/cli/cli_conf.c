@@ -22,30 +22,39 @@
 #include "store/internal/source.h"
 #include "store/uri.h"
 
-static void warn_of_slashes(const struct cli *cli, const struct conf_route *r)
+static void warn_of_slashes(const char *route, const struct store *source,
+			    const struct store *target, bool has_findings)
 {
-	struct store *source = NULL, *target = NULL;
+	char *dropped = slashes_explain_dropped(source, target);
 	char text[KV_ERR_TEXT_MAX];
 
-	if (store_name(cli->registry, r->source, &source, NULL) == KV_OK &&
-	    store_name(cli->registry, r->target, &target, NULL) == KV_OK &&
+	if (dropped != NULL) {
+		LOG_WARN_ONCE("names lose their leading slash",
+			      LOG_S("route", route), LOG_S("reason", dropped));
+		kv_free(dropped);
+	}
+	if (!has_findings &&
 	    slashes_differ(source, target, text, sizeof text)) {
-		LOG_WARN_ONCE("keys are renamed", LOG_S("route", r->name),
+		LOG_WARN_ONCE("keys are renamed", LOG_S("route", route),
 			      LOG_S("reason", text));
 	}
-	store_forget(source);
-	store_forget(target);
 }
 
 /* Warns of valid URIs that are unlikely to copy what the user expects. */
 static void warn_of_uris(const struct cli *cli, const struct conf_route *r,
 			 bool has_findings)
 {
+	struct store *source = NULL, *target = NULL;
+
 	login_hint_warn(r->source);
 	login_hint_warn(r->target);
-	if (!has_findings) {
-		warn_of_slashes(cli, r);
+	if (r->target != NULL &&
+	    store_name(cli->registry, r->source, &source, NULL) == KV_OK &&
+	    store_name(cli->registry, r->target, &target, NULL) == KV_OK) {
+		warn_of_slashes(r->name, source, target, has_findings);
 	}
+	store_forget(source);
+	store_forget(target);
 }
 
 static int check_use(const struct store *named, enum cli_use use,

@@ -70,7 +70,7 @@ int document_parse(enum document_format format, enum document_lists lists,
 {
 	struct doc_reader r = {
 	    .line = 1, .lists = lists, .names = names, .out = out};
-	bool is_export = format >= DOCUMENT_CONSUL;
+	bool is_export = document_is_export(format);
 
 	document_free(out);
 	out->format = format;

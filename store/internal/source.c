@@ -34,3 +34,9 @@ bool store_is_loading(const struct store *st, unsigned *percent)
 	return st != NULL && st->is_loading != NULL &&
 	       st->is_loading(st, percent != NULL ? percent : &ignored);
 }
+
+char *store_find_full_name(const struct store *st, bool *has_others)
+{
+	return st->find_full_name == NULL ? NULL
+					  : st->find_full_name(st, has_others);
+}

@@ -22,4 +22,10 @@ bool store_is_snapshot(const struct store *st);
  * against a timeout. `st` and `percent` may be NULL. */
 bool store_is_loading(const struct store *st, unsigned *percent);
 
+/* Reads a configuration file, and returns its first top-level name that begins
+ * with exactly one slash, as a new string. `has_others`: not all of them do.
+ * NULL: there is none, or the store is no such file, or it cannot be read. */
+char *store_find_full_name(const struct store *st,
+			   bool *has_others) KV_MUSTCHECK;
+
 #endif /* KV_SOURCE_H */
