@@ -19,6 +19,8 @@
 #include "store/base/slice_map.h"
 #include "store/store.h"
 
+/* State files and journals identify a contested key by this exact text, so it
+ * must never be reworded. */
 #define CONTESTED_REASON                                                    \
 	"another client keeps changing this key at the target, so guarded " \
 	"writes fail; stop that client, or exclude the key"
