@@ -3,7 +3,7 @@
 # kvmirror as it was released, REHOME this build's rehome; FOLDER is new.
 #
 # A folder is made once, when a version is released, and never again: what a
-# user has on disk does not change either.
+# user has on disk does not change either. Add it to the table in README.md.
 #
 # Marks contain the host name, so run it with a neutral one:
 #   unshare --map-root-user --uts sh -c 'hostname released && bash make.sh ...'
