@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <spawn.h>
 #include <sys/wait.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include "agent/cli/cli.h"
@@ -14,6 +15,16 @@
 #define PAUSE_MS 20
 #define PAUSES 100
 
+/* The command may ask a person whether the writers have stopped. An Enter that
+ * was pressed during the first comparison must not answer that. A background
+ * job leaves the terminal alone, because it would be stopped by SIGTTOU. */
+static void discard_early_input(void)
+{
+	if (tcgetpgrp(STDIN_FILENO) == getpgrp()) {
+		(void)tcflush(STDIN_FILENO, TCIFLUSH);
+	}
+}
+
 static int start(struct freezer *f, const char *command, struct kv_err *err)
 {
 	char *const argv[] = {(char *)"sh", (char *)"-c", (char *)command,
@@ -23,6 +34,7 @@ static int start(struct freezer *f, const char *command, struct kv_err *err)
 	sigset_t ignored;
 	int rc;
 
+	discard_early_input();
 	descend_adopt();
 	/* What the command prints is not our result. */
 	(void)posix_spawn_file_actions_init(&actions);
