@@ -39,4 +39,8 @@ int cutover_refuse_way_back(struct agent *a, const char *back,
 			    const char *command, const char *option,
 			    struct kv_err *err);
 
+/* Follows a suggested cutover. It is not part of that command, which must work
+ * as printed. */
+#define FREEZE_ADVICE "--freeze 'COMMAND' to stop the writers"
+
 #endif /* KV_CUTOVER_ADVICE_H */

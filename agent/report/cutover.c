@@ -2,6 +2,7 @@
  * `kvmirror cutover`, which waits for its end. */
 #include <stdio.h>
 
+#include "agent/cutover/cutover_advice.h"
 #include "agent/process/agent_int.h"
 #include "agent/report/advice.h"
 #include "agent/report/inspect.h"
@@ -156,7 +157,8 @@ static void next_of_failover(struct agent *a, const struct cutover_status *st,
 	} else {
 		(void)snprintf(text, cap,
 			       "route %s copies changes to the old store; to "
-			       "fail back, run `kvmirror cutover %s --back%s`",
+			       "fail back, run `kvmirror cutover %s --back%s` "
+			       "with " FREEZE_ADVICE,
 			       st->to, LONG_ROUTE_WORD(st->name),
 			       suggest_switch_options());
 	}
@@ -204,13 +206,14 @@ static const char *next_of(struct agent *a, const struct cutover_status *st,
 		for (enum finding_kind kind = 0; kind < FINDING_KINDS; kind++) {
 			warns = warns || st->found[kind].n > 0;
 		}
-		(void)snprintf(text, cap,
-			       "no%s problems found%s; repeat the command "
-			       "without --dry-run to switch",
-			       warns ? " other" : "",
-			       must_end ? ", but these clients must be stopped "
-					  "along with the writers"
-					: "");
+		(void)snprintf(
+		    text, cap,
+		    "no%s problems found%s; to switch, repeat the command "
+		    "without --dry-run, and with " FREEZE_ADVICE,
+		    warns ? " other" : "",
+		    must_end ? ", but these clients must be stopped "
+			       "along with the writers"
+			     : "");
 	} else if (agent_find(a, st->name) == NULL) {
 		(void)snprintf(text, cap,
 			       "point the applications at the new primary and "
@@ -232,7 +235,8 @@ static const char *next_of(struct agent *a, const struct cutover_status *st,
 		    text, cap,
 		    "point the applications at %s and start them; route %s "
 		    "copies their changes back to the old store. Later, run "
-		    "`kvmirror cutover %s --back%s` to switch back, or "
+		    "`kvmirror cutover %s --back%s` to switch back "
+		    "(with " FREEZE_ADVICE "), or "
 		    "`--finish` to make the cutover final",
 		    target, st->to, st->names, suggest_switch_options());
 	}

@@ -7,6 +7,7 @@
  */
 #include "agent/cli/status/status_members.h"
 #include "agent/cli/summary.h"
+#include "agent/cutover/cutover_advice.h"
 #include "agent/rules/advice/store_label.h"
 #include "conf/suggest.h"
 #include "store/base/text/duration.h"
@@ -347,7 +348,9 @@ static void print_work(struct out *o, const json_t *r)
 static void print_switch_back(struct out *o, const struct status_brief *b)
 {
 	if (b->reverse != NULL && is_state(b, "switched")) {
-		out_text(o, "  To switch back: kvmirror cutover %s --back%s\n",
+		out_text(o,
+			 "  To switch back: kvmirror cutover %s --back%s\n"
+			 "    with " FREEZE_ADVICE "\n",
 			 LONG_ROUTE_WORD(word(b->route, "name")),
 			 suggest_switch_options());
 	}

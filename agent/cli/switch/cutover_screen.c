@@ -5,6 +5,7 @@
 #include "agent/cli/summary.h"
 #include "agent/cli/switch/cutover_show.h"
 #include "agent/cli/switch/result_text.h"
+#include "agent/cutover/cutover_advice.h"
 #include "conf/suggest.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shell_word.h"
@@ -72,9 +73,9 @@ void screen_print_freeze(struct out *o, const struct cli_args *args,
 {
 	char quiet[DURATION_TEXT_MAX];
 
-	out_text(o, "%s Waiting for %s without writes to %s.\n",
-		 args->freeze == NULL ? "Stop the writers now."
-				      : "Stopping the writers.",
+	out_text(o, "%s for %s without writes to %s.\n",
+		 args->freeze == NULL ? "Stop the writers now. Waiting"
+				      : "Running --freeze, then waiting",
 		 duration_text(args->quiet_ms, quiet), store);
 }
 
@@ -134,11 +135,15 @@ static void print_command(struct out *o, const struct cli_args *args,
 
 void screen_print_next(struct out *o, const struct cli_args *args)
 {
-	if (args->dry_run) {
+	if (args->dry_run && args->freeze == NULL) {
+		out_text(o, "Nothing blocks the switch. Replace --dry-run "
+			    "with " FREEZE_ADVICE ".\n");
+	} else if (args->dry_run) {
 		out_text(o, "Nothing blocks the switch. Repeat the command "
 			    "without --dry-run.\n");
 	} else if (!args->back) {
 		print_command(o, args, "Go back:", "--back");
+		out_text(o, "  %-12s with " FREEZE_ADVICE "\n", "");
 		print_command(o, args, "Make final:", "--finish");
 	}
 }

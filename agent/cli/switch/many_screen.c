@@ -4,6 +4,7 @@
 #include "agent/cli/switch/failover_facts.h"
 #include "agent/cli/switch/many_warnings.h"
 #include "agent/cli/switch/result_text.h"
+#include "agent/cutover/cutover_advice.h"
 #include "agent/rules/advice/ways_out.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
@@ -286,7 +287,8 @@ static void print_next(struct out *o, const struct cli_args *args,
 	} else if (args->rejoin) {
 		json_t *reversed = routes_where(args, switched, runs_back);
 
-		print_step(o, "To fail back", "cutover", "--back", reversed);
+		print_step(o, "To fail back, run this with " FREEZE_ADVICE,
+			   "cutover", "--back", reversed);
 		json_decref(reversed);
 	} else {
 		print_ways_out(o, args, switched);

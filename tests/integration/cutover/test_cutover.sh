@@ -231,7 +231,7 @@ ectl e role grant-permission reader readwrite /read/ --prefix=true >/dev/null ||
 source_versions >"$T/granted"
 for name in parent read; do
 	check "$name, with the right to write" looks "$name"
-	equal "$name" "no problems found; repeat the command without --dry-run to switch" \
+	equal "$name" "no problems found; to switch, repeat the command without --dry-run, and with --freeze 'COMMAND' to stop the writers" \
 		"$(tail -n 1 "$T/check.out")"
 	! grep "could not check" "$T/check.out" || fail "$name was not checked"
 done

@@ -13,6 +13,10 @@ static const char *on_screen(const char *command, int code, const char *text)
 static void a_cutover_names_the_stores(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
+	on_screen("cutover app --dry-run", 0,
+		  "Replace --dry-run with --freeze 'COMMAND'");
+	on_screen("cutover app --dry-run --freeze true", 0,
+		  "Repeat the command without --dry-run.");
 	on_screen(
 	    "cutover app", 0,
 	    "Comparing east:1 with west:1: 3 keys are equal.\n"

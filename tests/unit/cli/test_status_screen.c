@@ -162,7 +162,8 @@ static void switches(void **state KV_UNUSED)
 		"app: switched to e:2 at 00:01:00 UTC; changes are copied back to z:1 "
 		"(213 keys, 0.8 s behind)\n"
 		"  etcd://e:2/app -> zk://z:1/app\n"
-		"  To switch back: kvmirror cutover app --back\n");
+		"  To switch back: kvmirror cutover app --back\n"
+		"    with --freeze 'COMMAND' to stop the writers\n");
 	expect_reverse(REVERSE ", 'phase': 'FAILED', 'error_side': 'target', "
 		HEALTH("needs_person", "denied"), "needs_you",
 		"app: needs you: reverse route app-back: denied\n"
@@ -175,7 +176,8 @@ static void switches(void **state KV_UNUSED)
 		"(213 keys, 0.8 s behind)\n"
 		"  etcd://e:2/app -> zk://z:1/app\n"
 		"  This agent is a standby; the leader is b.\n"
-		"  To switch back: kvmirror cutover app --back\n");
+		"  To switch back: kvmirror cutover app --back\n"
+		"    with --freeze 'COMMAND' to stop the writers\n");
 	expect_route(CUT("running"), "warning",
 		"app: switched to e:2 at 00:01:00 UTC; nothing is mirrored, with 1 warning\n"
 		"  Warning: the reverse route is not running\n"
