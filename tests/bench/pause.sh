@@ -1,20 +1,22 @@
 # shellcheck shell=bash
-# pause.sh: part `pause` of run.sh: how long the migration guide's cutover takes, and
-# how well its dry run predicts that.
+# pause.sh: part `pause` of run.sh: the writers' outage in the migration guide's
+# cutover, beside the time of the whole command.
 
-PAUSE_KEYS=${PAUSE_KEYS:-10000 100000}
+PAUSE_KEYS=${PAUSE_KEYS:-100000 500000}
 
-# pause_time NAME OPTION...: adds the seconds of a cutover to $T/NAME.n.
+# pause_time KEYS: adds the seconds of one cutover to the two lists.
 pause_time() {
-	local began=$EPOCHREALTIME
+	local began=$EPOCHREALTIME ended
 
-	check "cutover ${*:2}" "$KVMIRROR" cutover app -c "$T/pause.yaml" "${@:2}"
-	printf '%s\n' "$(calc "$EPOCHREALTIME - $began")" >>"$T/$1.n"
+	check "cutover" "$KVMIRROR" cutover app -c "$T/pause.yaml" --freeze "date +%s.%N >'$T/frozen'"
+	ended=$EPOCHREALTIME
+	printf '%s\n' "$(calc "$ended - $(<"$T/frozen")")" >>"$T/pause-outage-$1.n"
+	printf '%s\n' "$(calc "$ended - $began")" >>"$T/pause-whole-$1.n"
 }
 
 # pause_tree KEYS SOURCE TARGET
 pause_tree() {
-	local dry real
+	local outage whole
 
 	measure pause-fill rate fill "$2" --keys "$1" --size 100 --fan 1000 --ops 1000
 	cat >"$T/pause.yaml" <<-END
@@ -25,14 +27,14 @@ pause_tree() {
 	agent_start "pause-$1" run -c "$T/pause.yaml"
 	for _ in 1 2 3; do
 		check "the route catches up" "$KVMIRROR" wait app -c "$T/pause.yaml"
-		pause_time "pause-dry-$1" --dry-run
-		pause_time "pause-real-$1"
+		pause_time "$1"
 		check "back" "$KVMIRROR" cutover app -c "$T/pause.yaml" --back
 	done
 	proc_stop "pause-$1" || fail "kvmirror ended with $?"
-	dry=$(median "$T/pause-dry-$1.n") real=$(median "$T/pause-real-$1.n")
-	row "cutover of $1 znodes, and dry run, s" "$real" "$dry" \
-		"$(calc "$real / ($dry + 7)")" '<= 2' "$real <= 2 * ($dry + 7)"
+	outage=$(median "$T/pause-outage-$1.n") whole=$(median "$T/pause-whole-$1.n")
+	# 7 s are fixed waits. The last comparison must not be slower than the first.
+	row "outage with $1 znodes, and whole cutover, s" "$outage" "$whole" \
+		"$(calc "($outage - 7) / ($whole - $outage)")" '<= 1' "$outage - 7 <= $whole - $outage"
 }
 
 part_pause() {

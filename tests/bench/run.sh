@@ -32,7 +32,7 @@
 #            FAILOVER_FATES (refusing silent) (failover.sh)
 #   refill   `refill` beside a rejoin of REFILL_KEYS (100000 1000000) keys, and its
 #            memory, for REFILL_SOURCES (empty other) (refill.sh)
-#   pause    a cutover of PAUSE_KEYS (10000 100000) znodes, beside its dry run (pause.sh)
+#   pause    the outage in a cutover of PAUSE_KEYS (100000 500000) znodes (pause.sh)
 #   group    a cutover of GROUP_ROUTES (64) routes between GROUP_PAIRS: the writers'
 #            pause, bytes, and GROUP_SECONDS (120) of idle traffic before and
 #            after it; GROUP_SETTINGS is added to the configuration (group.sh)

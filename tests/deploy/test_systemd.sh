@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # test_systemd.sh: the packages on a Debian with systemd, in a container: the service
 # starts, reads its configuration again, comes back after a kill and when it stands
-# still, stops, and goes on after an upgrade.
+# still, stops, and goes on after an upgrade. The standby guide's agent becomes a service.
 . "$(dirname "$0")/world.bash"
 . "$(dirname "$0")/../fixtures/lib.sh"
 need_etcd
@@ -80,6 +80,7 @@ with_password() { # with_password UNIT [LINE]: what `systemctl edit` would save
 		systemctl daemon-reload" <<-END
 		[Service]
 		$(sed -n 's/^ *\(LoadCredential=.*\)/\1/p' "$ROOT/deploy/docs/install.md")
+		LoadCredential=token:/etc/kvmirror/token
 		${2:-}
 	END
 }
@@ -97,14 +98,14 @@ await 30 unit_follows 1
 await 10 etcd_has /m/one/k 1
 equal "the watchdog" 1min "$(unit_property WatchdogUSec)"
 [ "$(on stat -c %U /proc/"$(unit_property MainPID)")" != root ] || fail "it runs as root"
-typed_in_machine "systemctl status kvmirror"
+check "its status" on systemctl status kvmirror
 typed_in_machine "kvmirror status -c /etc/kvmirror/kvmirror.yaml"
 grep -q FOLLOWING "$T/typed.log" || fail "status does not find the service"
 
 # ---- reload ------------------------------------------------------------------
 pid=$(unit_property MainPID)
 configure_unit kvmirror one two
-typed_in_machine "systemctl reload kvmirror"
+check "a reload" on systemctl reload kvmirror
 await 30 etcd_has /m/two/k 1
 configure_unit kvmirror one one
 ! on systemctl reload kvmirror 2>/dev/null || fail "a wrong file is taken without a word"
@@ -176,7 +177,7 @@ on systemctl reload kvmirror
 check "wait" kv_in_machine wait app
 refuse "diff without credentials" 2 kv_in_machine diff app
 said "CREDENTIALS_DIRECTORY=DIR"
-typed_in_machine "CREDENTIALS_DIRECTORY=.* diff"
+check "diff" on env CREDENTIALS_DIRECTORY=/etc/kvmirror kvmirror diff app -c /etc/kvmirror/kvmirror.yaml
 on systemctl stop kvmirror
 proc_kill dying
 refuse "a failover without credentials" 3 kv_in_machine failover app
@@ -224,7 +225,74 @@ typed_in_machine "cp /opt/kvmirror"
 typed_in_machine "systemctl enable --now kvmirror"
 put_at_e /m/from/k 5
 await 30 etcd_has /m/one/k 5
-typed_in_machine "systemctl reload kvmirror"
+check "a reload" on systemctl reload kvmirror
 typed_in_machine "kvmirror status -c /etc/kvmirror/kvmirror.yaml"
+
+# ---- from a terminal to a service ----------------------------------------------
+# page_block PAGE FIRST: the block of that page from the line that matches FIRST.
+page_block() { sed -n "/$2/,/^\`\`\`\$/p" "$ROOT/deploy/docs/$1" | grep -v '^```'; }
+in_guide_folder() { on env -C /root/guide "$@"; }
+standby_values_are() { [ "$(ectl standby get --prefix /m/app/ --print-value-only | xargs)" = "$1" ]; }
+
+# Follows the standby guide, with a client certificate. One value gets saved.
+run_in_terminal() {
+	on sh -c 'rm -rf /root/guide /etc/kvmirror/kvmirror.yaml /etc/kvmirror/etcd.password; mkdir /root/guide'
+	page_block between-datacenters.md '^# app.yaml' |
+		sed "s|127.0.0.1:2379/|$(etcd_endpoints production)/m/|; s|127.0.0.1:22379/|$(etcd_endpoints standby)/m/|
+			s|user=kvmirror|user=m\&cert=/etc/kvmirror/client.pem\&key=/etc/kvmirror/client.key|" |
+		in_guide_folder sh -c 'umask 077; cat >app.yaml; echo mpw >etcd.password'
+	in_guide_folder sh -c 'umask 077; cat >ca.pem' <"$T/certs/ca.pem"
+	check "an empty standby" ectl standby del --prefix /m/app/
+	check "a key" ectl production put /m/app/changed old
+	check "a key" ectl production put /m/app/deleted old
+	proc_start terminal podman exec -w /root/guide machine sh -c 'echo $$ >pid; exec kvmirror run -c app.yaml'
+	await 30 standby_values_are "old old"
+	check "a conflict" ectl standby put /m/app/changed theirs
+	check "a change" ectl production put /m/app/changed ours
+	for name in app backup; do
+		check "the copy" in_guide_folder kvmirror wait "$name" -c app.yaml
+	done
+	in_guide_folder sh -c 'kill -INT "$(cat pid)"'
+	proc_wait terminal || fail "the agent ended with $?"
+}
+
+turn_into_service() {
+	local old new
+
+	page_block install.md '^install -d .etc' | check "moving the files" in_guide_folder sh -e
+	while read -r old && read -r new; do
+		on sed -i "s|${old#-}|${new#+}|" /etc/kvmirror/kvmirror.yaml </dev/null
+	done < <(page_block install.md '^```diff')
+	with_password kvmirror.service SupplementaryGroups=users
+	typed_in_machine "kvmirror check -c"
+	typed_in_machine "systemctl enable --now kvmirror"
+	await 30 unit_follows 2
+	typed_in_machine "kvmirror status -c"
+}
+
+for name in production standby; do
+	etcd_start "$name" --tls
+	etcd_auth "$name"
+done
+for file in client.pem client.key; do
+	on install -m 640 -g users /dev/stdin "/etc/kvmirror/$file" <"$T/certs/$file"
+done
+for folder in used new; do
+	note "the guide's agent becomes a service, with a $folder state directory"
+	on systemctl stop kvmirror
+	[ "$folder" = used ] || on rm -r /var/lib/kvmirror /var/lib/private/kvmirror
+	run_in_terminal
+	# Only a route that still has its ledger copies this delete.
+	check "a delete" ectl production del /m/app/deleted
+	check "a change" ectl production put /m/app/changed new
+	turn_into_service
+	await 30 standby_values_are new
+	check "the backup" kv_in_machine wait backup
+	equal "its keys" $'/changed\tnew' "$(on kvmirror store tree sqlite:/var/lib/kvmirror/backup.db)"
+	check "its history" on kvmirror store history sqlite:/var/lib/kvmirror/backup.db
+	said /deleted
+	check "the saved value" kv_in_machine status app --list replaced
+	said /changed
+done
 
 echo PASS

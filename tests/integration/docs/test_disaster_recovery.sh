@@ -4,6 +4,7 @@
 # describes, and checks with etcdctl what both stores hold.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 . "$(dirname "$0")/../../lib/shell/typed.bash"
+. "$(dirname "$0")/../../lib/shell/freeze.bash"
 need_etcd
 PAGE=deploy/docs/disaster-recovery.md
 cd "$T" || exit 1
@@ -131,7 +132,8 @@ check "the failover" "$KVMIRROR" failover app -c app.yaml --force
 serve run -c app.yaml
 await 30 reports "app: CUT"
 rejoin_again
-play "$PAGE" "Fail back" 1 console
+write_until_freeze 4 ectl dst put /app/size
+FREE=. play "$PAGE" "Fail back" 1 console
 both_have "color=blue db=host=db3 order/17=paid size=4"
 
 note "a rehearsal"

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # test_migration.sh: the walk-through of deploy/docs/migrate-zookeeper.md, typed as it
 # stands there, moves a tree like Kafka's out of an ensemble of three that wants
-# SASL over TLS. Brokers register and write all the while, and stop for each
-# switch. Before the switch back, the ensemble loses a member, and gets it back.
+# SASL over TLS. Brokers register and write all the while, until each
+# freeze. Before the switch back, the ensemble loses a member, and gets it back.
 # etcd has TLS and passwords. In both stores, kvmirror has only the page's rights.
 #
 #   brokers --> ensemble --app--> etcd               4. Switch
@@ -11,6 +11,7 @@
 # Each broker notes what a store has confirmed. Both stores must hold just that.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 . "$(dirname "$0")/../../lib/shell/typed.bash"
+. "$(dirname "$0")/../../lib/shell/freeze.bash"
 need sqlite3 openssl
 need_etcd
 need_zk
@@ -155,7 +156,7 @@ brokers() {
 
 	rm -f stop
 	for ((b = 0; b < BROKERS; b++)); do
-		"broker_$1" "$b" &
+		{ application_begins && "broker_$1" "$b"; } &
 		PROC_PID[broker$b]=$!
 	done
 	await_writes
@@ -171,17 +172,10 @@ await_writes() {
 lines() { if [ -e "$1" ]; then wc -l <"$1"; else echo 0; fi; }
 has_lines() { [ "$(lines "$1")" -ge "$2" ]; }
 
-stop_when_told() {
-	until grep -q "^Stop the writers now" said; do
-		sleep 0.05
-	done
-	touch stop
-}
-
-stop_brokers() {
+brokers_have_ended() {
 	local b
 
-	touch stop
+	check "--freeze has stopped them" test -e stop
 	for ((b = 0; b < BROKERS; b++)); do
 		proc_wait "broker$b" || fail "broker $b: $?"
 	done
@@ -231,8 +225,8 @@ etcd_start e --tls "$compaction"
 HERE=$(client_port e)
 etcd_auth e
 echo rootpw >root.password
-play_script "$PAGE" "Prepare the servers" 1
-repeat_script "$PAGE" "Prepare the servers" 1
+play_script deploy/docs/etcd.md Permissions 1
+repeat_script deploy/docs/etcd.md Permissions 1
 # From here on, etcdctl has the page's settings.
 unset -f etcdctl
 eval "$(grep ^export script.sh)"
@@ -263,8 +257,8 @@ sed -i 's/leases: drop/leases: skip/' app.yaml
 type_quoted "$PAGE" 'ctl reload .*'
 await 30 registered_at_etcd 0
 play "$PAGE" "4. Switch" 1 console
-stop_brokers
-play "$PAGE" "4. Switch" 2 console
+with_person stop_and_press_enter play "$PAGE" "4. Switch" 3 console
+brokers_have_ended
 at_etcd | same_as_expected "etcd"
 
 note "they go on at etcd, while the ensemble loses a member, and gets it back"
@@ -278,13 +272,9 @@ await 60 came_home "${last%%$'\t'*}" "${last#*$'\t'}"
 zk_restart "$leader"
 await_writes
 
-note "back, with brokers that stop only at the command's reminder"
-: >said
-stop_when_told &
-PROC_PID[operator]=$!
+note "back, from a script"
 play "$PAGE" "5. Switch back or finish" 1 console
-proc_wait operator
-stop_brokers
+brokers_have_ended
 "$KVMIRROR" store tree "$SRC" | same_as_expected "ZooKeeper"
 
 note "again, and for good"

@@ -7,6 +7,8 @@
 . "$(dirname "$0")/../../fixtures/lib.sh"
 # shellcheck source=tests/lib/shell/typed.bash
 . "$(dirname "$0")/../../lib/shell/typed.bash"
+# shellcheck source=tests/lib/shell/freeze.bash
+. "$(dirname "$0")/../../lib/shell/freeze.bash"
 need jq script
 need_etcd
 need_zk
@@ -28,7 +30,7 @@ application_is_mirrored() { [ "$(application_in_zk "$1")" = "$(application_in_et
 take_orders() {
 	local n=0
 
-	until [ -e stop ]; do
+	until [ -e closed ]; do
 		n=$((n + 1))
 		printf '%s\n' "put /app/shop/order$n paid" "del /app/shop/order$((n - 3))"
 		sleep 0.1 # the pace of the orders
@@ -62,7 +64,9 @@ await 30 application_is_mirrored billing
 
 note "billing moves, and its changes are copied back"
 append_settings "$SECTION"
-check "its last changes" zk_do z <<<$'del /app/billing/k25\nput /app/billing/k1 last'
+check "a delete" zk_do z <<<'del /app/billing/k25'
+set_billing_znode() { zk_do z <<<"put /app/billing/k1 $1"; }
+write_until_freeze last set_billing_znode
 check "a copy whose delete neither route sees" etcdctl put /app/billing/job finished
 play "$PAGE" "$SECTION" 1 console
 check "billing has all its keys" application_is_mirrored billing
@@ -90,7 +94,7 @@ restart_with_file
 check "the other deletes" zk_do z <<<"delall /app/billing"
 
 note "the shop moves"
-touch stop
+touch closed
 proc_wait shop || fail "the shop ended with $?"
 switch_quickly app
 check "the shop has all its keys" application_is_mirrored shop

@@ -10,29 +10,36 @@ for name in old new; do
 	etcd_start "$name"
 	etcd_auth "$name"
 done
-echo secret >password
+echo secret >etcd.password
 PAGE=etcd.md
-SOURCE="$(etcd_uri old /app)?user=kvmirror&password=file:$T/password"
-TARGET="$(etcd_uri new /copy)?user=kvmirror&password=file:$T/password"
+SOURCE="$(etcd_uri old /app)?user=kvmirror&password=file:$T/etcd.password"
+TARGET="$(etcd_uri new /copy)?user=kvmirror&password=file:$T/etcd.password"
 
 # The manual's etcdctl, run by the administrator of the server at ENDPOINT.
 mkdir bin
 cat >bin/etcdctl <<-END
 	#!/bin/sh
-	[ "\$1 \$2" != "user add" ] || set -- "\$@" --new-user-password=secret
 	exec $(command -v etcdctl) --endpoints "\$ENDPOINT" --user root:rootpw --command-timeout 60s "\$@"
 END
 chmod +x bin/etcdctl
-typed_at_etcd() { PATH=$T/bin:$PATH ENDPOINT=$(etcd_endpoints "$1") run_paragraph "$2"; }
 
-grant_mirror() { typed_at_etcd old 1 && typed_at_etcd new 2; }
-grant_switch() { typed_at_etcd new 4; }
-# A reader who comes back to the first block must keep the rights for a switch.
-grant_way_back() {
-	typed_at_etcd old 5
-	manual 1 >again.sh || fail "$PAGE has no first paragraph"
-	PATH=$T/bin:$PATH ENDPOINT=$(etcd_endpoints old) check "the first block again" bash again.sh
+# typed_at_etcd SERVER EDIT: runs the page's block, edited by sed as its text allows.
+typed_at_etcd() {
+	manual 1 | sed "/^export/d; $2" >typed.sh || fail "$PAGE has no block"
+	equal "errors at $1" '' "$(PATH=$T/bin:$PATH ENDPOINT=$(etcd_endpoints "$1") \
+		bash typed.sh 2>&1 >/dev/null | grep -v 'already exists')"
 }
+
+grant_mirror() {
+	typed_at_etcd old 's/readwrite/read/'
+	typed_at_etcd new 's|/app/|/copy/|; /\.kvmirror/s/readwrite/read/'
+	for name in old new; do
+		check "the marks at $name can be read" etcdctl --endpoints "$(etcd_endpoints "$name")" \
+			--user kvmirror:secret --command-timeout 60s get --prefix /.kvmirror/
+	done
+}
+grant_switch() { typed_at_etcd new 's|/app/|/copy/|'; }
+grant_way_back() { typed_at_etcd old ''; }
 scenario
 
 echo PASS

@@ -4,6 +4,7 @@
 # shows, and `check` must accept the YAML examples.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 . "$(dirname "$0")/../../lib/shell/typed.bash"
+. "$(dirname "$0")/../../lib/shell/freeze.bash"
 need_etcd
 need_zk
 need script
@@ -22,8 +23,6 @@ block README.md "With real stores" 1 yaml >"$T/readme.yaml"
 check "the file of README.md" "$KVMIRROR" check -c "$T/readme.yaml"
 equal "it is what init writes" "$(cat "$T/readme.yaml")" \
 	"$("$KVMIRROR" init zk://zk1:2181/app etcd://etcd1:2379/app | grep -Ev '^ *(#|$)')"
-block deploy/docs/install.md systemd 1 yaml >"$T/unit.yaml"
-check "the file of install.md" "$KVMIRROR" check -c "$T/unit.yaml"
 
 note "README's first screen"
 TMPDIR=$T play README.md "Try it" 1 console
@@ -78,11 +77,14 @@ play "$MIGRATE" "1. Inspect the source" 1 console
 play "$MIGRATE" "3. Copy and follow" 1 console
 play "$MIGRATE" "3. Copy and follow" 2 console
 play "$MIGRATE" "4. Switch" 1 console
+set_db_znode() { zk_do z <<<"put /app/config/db $1"; }
+write_until_freeze host=db1 set_db_znode
 play "$MIGRATE" "4. Switch" 2 console
-check "a change" ectl c put /app/config/db host=db3
+write_until_freeze host=db2 ectl c put /app/config/db
 play "$MIGRATE" "5. Switch back or finish" 1 console
-equal "it is copied back" host=db3 "$(zk_do z <<<'get /app/config/db')"
-play "$MIGRATE" "4. Switch" 2 console
+equal "it is copied back" host=db2 "$(zk_do z <<<'get /app/config/db')"
+write_until_freeze host=db3 set_db_znode
+with_person stop_and_press_enter play "$MIGRATE" "4. Switch" 3 console
 play "$MIGRATE" "5. Switch back or finish" 2 console
 interrupt_follower
 exec 8>&-

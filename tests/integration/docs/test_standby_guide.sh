@@ -6,6 +6,8 @@
 . "$(dirname "$0")/../../fixtures/lib.sh"
 # shellcheck source=tests/lib/shell/typed.bash
 . "$(dirname "$0")/../../lib/shell/typed.bash"
+# shellcheck source=tests/lib/shell/freeze.bash
+. "$(dirname "$0")/../../lib/shell/freeze.bash"
 # shellcheck source=tests/lib/shell/monitoring.bash
 . "$(dirname "$0")/../../lib/shell/monitoring.bash"
 need curl jq openssl script
@@ -39,7 +41,8 @@ etcd_auth standby
 cp certs/ca.pem "$ROOT/deploy/prometheus/rules.yml" .
 echo rootpw >root.password
 
-play_script "$PAGE" "1. Prepare both clusters" 1
+play_script deploy/docs/etcd.md Permissions 1
+HERE=$THERE play_script deploy/docs/etcd.md Permissions 1
 save_block app.yaml "$PAGE" "2. Start the mirror" 1 yaml
 save_block prometheus.yml "$PAGE" "3. Add the alerts" 1 yaml
 free_ports 1
@@ -79,12 +82,15 @@ rm -r data-production
 etcd_restart production
 ETCD_CTL[production]=${ETCD_CTL[production]% --user *}
 etcd_auth production
-repeat_script "$PAGE" "1. Prepare both clusters" 1
+repeat_script deploy/docs/etcd.md Permissions 1
+HERE=$THERE repeat_script deploy/docs/etcd.md Permissions 1
 # The running agent has logged in already, and would not show a changed password.
 check "a new login at the primary" "$KVMIRROR" store get "$(sed -n '/etcds:/s/^ *target: //p' app.yaml)" /a
 type_quoted "$PAGE" 'failover .* --rejoin'
 equal "the rejoined cluster" "a2 c2" "$(app_values production)"
-type_quoted "$PAGE" 'cutover .* --back' --quiet 100ms
+write_until_freeze last ectl standby put /app/a
+type_quoted "$PAGE" 'cutover .* --back --freeze .*' --quiet 100ms
+equal "production after the failback" "last c2" "$(app_values production)"
 check "a change" ectl production put /app/a a3
 await 10 app_values_are standby "a3 c2"
 for cluster in production standby; do

@@ -65,8 +65,9 @@ screen() {
 }
 
 # A command at a terminal, line by line, without what only a slow one prints.
+# Its input is the file KEYBOARD, if that is set.
 lines_at_terminal() {
-	script -qefc "$(printf '%q ' "$KVMIRROR" "$@")" /dev/null </dev/null |
+	script -qefc "exec $(printf '%q ' "$KVMIRROR" "$@")" /dev/null <"${KEYBOARD:-/dev/null}" |
 		sed -uE 's/\r//; /^(Waiting for route|Reading both stores)/d; s/^.*\x1b\[K//
 			/^Waiting: /d'
 	return "${PIPESTATUS[0]}"
