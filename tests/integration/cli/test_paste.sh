@@ -73,7 +73,7 @@ await 20 grep 'kvmirror failover app --rejoin' agent.log
 jq -r '.advice // empty' agent.log >log
 (cd / && run_from "$T/log" "failover app --rejoin") || exit
 equal "the command's own advice" "kvmirror failover app --rejoin -c 'it'\\''s here/run.yaml'" \
-	"$(grep -o 'kvmirror failover[^`]*' failover)"
+	"$(grep -o 'kvmirror failover app --rejoin[^`]*' failover)"
 await 20 kv_pasted wait app-back --timeout 1s
 refuse "the reverse route" 2 kv_pasted cutover app-back
 run_from check.out "cutover app --back"
