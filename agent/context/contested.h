@@ -3,7 +3,7 @@
  * as that lasts, and hold up all other keys.
  *
  *   the guard fails a few times (apply_write.c) --> quarantine, and this set
- *      --> later puts of the source wait too (apply_lookup.c)
+ *      --> later puts of the source wait too (by_row.c)
  *      --> the key is read and decided again (upkeep/retry/contest.h)
  *
  * In a pair, the other route sees each of that client's writes, but does not

@@ -20,8 +20,8 @@
  * remember about them is in the checkpoint (struct state_hold).
  *
  * Whether the target's value may go is decided elsewhere: it depends on who
- * wrote it, and on the settings `delete` and `conflict`. delete_by_row() in
- * apply_lookup.c decides that if the ledger's row is enough, else reconcile().
+ * wrote it, and on the settings `delete` and `conflict`. A table in
+ * by_row.c decides that if the ledger's row is enough, else reconcile().
  */
 #ifndef KV_DELETES_H
 #define KV_DELETES_H

@@ -34,16 +34,26 @@ static void note_leased(struct adopt *a, struct slice key)
 	l->keys[l->n++] = slice_dup(&a->arena, key);
 }
 
-static const struct reconcile_out adopted = {.verdict = RECONCILE_ADOPT,
-					     .row_kind = STATE_ROW_OWNED};
+static const struct reconcile_out adopted = {
+    .verdict = RECONCILE_ADOPT,
+    .row_kind = STATE_ROW_OWNED,
+    .reason = "both stores have the same value"};
 static const struct reconcile_out leave = {.verdict = RECONCILE_KEEP,
-					   .row_kind = STATE_ROW_LEFT};
-static const struct reconcile_out stale = {.verdict = RECONCILE_KEEP,
-					   .row_kind = STATE_ROW_STALE};
-static const struct reconcile_out list = {.verdict = RECONCILE_FOREIGN,
-					  .row_kind = STATE_ROW_NONE};
-static const struct reconcile_out nothing = {.verdict = RECONCILE_NOTHING,
-					     .row_kind = STATE_ROW_NONE};
+					   .row_kind = STATE_ROW_LEFT,
+					   .reason =
+					       "a switch leaves the key alone"};
+static const struct reconcile_out stale = {
+    .verdict = RECONCILE_KEEP,
+    .row_kind = STATE_ROW_STALE,
+    .reason = "the key is written after the switch"};
+static const struct reconcile_out list = {
+    .verdict = RECONCILE_FOREIGN,
+    .row_kind = STATE_ROW_NONE,
+    .reason = "the source lacks the key, and a switch leaves it alone"};
+static const struct reconcile_out nothing = {
+    .verdict = RECONCILE_NOTHING,
+    .row_kind = STATE_ROW_NONE,
+    .reason = "this pass of a switch ignores the key"};
 
 static bool has_data(const struct reconcile_side *side, struct slice key)
 {

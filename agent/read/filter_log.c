@@ -4,6 +4,7 @@
 
 #include "agent/read/change.h"
 #include "agent/read/forecast.h"
+#include "agent/write/apply/decision_log.h"
 #include "store/base/log.h"
 #include "store/internal/backup.h"
 #include "store/internal/page_nodes.h"
@@ -181,6 +182,35 @@ void filter_log_changes(struct filter_log *l, const struct store_batch *batch)
 		if (pattern_flaw_of(&l->patterns.patterns[i]) ==
 		    PATTERN_LEAKS) {
 			warn_of_pattern(l, &l->patterns.patterns[i]);
+		}
+	}
+}
+
+void filter_log_skipped_keys(const struct route_env *env,
+			     const struct store_page *page)
+{
+	if (!log_is_on(LOG_LEVEL_DEBUG)) {
+		return;
+	}
+	for (size_t i = 0; i < page->n; i++) {
+		if (!filter_pass(env->conf, page->pairs[i].key)) {
+			decision_log_filtered(env, page->pairs[i].key);
+		}
+	}
+}
+
+void filter_log_skipped_changes(const struct route_env *env,
+				const struct store_batch *batch)
+{
+	if (!log_is_on(LOG_LEVEL_DEBUG)) {
+		return;
+	}
+	for (size_t i = 0; i < batch->n; i++) {
+		const struct store_change *c = &batch->changes[i];
+
+		if (c->action != STORE_GET &&
+		    !change_passes(env->conf, env->source, c)) {
+			decision_log_filtered(env, c->key);
 		}
 	}
 }

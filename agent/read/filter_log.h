@@ -46,6 +46,11 @@ void filter_log_hiding(struct route_env *env);
  * is static. */
 const char *filter_log_unlisted(const struct filter_log *l,
 				const struct route_env *env);
+/* At `debug`, these two log each key that the filters leave out. */
+void filter_log_skipped_keys(const struct route_env *env,
+			     const struct store_page *page);
+void filter_log_skipped_changes(const struct route_env *env,
+				const struct store_batch *batch);
 void filter_log_end(struct filter_log *l);
 void filter_log_clear(struct filter_log *l);
 

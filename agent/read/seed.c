@@ -284,6 +284,7 @@ static void on_source_page(void *ctx, const struct store_page *page)
 		forecast_add_page(s->forecast, page);
 	} else {
 		filter_log_hiding(s->env);
+		filter_log_skipped_keys(s->env, page);
 	}
 	filter_log_page(&s->filters, page);
 	if (!s->has_warned_of_nesting) {

@@ -16,6 +16,7 @@
 #include "agent/read/bare.h"
 #include "agent/read/seed_int.h"
 #include "agent/write/apply/decide.h"
+#include "agent/write/apply/decision_log.h"
 #include "agent/write/apply/open_writes.h"
 #include "agent/write/apply/unchecked.h"
 #include "agent/write/shared.h"
@@ -32,6 +33,39 @@
  */
 #define BARE_FEW 1000
 #define BARE_SHARE 16
+
+/* A dry run decides nothing, and has a report of its own. */
+static void log_key(const struct seed *s, const struct merge_item *mi,
+		    enum decided action, const char *reason)
+{
+	struct decision d = {.key = mi->item_key,
+			     .source_key = mi->source_key,
+			     .action = action,
+			     .reason = reason};
+
+	if (!s->dry) {
+		decision_log(s->env, &d);
+	}
+}
+
+/* For a verdict that writes nothing. */
+static void log_verdict(const struct seed *s, const struct merge_item *mi,
+			const struct reconcile_out *out)
+{
+	struct decision d = {.key = mi->item_key,
+			     .source_key = mi->source_key,
+			     .action = DECIDED_SKIP,
+			     .reason = out->reason,
+			     .conflict = out->decision};
+
+	if (out->verdict == RECONCILE_STOP) {
+		d.action = DECIDED_STOP;
+	} else if (out->verdict == RECONCILE_QUARANTINE) {
+		d.action = DECIDED_QUARANTINE;
+		d.reason = mi->refused;
+	}
+	decision_log(s->env, &d);
+}
 
 static void fill_input(const struct seed *s, const struct merge_item *item,
 		       struct reconcile_in *in)
@@ -164,6 +198,7 @@ static void add_write(struct seed *s, const struct merge_item *mi,
 	decide_rescue(s->writes, it, need, mi->target);
 	decide_write(it, out);
 	decide_conflict(it, in, out);
+	decision_log_item(s->env, it, out->reason);
 }
 
 /* Saves a row, a conflict or an entry of a list. Nothing is written to the
@@ -191,6 +226,7 @@ static void add_row(struct seed *s, const struct merge_item *mi,
 		it->cause = mi->cause;
 		it->listed = LISTED_QUARANTINED;
 	}
+	log_verdict(s, mi, out);
 }
 
 /* Is this a mirrored key that is deleted because the source has it leased, and
@@ -227,6 +263,8 @@ static void add_delete(struct seed *s, const struct merge_item *mi,
 	    .inferred = !is_skipped_copy(mi),
 	    .leased = is_skipped_copy(mi)};
 
+	log_key(s, mi, DECIDED_WAIT,
+		"deletes are decided at the end of the comparison");
 	count_delete(s, mi);
 	backlog_put_add(&s->put, &row);
 	if (env_doubts_source(s->env) && mi->row != NULL) {
@@ -259,6 +297,8 @@ static void add_read_after_scan(struct seed *s, const struct merge_item *mi)
 				    .created = mi->source_created,
 				    .inferred = true};
 
+	log_key(s, mi, DECIDED_WAIT,
+		"the key was created again, perhaps after a loss of many");
 	backlog_put_add(&s->put, &row);
 }
 
@@ -296,6 +336,8 @@ static void drop_excluded_row(struct seed *s, const struct merge_item *mi)
 	it->relevance = ITEM_EXCLUDED;
 	it->has_row = true;
 	it->row.kind = STATE_ROW_NONE;
+	log_key(s, mi, DECIDED_SKIP,
+		"left out by the filters, so any copy is given up");
 	ENV_COUNT(s->env, released);
 	if (mi->target != NULL && merge_is_mirrored(mi)) {
 		filter_log_released(&s->filters, mi->key);
@@ -305,7 +347,8 @@ static void drop_excluded_row(struct seed *s, const struct merge_item *mi)
 /* Both stores are read again for this key, and the result decides. This is also
  * the way to hand a key over to the reverse route of a pair: the decision is
  * then based on one moment, and its intent survives a crash. */
-static struct batch_item *add_read(struct seed *s, const struct merge_item *mi)
+static struct batch_item *add_read(struct seed *s, const struct merge_item *mi,
+				   const char *reason)
 {
 	struct batch_item *it = new_item(s, mi, &s->reads, SEED_READS);
 	size_t size = s->env->pace.value_size;
@@ -315,6 +358,7 @@ static struct batch_item *add_read(struct seed *s, const struct merge_item *mi)
 	it->step = ITEM_READ;
 	/* If the source lacks the key, no event will report its delete. */
 	it->why = DELETE_FOUND;
+	log_key(s, mi, DECIDED_READ, reason);
 	return it;
 }
 
@@ -322,7 +366,8 @@ static struct batch_item *add_read(struct seed *s, const struct merge_item *mi)
  * read. If the source lacks it by now, a watch will report that. */
 static void add_read_of_lent(struct seed *s, const struct merge_item *mi)
 {
-	struct batch_item *it = add_read(s, mi);
+	struct batch_item *it =
+	    add_read(s, mi, "the key has changed during the comparison");
 
 	it->look_again = true;
 	it->why = DELETE_NOT;
@@ -352,9 +397,11 @@ static void apply_verdict(struct seed *s, const struct merge_item *mi,
 	switch (out->verdict) {
 	case RECONCILE_NOTHING:
 		if (out->hand_over) {
-			add_read(s, mi);
+			add_read(s, mi, out->reason);
 		} else if (row_may_be_outdated(s, mi)) {
 			add_row(s, mi, in, out);
+		} else {
+			log_verdict(s, mi, out);
 		}
 		break;
 	case RECONCILE_PUT:
@@ -369,8 +416,7 @@ static void apply_verdict(struct seed *s, const struct merge_item *mi,
 		break;
 	case RECONCILE_STOP:
 		if (shared_is(s->env)) {
-			/* Another route may have put the target's value. */
-			add_read(s, mi);
+			add_read(s, mi, "another route may have put the value");
 		} else {
 			stop_at_conflict(s, mi, in, out);
 		}
@@ -379,7 +425,8 @@ static void apply_verdict(struct seed *s, const struct merge_item *mi,
 		if (shared_is(s->env) && !merge_is_mirrored(mi)) {
 			/* Another route may have deleted the value since the
 			 * scan saw it, and no guard protects an adoption. */
-			add_read(s, mi);
+			add_read(s, mi,
+				 "another route may have changed the key");
 			break;
 		}
 		if (mi->row == NULL || state_row_is_yielded(mi->row) ||
@@ -474,7 +521,7 @@ static void add_read_for_value(struct seed *s, const struct merge_item *mi,
 	if (waits_for_fuse(s->env, in)) {
 		add_read_after_scan(s, mi);
 	} else {
-		add_read(s, mi);
+		add_read(s, mi, "the listing has no values");
 	}
 }
 
@@ -591,7 +638,9 @@ bool seed_item(void *ctx, const struct merge_item *item)
 		s->writes->in_gap = false;
 	}
 	if (item->may_exist && !item->outside) {
-		return true; /* the source may have it: nothing is known */
+		log_key(s, item, DECIDED_SKIP,
+			"the source may have the key below an unreadable one");
+		return true;
 	}
 	if (revived && s->dry) {
 		row = revived_take(s->env, item->key, item->target);
@@ -614,7 +663,7 @@ bool seed_item(void *ctx, const struct merge_item *item)
 		add_read_of_lent(s, item);
 	} else if (!s->dry && (revived || is_waiting(s, item) ||
 			       scan_is_too_old(s, item))) {
-		add_read(s, item);
+		add_read(s, item, "the listing is not enough to decide");
 	} else if (!bare_fill(item, &in)) {
 		add_read_for_value(s, item, &in);
 	} else {
@@ -631,7 +680,7 @@ bool seed_item(void *ctx, const struct merge_item *item)
 		} else if (lacks_value(s, item, &in, &out)) {
 			add_read_for_value(s, item, &in);
 		} else if (may_be_hidden(s->env, item, &out)) {
-			add_read(s, item);
+			add_read(s, item, "a listing may hide the key");
 		} else {
 			apply_verdict(s, item, &in, &out);
 		}

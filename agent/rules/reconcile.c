@@ -302,19 +302,30 @@ bool reconcile_row_is_at_both(const struct state_row *row)
 
 /* ---- the plain mirror --------------------------------------------------- */
 
-static struct reconcile_out verdict(enum reconcile_verdict v,
-				    enum state_row_kind kind)
+#define KEPT_BY_NEVER "the source lacks the key, but it stays (delete: never)"
+
+static const char *why_absent(const struct reconcile_in *in)
 {
-	struct reconcile_out out = {.verdict = v, .row_kind = kind};
+	return in->obstacle == OBSTACLE_SKIPPED
+		   ? "leased at the source, and leases: skip"
+		   : "the source lacks the key";
+}
+
+static struct reconcile_out
+verdict(enum reconcile_verdict v, enum state_row_kind kind, const char *reason)
+{
+	struct reconcile_out out = {
+	    .verdict = v, .row_kind = kind, .reason = reason};
 
 	return out;
 }
 
 /* A put or delete, guarded by the state in which the target's key was read. */
 static struct reconcile_out write_verdict(const struct reconcile_in *in,
-					  enum reconcile_verdict v)
+					  enum reconcile_verdict v,
+					  const char *reason)
 {
-	struct reconcile_out out = {.verdict = v};
+	struct reconcile_out out = {.verdict = v, .reason = reason};
 
 	out.row_kind = v == RECONCILE_PUT ? STATE_ROW_OWNED : STATE_ROW_GONE;
 	if (in->target.present) {
@@ -334,7 +345,8 @@ static struct reconcile_out wait_until_readable(const struct reconcile_in *in)
 {
 	struct reconcile_out out =
 	    verdict(RECONCILE_QUARANTINE,
-		    row_is_ours(in) ? STATE_ROW_STALE : row_kind(in));
+		    row_is_ours(in) ? STATE_ROW_STALE : row_kind(in),
+		    "the key cannot be read");
 
 	out.keeps_row = true;
 	return out;
@@ -347,26 +359,29 @@ static struct reconcile_out wait_until_readable(const struct reconcile_in *in)
 static struct reconcile_out leave_to_client(const struct reconcile_in *in)
 {
 	if (in->source.present) {
-		return verdict(RECONCILE_FOREIGN, STATE_ROW_YIELDED);
+		return verdict(RECONCILE_FOREIGN, STATE_ROW_YIELDED,
+			       "it is on another client's lease");
 	}
-	return verdict(RECONCILE_FOREIGN, row_kind(in) == STATE_ROW_NONE
-					      ? STATE_ROW_NONE
-					      : STATE_ROW_GONE);
+	return verdict(RECONCILE_FOREIGN,
+		       row_kind(in) == STATE_ROW_NONE ? STATE_ROW_NONE
+						      : STATE_ROW_GONE,
+		       "it is on another client's lease");
 }
 
 /* A conflict: the route's policy decides. */
 static struct reconcile_out by_policy(const struct reconcile_in *in,
-				      enum reconcile_verdict write)
+				      enum reconcile_verdict write,
+				      const char *reason)
 {
 	struct reconcile_out out;
 
 	switch (in->conflict) {
 	case CONF_TARGET_WINS:
-		out = verdict(RECONCILE_YIELD, STATE_ROW_YIELDED);
+		out = verdict(RECONCILE_YIELD, STATE_ROW_YIELDED, reason);
 		out.decision = STATE_TARGET_WINS;
 		break;
 	case CONF_STOP:
-		out = verdict(RECONCILE_STOP, row_kind(in));
+		out = verdict(RECONCILE_STOP, row_kind(in), reason);
 		out.decision = STATE_STOPPED;
 		break;
 	case CONF_SOURCE_WINS:
@@ -378,7 +393,7 @@ static struct reconcile_out by_policy(const struct reconcile_in *in,
 			out.spared = true;
 			return out;
 		}
-		out = write_verdict(in, write);
+		out = write_verdict(in, write, reason);
 		out.decision = STATE_SOURCE_WINS;
 		out.repair = row_is_ours(in);
 		break;
@@ -396,10 +411,14 @@ static struct reconcile_out decide_equal(const struct reconcile_in *in)
 
 	/* Without a put, a remnant would be deleted with its last child. */
 	if (!has_right_lease(in) || in->target.is_remnant) {
-		return write_verdict(in, RECONCILE_PUT);
+		return write_verdict(
+		    in, RECONCILE_PUT,
+		    "the equal key would go with its lease or last child");
 	}
-	return settled ? verdict(RECONCILE_NOTHING, STATE_ROW_OWNED)
-		       : verdict(RECONCILE_ADOPT, STATE_ROW_OWNED);
+	return settled ? verdict(RECONCILE_NOTHING, STATE_ROW_OWNED,
+				 "the copy is up to date")
+		       : verdict(RECONCILE_ADOPT, STATE_ROW_OWNED,
+				 "both stores have the same value");
 }
 
 /* The ledger's row is YIELDED: the target won earlier, or its change was kept.
@@ -412,16 +431,20 @@ static struct reconcile_out decide_yielded(const struct reconcile_in *in)
 
 	if (!in->target.present &&
 	    (reconcile_has_new_target(in) || in->row->leased)) {
-		return write_verdict(in, RECONCILE_PUT);
+		return write_verdict(in, RECONCILE_PUT,
+				     "the target has lost the key");
 	}
 	if (in->conflict == CONF_TARGET_WINS ||
 	    (keeps_change && source_seems_unchanged(in))) {
-		return verdict(RECONCILE_NOTHING, STATE_ROW_YIELDED);
+		return verdict(RECONCILE_NOTHING, STATE_ROW_YIELDED,
+			       "the target's change was kept earlier");
 	}
 	if (!in->target.present) {
-		return write_verdict(in, RECONCILE_PUT);
+		return write_verdict(in, RECONCILE_PUT,
+				     "the target lacks the key");
 	}
-	return by_policy(in, RECONCILE_PUT);
+	return by_policy(in, RECONCILE_PUT,
+			 "the target has another client's value");
 }
 
 /* Did the target once have the source's value? A stale row describes an older
@@ -443,11 +466,13 @@ static bool had_source_value(const struct reconcile_in *in)
 static struct reconcile_out decide_drift(const struct reconcile_in *in)
 {
 	if (reconcile_has_new_target(in) && !in->target.present) {
-		return write_verdict(in, RECONCILE_PUT);
+		return write_verdict(in, RECONCILE_PUT,
+				     "the target has lost the key");
 	}
 	if (in->drift == CONF_DRIFT_KEEP && had_source_value(in) &&
 	    source_seems_unchanged(in)) {
-		return verdict(RECONCILE_KEEP, STATE_ROW_YIELDED);
+		return verdict(RECONCILE_KEEP, STATE_ROW_YIELDED,
+			       "the target's change stays (drift: keep)");
 	}
 	/* A reconcile for a changed setting leaves a client's change at the
 	 * target alone. An unchanged version is no such change: the key only
@@ -456,9 +481,11 @@ static struct reconcile_out decide_drift(const struct reconcile_in *in)
 	if (in->is_settings_pass && row_kind(in) == STATE_ROW_OWNED &&
 	    source_is_unchanged(in) &&
 	    !(in->target.present && target_is_unchanged(in))) {
-		return verdict(RECONCILE_NOTHING, STATE_ROW_OWNED);
+		return verdict(RECONCILE_NOTHING, STATE_ROW_OWNED,
+			       "a change of settings repairs no drift");
 	}
-	return by_policy(in, RECONCILE_PUT);
+	return by_policy(in, RECONCILE_PUT,
+			 "the copy was changed or deleted at the target");
 }
 
 /* The source has the key, the target lacks it. */
@@ -470,14 +497,18 @@ static struct reconcile_out decide_missing(const struct reconcile_in *in)
 	if (row_is_ours(in) && !intended_delete(in) && !was_leased(in)) {
 		return decide_drift(in);
 	}
-	return write_verdict(in, RECONCILE_PUT);
+	return write_verdict(in, RECONCILE_PUT, "the target lacks the key");
 }
 
 /* Both sides have the key, with different values. */
 static struct reconcile_out decide_differ(const struct reconcile_in *in)
 {
 	if (value_is_ours(in)) {
-		return write_verdict(in, RECONCILE_PUT);
+		return write_verdict(
+		    in, RECONCILE_PUT,
+		    share_was_other_routes(in->share)
+			? "the key is taken over from another route"
+			: "the target has an outdated copy");
 	}
 	if (row_kind(in) == STATE_ROW_YIELDED) {
 		return decide_yielded(in);
@@ -485,17 +516,19 @@ static struct reconcile_out decide_differ(const struct reconcile_in *in)
 	if (row_is_ours(in)) {
 		return decide_drift(in);
 	}
-	return by_policy(in, RECONCILE_PUT);
+	return by_policy(in, RECONCILE_PUT,
+			 "the target has another client's value");
 }
 
 /* There is nothing to write. If the ledger has a row for the key, it becomes a
  * tombstone. */
-static struct reconcile_out decide_absent(const struct reconcile_in *in)
+static struct reconcile_out decide_absent(const struct reconcile_in *in,
+					  const char *reason)
 {
 	if (row_kind(in) == STATE_ROW_NONE || row_kind(in) == STATE_ROW_GONE) {
-		return verdict(RECONCILE_NOTHING, row_kind(in));
+		return verdict(RECONCILE_NOTHING, row_kind(in), reason);
 	}
-	return verdict(RECONCILE_FORGET, STATE_ROW_GONE);
+	return verdict(RECONCILE_FORGET, STATE_ROW_GONE, reason);
 }
 
 /* The source lacks the key, the target has it. */
@@ -507,40 +540,51 @@ static struct reconcile_out decide_extra(const struct reconcile_in *in)
 		/* No row says that it is ours: see needs_unreadable_target().
 		 * If only its name was refused, it may not even exist. */
 		return in->is_read_by_name && in->target.index == 0
-			   ? decide_absent(in)
-			   : verdict(RECONCILE_FOREIGN, STATE_ROW_NONE);
+			   ? decide_absent(in, "the target refuses this name")
+			   : verdict(RECONCILE_FOREIGN, STATE_ROW_NONE,
+				     "an unreadable foreign key");
 	}
 	if (is_targets_own(in)) {
-		return decide_absent(in);
+		return decide_absent(
+		    in, "the target's own directory or hidden key");
 	}
 	if (belongs_to_client(in) && in->delete_policy != CONF_DELETE_ALL) {
 		return leave_to_client(in);
 	}
 	if (ours) {
 		return in->delete_policy == CONF_DELETE_NEVER
-			   ? verdict(RECONCILE_KEEP, STATE_ROW_STALE)
-			   : write_verdict(in, RECONCILE_DELETE);
+			   ? verdict(RECONCILE_KEEP, STATE_ROW_STALE,
+				     KEPT_BY_NEVER)
+			   : write_verdict(in, RECONCILE_DELETE,
+					   why_absent(in));
 	}
 	if (reconcile_row_is_at_both(in->row)) {
 		/* Both sides had the key, but the target's value is not ours.
 		 */
 		if (in->delete_policy == CONF_DELETE_NEVER) {
-			return verdict(RECONCILE_FOREIGN, STATE_ROW_NONE);
+			return verdict(RECONCILE_FOREIGN, STATE_ROW_NONE,
+				       KEPT_BY_NEVER);
 		}
 		if (in->obstacle == OBSTACLE_SKIPPED &&
 		    in->delete_policy != CONF_DELETE_ALL) {
-			return verdict(RECONCILE_FOREIGN, STATE_ROW_NONE);
+			return verdict(RECONCILE_FOREIGN, STATE_ROW_NONE,
+				       why_absent(in));
 		}
-		return by_policy(in, RECONCILE_DELETE);
+		return by_policy(
+		    in, RECONCILE_DELETE,
+		    "the source lacks the key, and the copy was changed");
 	}
 	if (row_kind(in) == STATE_ROW_YIELDED &&
 	    in->conflict == CONF_TARGET_WINS) {
-		return verdict(RECONCILE_NOTHING, STATE_ROW_YIELDED);
+		return verdict(RECONCILE_NOTHING, STATE_ROW_YIELDED,
+			       "the target's change was kept earlier");
 	}
 	if (in->delete_policy == CONF_DELETE_ALL) {
-		return write_verdict(in, RECONCILE_DELETE);
+		return write_verdict(in, RECONCILE_DELETE,
+				     "a foreign key (delete: all)");
 	}
-	return verdict(RECONCILE_FOREIGN, STATE_ROW_NONE);
+	return verdict(RECONCILE_FOREIGN, STATE_ROW_NONE,
+		       "a foreign key, which the route did not write");
 }
 
 /* Is the ledger's row outdated by something other than a client's change at the
@@ -574,7 +618,7 @@ static struct reconcile_out decide_unfit(const struct reconcile_in *in)
 	} else if (row_is_ours(in)) {
 		kind = STATE_ROW_NONE; /* a client has replaced our value */
 	}
-	return verdict(RECONCILE_QUARANTINE, kind);
+	return verdict(RECONCILE_QUARANTINE, kind, "the key cannot be copied");
 }
 
 /* The target's znode holds the children just as well, so its value or ACL
@@ -582,14 +626,16 @@ static struct reconcile_out decide_unfit(const struct reconcile_in *in)
 static struct reconcile_out
 decide_plain_directory(const struct reconcile_in *in)
 {
-	struct reconcile_out left = verdict(RECONCILE_KEEP, STATE_ROW_LEFT);
+	struct reconcile_out left = verdict(RECONCILE_KEEP, STATE_ROW_LEFT,
+					    "the source has only a directory");
 	bool is_expendable =
 	    in->target.is_blank ||
 	    (in->delete_policy == CONF_DELETE_ALL && !in->target.directory);
 
 	if (is_expendable && in->share == SHARE_NONE &&
 	    !belongs_to_client(in)) {
-		return write_verdict(in, RECONCILE_PUT);
+		return write_verdict(in, RECONCILE_PUT,
+				     "a directory replaces the target's znode");
 	}
 	left.omits_target = true;
 	return left;
@@ -602,13 +648,14 @@ static struct reconcile_out decide_mirror(const struct reconcile_in *in)
 	}
 	if (!in->source.present) {
 		return in->target.present ? decide_extra(in)
-					  : decide_absent(in);
+					  : decide_absent(in, why_absent(in));
 	}
 	if (!in->target.present) {
 		return decide_missing(in);
 	}
 	if (fills_directory(in)) {
-		return write_verdict(in, RECONCILE_PUT);
+		return write_verdict(in, RECONCILE_PUT,
+				     "the target has only a directory");
 	}
 	if (is_clients_equal_key(in)) {
 		return leave_to_client(in);
@@ -655,11 +702,13 @@ static struct reconcile_out decide_after_switch(const struct reconcile_in *in)
 		return decide_mirror(in);
 	}
 	if (is_left_alone(in) && !has_client_gone(in)) {
-		return verdict(RECONCILE_NOTHING, STATE_ROW_LEFT);
+		return verdict(RECONCILE_NOTHING, STATE_ROW_LEFT,
+			       "a switch has left the key alone");
 	}
 	if (in->direction == RUNS_BACK_TO_ZOOKEEPER && !in->target.present &&
 	    row_is_ours(in)) {
-		return write_verdict(in, RECONCILE_PUT);
+		return write_verdict(in, RECONCILE_PUT,
+				     "the target lacks the key");
 	}
 	return decide_mirror(in);
 }
@@ -668,7 +717,8 @@ static struct reconcile_out decide_after_switch(const struct reconcile_in *in)
 static struct reconcile_out decide_one_way(const struct reconcile_in *in)
 {
 	if (is_stale_read(in)) {
-		return verdict(RECONCILE_NOTHING, row_kind(in));
+		return verdict(RECONCILE_NOTHING, row_kind(in),
+			       "a newer change is already applied");
 	}
 	if (in->direction == RUNS_FORWARD && row_kind(in) != STATE_ROW_LEFT) {
 		return decide_mirror(in);
@@ -696,7 +746,9 @@ static bool has_changed(const struct reconcile_in *in,
 /* The reverse route has to decide. */
 static struct reconcile_out hand_over(const struct reconcile_in *in)
 {
-	struct reconcile_out out = verdict(RECONCILE_NOTHING, row_kind(in));
+	struct reconcile_out out =
+	    verdict(RECONCILE_NOTHING, row_kind(in),
+		    "two-way: the reverse route decides");
 
 	out.hand_over = true;
 	return out;
@@ -706,7 +758,8 @@ static struct reconcile_out hand_over(const struct reconcile_in *in)
  * on showing that, so that the value is saved before it is replaced. */
 static struct reconcile_out keep_deleted(const struct reconcile_in *in)
 {
-	struct reconcile_out out = verdict(RECONCILE_KEEP, STATE_ROW_STALE);
+	struct reconcile_out out =
+	    verdict(RECONCILE_KEEP, STATE_ROW_STALE, KEPT_BY_NEVER);
 
 	out.keeps_row = row_is_ours(in) && !value_is_ours(in);
 	return out;
@@ -729,7 +782,8 @@ static struct reconcile_out decide_both_changed(const struct reconcile_in *in)
 		return keep_deleted(in);
 	}
 	return by_policy(&copy,
-			 in->source.present ? RECONCILE_PUT : RECONCILE_DELETE);
+			 in->source.present ? RECONCILE_PUT : RECONCILE_DELETE,
+			 "two-way: both stores may have changed the key");
 }
 
 /* The reverse route found that this one has to act, but the stores have changed
@@ -774,8 +828,11 @@ static struct reconcile_out decide_who_changed(const struct reconcile_in *in)
 		target = theirs;
 	}
 	if (is_undeletable(in)) {
-		return in->source.present ? write_verdict(in, RECONCILE_PUT)
-					  : hand_over(in);
+		return in->source.present
+			   ? write_verdict(in, RECONCILE_PUT,
+					   "two-way: a client's leased key is "
+					   "not deleted")
+			   : hand_over(in);
 	}
 	if (in->source.present && in->target.present &&
 	    (in->source.other_lease || in->target.other_lease)) {
@@ -791,22 +848,27 @@ static struct reconcile_out decide_who_changed(const struct reconcile_in *in)
 		return hand_back(in);
 	}
 	if (!source) {
-		return verdict(RECONCILE_NOTHING, row_kind(in));
+		return verdict(RECONCILE_NOTHING, row_kind(in),
+			       "two-way: the source has not changed the key");
 	}
 	if (in->source.present) {
-		return write_verdict(in, RECONCILE_PUT);
+		return write_verdict(
+		    in, RECONCILE_PUT,
+		    "two-way: only the source has changed the key");
 	}
 	if (in->delete_policy == CONF_DELETE_NEVER) {
-		return verdict(RECONCILE_KEEP, STATE_ROW_STALE);
+		return verdict(RECONCILE_KEEP, STATE_ROW_STALE, KEPT_BY_NEVER);
 	}
-	return write_verdict(in, RECONCILE_DELETE);
+	return write_verdict(in, RECONCILE_DELETE, why_absent(in));
 }
 
 /* Only one side has the key. The route that could delete it holds that delete.
  */
 static struct reconcile_out wait_for_person(const struct reconcile_in *in)
 {
-	struct reconcile_out out = verdict(RECONCILE_NOTHING, STATE_ROW_STALE);
+	struct reconcile_out out =
+	    verdict(RECONCILE_NOTHING, STATE_ROW_STALE,
+		    "two-way: only a restored store has the key");
 
 	out.waits = true;
 	out.hand_over = in->source.present;
@@ -845,10 +907,11 @@ static struct reconcile_out decide_pair(const struct reconcile_in *in)
 	}
 	if (is_equal(in)) {
 		return in->source.present ? decide_equal(in)
-					  : decide_absent(in);
+					  : decide_absent(in, why_absent(in));
 	}
 	if (is_left_behind(in)) {
-		return decide_absent(in);
+		return decide_absent(
+		    in, "two-way: a directory that was left behind");
 	}
 	if (in->may_be_revived && !in->target.present && !row_is_ours(in)) {
 		return wait_for_person(in);
@@ -886,7 +949,8 @@ static struct reconcile_out decide_revived(const struct reconcile_in *in)
 		}
 		return in->target.unreadable
 			   ? decide_extra(in)
-			   : write_verdict(in, RECONCILE_DELETE);
+			   : write_verdict(in, RECONCILE_DELETE,
+					   "its delete was released");
 	}
 	/* If both sides have a value, the row shows which one is new. */
 	if (has_value(&in->source) && has_value(&in->target)) {
@@ -895,7 +959,8 @@ static struct reconcile_out decide_revived(const struct reconcile_in *in)
 	as_new.row = NULL;
 	out = decide_pair(&as_new);
 	if (out.verdict == RECONCILE_NOTHING && !out.waits) {
-		return verdict(RECONCILE_FORGET, STATE_ROW_GONE);
+		return verdict(RECONCILE_FORGET, STATE_ROW_GONE,
+			       "the key no longer waits for a release");
 	}
 	return out;
 }
@@ -905,9 +970,12 @@ static struct reconcile_out decide_revived(const struct reconcile_in *in)
 /* Our source lacks the key, and another route decides what becomes of it. */
 static struct reconcile_out leave_to_route(const struct reconcile_in *in)
 {
+	const char *reason = "the key is left to another route";
+
 	/* After a write of ours, older changes must not put the key again. */
-	return in->n_intents > 0 ? verdict(RECONCILE_FORGET, STATE_ROW_GONE)
-				 : decide_absent(in);
+	return in->n_intents > 0
+		   ? verdict(RECONCILE_FORGET, STATE_ROW_GONE, reason)
+		   : decide_absent(in, reason);
 }
 
 /* The key is ours now, and so is any value that was left (see is_ours). Its
@@ -919,11 +987,13 @@ static struct reconcile_out decide_given_up(const struct reconcile_in *in)
 		return decide_mirror(in);
 	}
 	if (in->obstacle == OBSTACLE_UNFIT) {
-		return verdict(RECONCILE_QUARANTINE, in->n_intents > 0
-							 ? STATE_ROW_GONE
-							 : STATE_ROW_NONE);
+		return verdict(RECONCILE_QUARANTINE,
+			       in->n_intents > 0 ? STATE_ROW_GONE
+						 : STATE_ROW_NONE,
+			       "the key cannot be copied");
 	}
-	return write_verdict(in, RECONCILE_PUT);
+	return write_verdict(in, RECONCILE_PUT,
+			     "another route has given the key up");
 }
 
 static struct reconcile_out decide_shared(const struct reconcile_in *in)
@@ -940,10 +1010,12 @@ static struct reconcile_out decide_shared(const struct reconcile_in *in)
 		return leave_to_route(in);
 	}
 	if (in->share == SHARE_OUTRANKED) {
-		return verdict(RECONCILE_YIELD, STATE_ROW_YIELDED);
+		return verdict(RECONCILE_YIELD, STATE_ROW_YIELDED,
+			       "an earlier route has the key");
 	}
 	if (in->share == SHARE_THEIRS && in->obstacle == OBSTACLE_UNFIT) {
-		return verdict(RECONCILE_QUARANTINE, row_kind(in));
+		return verdict(RECONCILE_QUARANTINE, row_kind(in),
+			       "the key cannot be copied");
 	}
 	return decide_one_way(in);
 }
@@ -1006,7 +1078,7 @@ struct reconcile_out reconcile(const struct reconcile_in *in)
 	out = decide(&proven);
 	/* "Nothing" would leave the claim in the ledger. */
 	if (out.verdict == RECONCILE_NOTHING && row.kind == STATE_ROW_GONE) {
-		return verdict(RECONCILE_FORGET, STATE_ROW_GONE);
+		return verdict(RECONCILE_FORGET, STATE_ROW_GONE, out.reason);
 	}
 	return out;
 }

@@ -9,7 +9,7 @@
  * It serves the first copy, a reconcile after lost history, the repair of
  * drift, a failed guard, a write of unknown outcome and the dry run. A change
  * that the source reports does not come here when the ledger's row alone can
- * decide it (agent/write/apply/apply_lookup.c). The function is pure: no I/O,
+ * decide it (agent/write/apply/by_row.c). The function is pure: no I/O,
  * no clock, no state.
  *
  * Words used here:
@@ -203,6 +203,7 @@ enum reconcile_verdict {
 
 struct reconcile_out {
 	enum reconcile_verdict verdict;
+	const char *reason;   /* for the debug log; static text */
 	bool conflict;	      /* write it to the conflict list and count it */
 	bool repair;	      /* a foreign change to a mirrored key is undone */
 	const char *decision; /* for the conflict list; set with `conflict` */

@@ -3,6 +3,7 @@
 #include "agent/write/reread.h"
 
 #include "agent/rules/filter.h"
+#include "agent/write/apply/decision_log.h"
 
 struct batch_item *reread_add(struct batch *b, struct slice key,
 			      struct slice source_key, unsigned asked)
@@ -43,6 +44,7 @@ struct batch_item *reread_add_seen(const struct route_env *env, struct batch *b,
 		it->cause = mapped.cause;
 		it->source_index = pair->index;
 	}
+	decision_log_item(env, it, REASON_NO_NAME);
 	return it;
 }
 

@@ -55,6 +55,11 @@ void log_set_level(enum log_level level)
 	atomic_store(&log_state.level, (int)level);
 }
 
+bool log_is_on(enum log_level level)
+{
+	return (int)level >= atomic_load(&log_state.level);
+}
+
 void log_set_format(enum log_format format)
 {
 	atomic_store(&log_state.format, (int)format);
@@ -350,7 +355,7 @@ static bool make_line(struct line *l, enum log_level level, const char *msg,
 		      const struct log_field *fields, size_t n)
 {
 	PRE(IN(LOG_LEVEL_DEBUG, (int)level, LOG_LEVEL_ERROR));
-	if ((int)level < atomic_load(&log_state.level)) {
+	if (!log_is_on(level)) {
 		return false;
 	}
 	l->n = 0;

@@ -49,6 +49,8 @@ struct log_field {
  * elsewhere. */
 void log_set_level(enum log_level level);
 void log_set_format(enum log_format format);
+/* Are lines of this level written? */
+bool log_is_on(enum log_level level);
 /* For tests: sends the lines to `fn` instead of standard error. NULL: back to
  * standard error. */
 void log_set_sink(void (*fn)(void *ctx, const char *line, size_t n), void *ctx);

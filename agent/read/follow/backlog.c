@@ -5,6 +5,7 @@
 #include "agent/read/follow/backlog.h"
 
 #include "agent/read/change.h"
+#include "agent/write/apply/decision_log.h"
 #include "agent/write/reread.h"
 #include "store/base/job.h"
 
@@ -137,8 +138,8 @@ static void fill_item(struct backlog *log, struct batch *b,
 		it->refused = mapped.refused;
 		it->cause = mapped.cause;
 	} else if (mapped.refused != NULL) {
-		/* The target cannot have a key of this name. */
 		it->step = ITEM_DONE;
+		decision_log_item(log->env, it, REASON_NO_NAME);
 	}
 }
 

@@ -10,6 +10,7 @@
 #include "agent/context/position.h"
 #include "agent/read/change.h"
 #include "agent/rules/filter.h"
+#include "agent/write/apply/decision_log.h"
 #include "agent/write/history.h"
 #include "agent/write/reread.h"
 #include "agent/write/snapshot_day.h"
@@ -95,6 +96,9 @@ static void fill_item(struct follow *f, const struct store_change *c,
 	}
 	it->created = KV_MAX(it->created, created);
 	it->has_lease = c->any_lease;
+	if (it->step == ITEM_DONE) {
+		decision_log_item(f->env, it, REASON_NO_NAME);
+	}
 }
 
 /* Reports the change to the owner. Under `leases: skip`, deletes are only
@@ -258,6 +262,7 @@ static void finish_pulled(struct follow *f)
 	f->position = KV_MAX(f->position, b->index);
 	f->more = b->partial;
 	filter_log_changes(&f->filters, b);
+	filter_log_skipped_changes(f->env, b);
 	filter_log_hiding(f->env);
 	f->pulled = NULL;
 	store_batch_free(b);

@@ -1,7 +1,7 @@
 /* apply.c: chooses the next step of a batch, and does the step WAIT. The other
  * steps are in files of their own:
  *
- *   LOOKUP   apply_lookup.c
+ *   LOOKUP   apply_lookup.c reads the ledger, by_row.c decides
  *   CONFIRM  apply_confirm.c
  *   ENDS     apply_ends.c
  *   RESCUE   apply_rescue.c

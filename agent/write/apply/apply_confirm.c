@@ -1,36 +1,19 @@
 /* apply_confirm.c: the step CONFIRM of a batch. A list of the source lacks
  * these keys. That alone does not prove that they were deleted: the list may be
  * an older one, or leave out keys that the token may not read. Therefore each
- * key is read by name, unless the watch has just done that (apply_lookup.c).
+ * key is read by name, unless the watch has just done that (by_row.c).
  *
  *   keys --> scan(source, names) --+--> absent: deletes.h decides
  *                                  +--> there: READ
  *                                  `--> may not be read: quarantine
  */
 #include "agent/write/apply/apply_int.h"
+#include "agent/write/apply/by_row.h"
 
 /* The keys of one scan if the source sets no limit, and the scans that are
  * under way together. */
 #define CONFIRM_KEYS 1024
 #define CONFIRM_SCANS 16
-
-void apply_judge_absent(struct apply *a, struct batch_item *it)
-{
-	switch (delete_judge(a->env, it->why, true)) {
-	case DELETE_GO:
-		apply_write_by_row(a, it);
-		break;
-	case DELETE_HOLD:
-		it->hold = HOLD_ADD;
-		batch_item_set_stale(it);
-		batch_item_done(it);
-		break;
-	case DELETE_KEEP:
-	default:
-		batch_item_done(it);
-		break;
-	}
-}
 
 /* The source was read by name, at index `at`. If it has the key after all, both
  * stores are read next. pair NULL: the source lacks the key. */
@@ -42,17 +25,20 @@ static void judge_answer(struct apply *a, struct batch_item *it,
 		 * must not bring it back, so the row gets the index of this
 		 * answer. */
 		it->source_index = KV_MAX(it->source_index, at);
-		apply_judge_absent(a, it);
+		it->reason = delete_why_text(it->why);
+		by_row_judge_absent(a->env, it);
 	} else if (pair->unreadable) {
 		it->read_index = pair->index;
 		it->refused = env_why_hidden(a->env->source, pair->key,
 					     ENV_HIDDEN_KEPT, &a->batch->arena);
 		it->cause = STATE_CAUSE_SOURCE_HIDDEN;
 		it->content.unreadable = true;
-		apply_quarantine_by_row(it);
+		by_row_quarantine(a->env, it);
 	} else {
 		it->step = ITEM_READ;
+		it->reason = "the source has the key after all";
 	}
+	decision_log_item(a->env, it, it->reason);
 }
 
 static void judge_answers(struct apply *a, const struct named *read)
@@ -104,8 +90,9 @@ void apply_confirm_start(struct apply *a)
 		struct batch_item *it = &a->batch->items[i];
 
 		if (it->step == ITEM_CONFIRM && it->source_key.n == 0) {
-			/* No source key maps to it. */
-			apply_judge_absent(a, it);
+			it->reason = "no key of the source maps to this name";
+			by_row_judge_absent(a->env, it);
+			decision_log_item(a->env, it, it->reason);
 		} else if (it->step == ITEM_CONFIRM) {
 			named_add(read, it->source_key);
 		}

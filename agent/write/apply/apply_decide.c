@@ -25,6 +25,7 @@ static void done_or_wait(const struct apply *a, struct batch_item *it,
 
 	if (until > 0) {
 		it->step = ITEM_WAIT;
+		it->reason = "an earlier write may still arrive";
 		it->wait_until_ms = until;
 		return;
 	}
@@ -143,6 +144,7 @@ static void set_put(struct apply *a, struct batch_item *it,
 		/* The source has deleted the key and put it again by now; the
 		 * target lacks it already. The stream will bring that put,
 		 * together with the rest of its transaction. */
+		it->reason = "the watch will report the key's new value";
 		batch_item_set_row(it, STATE_ROW_GONE, it->source_index, NULL);
 		done_or_wait(a, it, &in->target);
 		return;
@@ -198,6 +200,7 @@ static bool may_delete(const struct apply *a, struct batch_item *it,
 	}
 	keep_for_now(a, it, out, &in->target);
 	if (verdict == DELETE_KEEP) {
+		it->reason = REASON_UNREPORTED;
 		/* The key stays until the watch reports its delete. A watch
 		 * that only compares lists may not know the key: it was given
 		 * the ledger's keys when it was opened. Then the key is read
@@ -209,6 +212,7 @@ static bool may_delete(const struct apply *a, struct batch_item *it,
 		}
 		return false;
 	}
+	it->reason = REASON_HELD;
 	it->hold = HOLD_ADD;
 	it->listed = ours ? LISTED_NOT : LISTED_FOREIGN;
 	it->source_index = KV_MAX(it->source_index, in->source.index);
@@ -254,6 +258,8 @@ static void set_delete(struct apply *a, struct batch_item *it,
 			    a->batch, it, SAVE_ROUTINE,
 			    named_find(&a->read[APPLY_TARGET], it->key));
 		}
+		it->reason =
+		    "the source lacks the key, so the next route gets it";
 		it->shared.left = LEFT_SUPERSEDED;
 		batch_item_set_row(it, STATE_ROW_GONE, it->source_index, NULL);
 		done_or_wait(a, it, &in->target);
@@ -361,6 +367,7 @@ static void apply_verdict(struct apply *a, struct batch_item *it,
 	struct reconcile_out out = reconcile(in);
 
 	decide_conflict(it, in, &out);
+	it->reason = out.reason;
 	it->leave = out.hand_over || ends_wait(in, &out);
 	it->rescue = SAVE_NOT;
 	it->target_at = a->read[APPLY_TARGET].page->at;
@@ -502,6 +509,7 @@ static void check_refusal(struct apply *a, struct batch_item *it,
 static void drop_excluded(struct apply *a, struct batch_item *it,
 			  const struct reconcile_in *in)
 {
+	it->reason = REASON_FILTERED;
 	it->conflict_target = in->target;
 	batch_item_set_row(it, STATE_ROW_NONE, 0, NULL);
 	done_or_wait(a, it, &in->target);
@@ -618,5 +626,6 @@ void apply_decide(struct apply *a)
 			copy = &null;
 		}
 		decide_item(a, it, named_find(source, it->source_key), copy);
+		decision_log_item(a->env, it, it->reason);
 	}
 }

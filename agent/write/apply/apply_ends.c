@@ -73,7 +73,8 @@ static void read_again(struct sched_timer *t)
 
 	for (size_t i = 0; i < a->batch->n; i++) {
 		if (apply_is_ready(a, &a->batch->items[i])) {
-			apply_read_instead(a, &a->batch->items[i]);
+			apply_read_instead(a, &a->batch->items[i],
+					   "source and target may be one tree");
 		}
 	}
 	a->request = REQUEST_NONE;

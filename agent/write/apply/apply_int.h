@@ -5,6 +5,7 @@
 #define KV_APPLY_INT_H
 
 #include "agent/write/apply/apply.h"
+#include "agent/write/apply/decision_log.h"
 #include "state/commit.h"
 #include "store/base/job.h"
 
@@ -44,19 +45,10 @@ bool apply_park(struct apply *a);
 /* Does an item still need its row, or an intent in the state? */
 bool apply_lookup_needed(const struct apply *a);
 void apply_lookup_start(struct apply *a);
-/* Two ends of a change that the ledger's row decides. The first writes it,
- * guarded by the version in the row if the key is ours, and else by the key's
- * absence. If the target's value may have to be saved, it is read instead. */
-void apply_write_by_row(const struct apply *a, struct batch_item *it);
-/* The target cannot have the source's newer value: the key is quarantined. The
- * target keeps our older value, and the row is marked as STALE. */
-void apply_quarantine_by_row(struct batch_item *it);
 
 /* ---- apply_confirm.c: the step CONFIRM */
 
 void apply_confirm_start(struct apply *a);
-/* The source was read by name and lacks the item's key: sets its next step. */
-void apply_judge_absent(struct apply *a, struct batch_item *it);
 
 /* ---- apply_rescue.c: the step RESCUE */
 
@@ -149,9 +141,10 @@ void apply_ends_note_write(struct apply *a);
 
 /* The item's write was not done, and READ decides again. */
 static inline void apply_read_instead(const struct apply *a,
-				      struct batch_item *it)
+				      struct batch_item *it, const char *reason)
 {
 	it->step = ITEM_READ;
+	decision_log_item(a->env, it, reason);
 	if (a->env->pair.active && it->tries.earlier != WRITES_OPEN) {
 		/* The value that is there now is not ours, so the intents say
 		 * nothing. */

@@ -73,6 +73,8 @@ static void leave_to_others(const struct route_env *env, struct batch_item *it,
 		index = KV_MAX(index, row->source_index);
 	}
 	undecide(it, row);
+	it->reason = source_has_key ? "an earlier route has the key"
+				    : "the key is left to another route";
 	if (source_has_key) {
 		it->row = (struct state_row){.key = it->key,
 					     .kind = STATE_ROW_OVERRIDDEN,
@@ -156,10 +158,12 @@ void apply_shared_lookup(struct apply *a, struct batch_item *it,
 	}
 	undecide(it, row);
 	it->step = ITEM_READ;
+	it->reason = "another route may have or want the key";
 	if (is_reserved(stakes)) {
 		it->wait_until_ms = shared_lands_until(a->env);
 		if (it->wait_until_ms > sched_now(a->env->sched)) {
 			it->step = ITEM_WAIT;
+			it->reason = "an earlier write may still arrive";
 		}
 	}
 }

@@ -132,6 +132,8 @@ void apply_refuse(struct apply *a, struct batch_item *it,
 		 * keeps is known only after that. */
 		it->step = ITEM_WAIT;
 		it->wait_until_ms = a->env->open.lands_until_ms;
+		decision_log_item(a->env, it,
+				  "an earlier write may still arrive");
 		return;
 	}
 	it->refused =
@@ -140,6 +142,7 @@ void apply_refuse(struct apply *a, struct batch_item *it,
 	it->listed = LISTED_QUARANTINED;
 	keep_stale(a->env, it);
 	batch_item_done(it);
+	decision_log_item(a->env, it, reason);
 }
 
 /* The target refuses this key for good, or until it has room: the key is
@@ -200,7 +203,8 @@ static bool op_result(struct apply *a, struct batch_item *it,
 		 * source and target are one tree, the source's own change did
 		 * it: check that too. */
 		ends_question(a->env->marks, a->env->pos.cp.source_index);
-		apply_read_instead(a, it);
+		apply_read_instead(
+		    a, it, "the target's key is not as the write expected");
 		if (tries_note_lost_race(a->env, it)) {
 			apply_refuse(a, it, STATE_CAUSE_NO_ROOM,
 				     CONTESTED_REASON);
@@ -213,7 +217,9 @@ static bool op_result(struct apply *a, struct batch_item *it,
 		return false;
 	case KV_DENIED:
 		if (is_denied_key(a, op->status) && may_hide_copy(it)) {
-			apply_read_instead(a, it);
+			apply_read_instead(
+			    a, it,
+			    "the target denies the put, and may hide the copy");
 		} else if (is_denied_key(a, op->status)) {
 			op_refused(a, it, op->status);
 		}
@@ -224,6 +230,8 @@ static bool op_result(struct apply *a, struct batch_item *it,
 			count_leased(a->env, it); /* rather too many */
 		}
 		it->step = ITEM_READ;
+		decision_log_item(a->env, it,
+				  "the outcome of the write is unknown");
 		return false;
 	default:
 		return false; /* not done: it is written again */

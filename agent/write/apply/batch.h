@@ -107,6 +107,8 @@ struct batch_item {
 
 	/* ---- what to do */
 	enum item_step step;
+	/* Why LOOKUP, CONFIRM or READ chose it: static text for the log. */
+	const char *reason;
 	uint64_t wait_until_ms;	     /* WAIT */
 	enum store_guard guard;	     /* WRITE, like the next two */
 	struct store_version expect; /* for STORE_GUARD_VERSION */

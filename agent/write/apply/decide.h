@@ -8,7 +8,7 @@
  *
  * The scan of a reconcile (seed_key.c) and the READ of single keys
  * (apply_decide.c) both go this way. For a change that the source's watch
- * reports, the ledger's row alone is often enough: then apply_lookup.c decides
+ * reports, the ledger's row alone is often enough: then by_row.c decides
  * without reading the stores. Why a key may be deleted is in deletes.h.
  */
 #ifndef KV_DECIDE_H

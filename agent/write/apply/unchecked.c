@@ -1,6 +1,7 @@
 /* unchecked.c: remembers the intents of writes that no read could check. */
 #include "agent/write/apply/unchecked.h"
 
+#include "agent/write/apply/decision_log.h"
 #include "agent/write/apply/open_writes.h"
 #include "agent/write/reread.h"
 
@@ -107,6 +108,7 @@ bool unchecked_carry_over(const struct route_env *env, struct batch_item *it)
 	it->relevance = ITEM_REPEATED;
 	it->look_again = false;
 	batch_item_done(it);
+	decision_log_item(env, it, "the delete already waits in quarantine");
 	return true;
 }
 

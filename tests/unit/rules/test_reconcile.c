@@ -881,6 +881,7 @@ static void test_table(void **state)
 		const struct row_case *c = &table[i];
 		struct reconcile_out out = decide(c);
 
+		assert_non_null(out.reason);
 		if (out.verdict != c->verdict ||
 		    out.conflict != c->is_conflict || out.row_kind != c->kind) {
 			fail_msg("%s: %s%s, row %d; expected %s%s, row %d",

@@ -1,0 +1,451 @@
+/* by_row.c: decides a change of the source by the ledger's row alone, without
+ * reading a store.
+ *
+ * Usually the change is written, guarded by the version in the row: see
+ * write_guarded(). Two tables list the exceptions. Most of these have both
+ * stores read, which is slower, and leaves the decision to reconcile().
+ *
+ * Start at the end of the file, with the tables and by_row_decide().
+ *
+ * `it->row` begins as the ledger's row. Setting `it->has_row` tells SAVE to
+ * write it back.
+ */
+#include "agent/write/apply/by_row.h"
+
+#include "agent/write/apply/decision_log.h"
+#include "agent/write/apply/open_writes.h"
+#include "agent/write/apply/unchecked.h"
+#include "agent/write/replaced/replaced.h"
+#include "agent/write/reverse.h"
+#include "agent/write/snapshot_day.h"
+#include "store/internal/backup.h"
+
+/* ---- conditions for any change ---- */
+
+/* In a two-way pair: may the put be newer than its tombstone says? Consul and
+ * ZooKeeper do not tell the index of a delete, so the reverse route reads one
+ * afterwards. A client may have created the key again by then. */
+static bool may_follow_delete(const struct route_env *env,
+			      const struct batch_item *it)
+{
+	return env->pair.active &&
+	       !store_capabilities(env->source)->told_deletes &&
+	       !it->is_delete && it->row.kind == STATE_ROW_GONE &&
+	       it->source_index <= it->row.source_index;
+}
+
+/* Does the ledger have this change, or a newer one?
+ *
+ * Changes that the watch reported have an index of their own, so the same index
+ * means the same change. Keys that a listing of the source lacks, that cannot
+ * be read, or that are skipped, come with the index of the listing. That may
+ * equal the row's index although the change is new.
+ *
+ * A delete that has waited for a person is never too old, although its index is
+ * as old as its entry among the held deletes. */
+static bool is_too_old(const struct route_env *env, const struct batch_item *it)
+{
+	bool from_list = it->content.unreadable ||
+			 (it->why != DELETE_NOT && it->why != DELETE_REPORTED);
+	uint64_t known = it->row.source_index;
+	bool row_is_as_new = it->source_index < known ||
+			     (it->source_index == known && !from_list);
+
+	if (it->released) {
+		return false;
+	}
+	if (it->row.kind != STATE_ROW_NONE && env_has_current_indexes(env) &&
+	    row_is_as_new) {
+		return true;
+	}
+	return env_is_overtaken(env, it->source_key, it->source_index,
+				it->is_delete);
+}
+
+/* Is it a row of ours without a version that could guard a write, such as a
+ * claim? */
+static bool lacks_version(const struct route_env *env KV_UNUSED,
+			  const struct batch_item *it)
+{
+	return state_row_is_ours(&it->row) && it->row.version_a == 0 &&
+	       it->row.version_b == 0;
+}
+
+static bool is_unchecked(const struct route_env *env,
+			 const struct batch_item *it)
+{
+	return unchecked_has(env, it->key);
+}
+
+/* After a write without an answer, the target may have a newer value of ours
+ * than the row says. A put that is sent need not care: its guard fails then. */
+static bool depends_on_open_write(const struct route_env *env KV_UNUSED,
+				  const struct batch_item *it)
+{
+	return it->tries.n_intents > 0 &&
+	       (it->is_delete || it->refused != NULL);
+}
+
+static bool is_refused(const struct route_env *env KV_UNUSED,
+		       const struct batch_item *it)
+{
+	return it->refused != NULL;
+}
+
+/* Is it a put of a key that is already contested, such as a heartbeat that
+ * clients write at both stores? The put is not sent. The key stays in
+ * quarantine, and its next retry reads the newest value. */
+static bool joins_contest(const struct route_env *env,
+			  const struct batch_item *it)
+{
+	return !it->is_delete && it->tries.n_intents == 0 &&
+	       contested_has(&env->contested, it->source_key);
+}
+
+/* In a two-way pair whose target wins conflicts: is the key contested for the
+ * reverse route? Then this put comes from the client that makes that route's
+ * writes fail. It is dropped, because its guard would fail after several round
+ * trips. This route reads the key again when the contest ends. */
+static bool loses_contest(const struct route_env *env,
+			  const struct batch_item *it)
+{
+	return !it->is_delete && it->tries.n_intents == 0 &&
+	       !env->pair.prefer_source && reverse_has_contested(env, it->key);
+}
+
+static bool was_left_alone(const struct route_env *env KV_UNUSED,
+			   const struct batch_item *it)
+{
+	return state_row_is_yielded(&it->row) || it->row.kind == STATE_ROW_LEFT;
+}
+
+static bool may_follow_restore(const struct route_env *env,
+			       const struct batch_item *it KV_UNUSED)
+{
+	return env_doubts_source(env) || env_has_new_target(env);
+}
+
+/* Does the put repeat the row's value, so that the target probably needs no
+ * write? In a two-way pair, a change can bring back the value that both sides
+ * had last. A source such as the `dir:` backend repeats a key when it becomes
+ * readable again. */
+static bool may_be_at_target(const struct route_env *env,
+			     const struct batch_item *it)
+{
+	bool may_repeat = env->pair.reverse != NULL ||
+			  store_capabilities(env->source)->local_indexes;
+
+	return may_repeat && !it->is_delete && state_row_is_ours(&it->row) &&
+	       kv_hash_eq(&it->row.hash, &it->hash);
+}
+
+/* In a pair, a new empty key may be a directory whose last child the reverse
+ * route has deleted. Only a read shows that. */
+static bool may_be_directory(const struct route_env *env,
+			     const struct batch_item *it)
+{
+	bool is_new = !it->is_delete && !state_row_is_ours(&it->row);
+	/* If the other store is an `sqlite:` file that keeps attrs, even a mere
+	 * directory has some. Then only the value counts. */
+	size_t size = store_kept(env->source) == STORE_KEPT_NONE
+			  ? content_size(it->content)
+			  : it->content.value.n;
+
+	return env->pair.active && is_new && size == 0 &&
+	       store_capabilities(env->source)->hierarchical;
+}
+
+/* Must the target's value be read, in order to save it? */
+static bool needs_old_value(const struct route_env *env,
+			    const struct batch_item *it)
+{
+	struct superseded_change change = {
+	    .is_delete = it->is_delete,
+	    .created = it->created,
+	    .has_lease = it->has_lease || it->content.leased,
+	    .repeats_value = kv_hash_eq(&it->hash, &it->row.hash)};
+
+	if (!state_row_is_ours(&it->row) ||
+	    !replaced_is_on(env->disk.replaced)) {
+		return false;
+	}
+	if (!it->is_delete && delete_came_with_loss(env, it->source_index)) {
+		return true; /* the source may have lost the old value */
+	}
+	return it->may_be_lost || snapshot_day_saves_all(env) ||
+	       !superseded_by_change(env_superseded(env), &it->row, change);
+}
+
+/* ---- conditions for a delete ---- */
+
+static bool has_no_copy(const struct route_env *env KV_UNUSED,
+			const struct batch_item *it)
+{
+	return !state_row_is_ours(&it->row);
+}
+
+static bool may_delete_foreign(const struct route_env *env,
+			       const struct batch_item *it)
+{
+	return has_no_copy(env, it) &&
+	       env->conf->delete_policy == CONF_DELETE_ALL;
+}
+
+static bool is_skipped_without_copy(const struct route_env *env,
+				    const struct batch_item *it)
+{
+	return has_no_copy(env, it) && it->why == DELETE_SKIPPED;
+}
+
+static bool never_deletes(const struct route_env *env,
+			  const struct batch_item *it KV_UNUSED)
+{
+	return env->conf->delete_policy == CONF_DELETE_NEVER;
+}
+
+/* The key may be on another client's lease although it has the ledger's
+ * version: the rows of a pair record what both sides had, whoever wrote it. */
+static bool may_be_on_clients_lease(const struct route_env *env,
+				    const struct batch_item *it KV_UNUSED)
+{
+	return env->pair.active && store_has_leases(env->target);
+}
+
+/* The read of the old value confirms the absence, too. */
+static bool is_absent_and_unsaved(const struct route_env *env,
+				  const struct batch_item *it)
+{
+	return it->why == DELETE_ABSENT && needs_old_value(env, it);
+}
+
+/* Has the watch read the key by name before it reported the delete, and is that
+ * newer than anything the ledger knows? In a pair, the reverse route may have
+ * written the key since. */
+static bool watch_has_asked(const struct route_env *env,
+			    const struct batch_item *it)
+{
+	return store_capabilities(env->source)->asks_by_name &&
+	       it->reported_ms != 0 && it->tries.earlier == WRITES_ANSWERED &&
+	       it->source_index > it->row.source_index &&
+	       env_has_current_indexes(env) && !env->pair.active &&
+	       env->pair.reverse == NULL;
+}
+
+static bool is_inferred(const struct route_env *env KV_UNUSED,
+			const struct batch_item *it)
+{
+	return delete_is_inferred(it->why);
+}
+
+static bool is_confirmed(const struct route_env *env,
+			 const struct batch_item *it)
+{
+	return is_inferred(env, it) && watch_has_asked(env, it);
+}
+
+/* ---- actions ---- */
+
+static void read_both(struct route_env *env KV_UNUSED, struct batch_item *it)
+{
+	it->step = ITEM_READ;
+}
+
+/* No write was sent. If READ finds that the key is gone, somebody else has
+ * deleted it, so the intents say nothing. */
+static void read_without_intents(struct route_env *env KV_UNUSED,
+				 struct batch_item *it)
+{
+	it->step = ITEM_READ;
+	if (it->tries.earlier == WRITES_ANSWERED) {
+		tries_forget_intents(it);
+	}
+}
+
+static void confirm(struct route_env *env KV_UNUSED, struct batch_item *it)
+{
+	it->step = ITEM_CONFIRM;
+}
+
+static void skip(struct route_env *env KV_UNUSED, struct batch_item *it)
+{
+	batch_item_done(it);
+}
+
+static void skip_repeat(struct route_env *env KV_UNUSED, struct batch_item *it)
+{
+	it->relevance = ITEM_REPEATED;
+	batch_item_done(it);
+}
+
+/* A tombstone gets the new index, so that an older change that is reported
+ * again does not bring the key back. */
+static void skip_delete(struct route_env *env KV_UNUSED, struct batch_item *it)
+{
+	if (it->row.kind == STATE_ROW_GONE) {
+		state_row_set_index(&it->row, it->source_index);
+		it->has_row = true;
+	}
+	batch_item_done(it);
+}
+
+static void keep_copy(struct route_env *env KV_UNUSED, struct batch_item *it)
+{
+	batch_item_set_stale(it);
+	batch_item_done(it);
+}
+
+/* The row gets the index of the change, except where the source does not let
+ * the key be read. There the index may be that of the list which showed the key
+ * as unreadable. The row keeps its older index, which the key may still have
+ * when it can be read again. */
+void by_row_quarantine(struct route_env *env KV_UNUSED, struct batch_item *it)
+{
+	it->listed = LISTED_QUARANTINED;
+	if (state_row_is_ours(&it->row)) {
+		state_row_set_base_kind(&it->row, STATE_ROW_STALE);
+		if (!it->content.unreadable) {
+			state_row_set_index(&it->row, it->source_index);
+		}
+		it->has_row = true;
+	}
+	batch_item_done(it);
+}
+
+static void join_contest(struct route_env *env, struct batch_item *it)
+{
+	it->refused = CONTESTED_REASON;
+	/* Contested keys share this cause, so that older versions of kvmirror
+	 * retry them, too. */
+	it->cause = STATE_CAUSE_NO_ROOM;
+	by_row_quarantine(env, it);
+}
+
+/* The usual case. The target accepts the write only if the key still has the
+ * version that we gave it, or is still absent if we have no copy. */
+static void write_guarded(const struct route_env *env, struct batch_item *it)
+{
+	if (needs_old_value(env, it)) {
+		it->step = ITEM_READ;
+		it->reason = "the old value may have to be saved";
+		return;
+	}
+	it->step = ITEM_WRITE;
+	it->rescue = SAVE_NOT;
+	if (state_row_is_ours(&it->row)) {
+		it->guard = STORE_GUARD_VERSION;
+		it->expect.a = it->row.version_a;
+		it->expect.b = it->row.version_b;
+	} else {
+		it->guard = STORE_GUARD_ABSENT;
+	}
+}
+
+void by_row_judge_absent(struct route_env *env, struct batch_item *it)
+{
+	switch (delete_judge(env, it->why, true)) {
+	case DELETE_GO:
+		write_guarded(env, it);
+		break;
+	case DELETE_HOLD:
+		it->reason = REASON_HELD;
+		it->hold = HOLD_ADD;
+		keep_copy(env, it);
+		break;
+	case DELETE_KEEP:
+	default:
+		it->reason = REASON_UNREPORTED;
+		batch_item_done(it);
+		break;
+	}
+}
+
+/* ---- the decision ---- */
+
+struct rule {
+	const char *reason; /* for the debug log */
+	bool (*condition)(const struct route_env *env,
+			  const struct batch_item *it);
+	void (*action)(struct route_env *env, struct batch_item *it);
+};
+
+/* The first rule whose condition holds decides, so the order matters. */
+/* clang-format off */
+static const struct rule exceptions[] = {
+    {"two-way: the put may be newer than the key's last delete",
+     may_follow_delete,            read_both},
+    {"this change, or a newer one, is already applied",
+     is_too_old,                   skip_repeat},
+    {"the delete already waits in quarantine",
+     unchecked_repeats_delete,     skip_repeat},
+    {"the version of the copy is not known",
+     lacks_version,                read_both},
+    {"an earlier write has yet to be checked",
+     is_unchecked,                 read_both},
+    {"an earlier write got no response",
+     depends_on_open_write,        read_both},
+    {"the key cannot be copied",
+     is_refused,                   by_row_quarantine},
+    {"another client keeps rewriting the key",
+     joins_contest,                join_contest},
+    {"two-way: both stores keep changing the key, and the target wins",
+     loses_contest,                skip},
+    {"the target's key was left alone earlier",
+     was_left_alone,               read_both},
+    {"a store may have been restored or replaced",
+     may_follow_restore,           read_both},
+    {"the target may already have this value",
+     may_be_at_target,             read_both},
+    {"two-way: the key may be an emptied directory",
+     may_be_directory,             read_both},
+};
+
+static const struct rule delete_exceptions[] = {
+    {"the route has no copy, but deletes foreign keys (delete: all)",
+     may_delete_foreign,           read_both},
+    {"leased at the source, and leases: skip",
+     is_skipped_without_copy,      skip_delete},
+    {"the route has no copy to delete",
+     has_no_copy,                  skip_delete},
+    {"the source lacks the key, but the copy stays (delete: never)",
+     never_deletes,                keep_copy},
+    {"two-way: the key may be on another client's lease",
+     may_be_on_clients_lease,      read_without_intents},
+    {"the source lacks the key, and the old value may have to be saved",
+     is_absent_and_unsaved,        read_both},
+    {"the source lacks the key",
+     is_confirmed,                 by_row_judge_absent},
+    {"a listing of the source lacks the key",
+     is_inferred,                  confirm},
+};
+/* clang-format on */
+
+static const struct rule *find_rule(const struct rule *rules, size_t n,
+				    const struct route_env *env,
+				    const struct batch_item *it)
+{
+	for (size_t i = 0; i < n; i++) {
+		if (rules[i].condition(env, it)) {
+			return &rules[i];
+		}
+	}
+	return NULL;
+}
+
+void by_row_decide(struct route_env *env, struct batch_item *it)
+{
+	const struct rule *rule =
+	    find_rule(exceptions, KV_COUNT(exceptions), env, it);
+
+	if (rule == NULL && it->is_delete) {
+		rule = find_rule(delete_exceptions, KV_COUNT(delete_exceptions),
+				 env, it);
+	}
+	if (rule != NULL) {
+		it->reason = rule->reason;
+		rule->action(env, it);
+		return;
+	}
+	it->reason = it->is_delete ? delete_why_text(it->why)
+				   : "the source has a new value";
+	write_guarded(env, it);
+}
