@@ -11,6 +11,7 @@
 #include "conf/settings.h"
 #include "conf/tree.h"
 #include "store/base/text/duration.h"
+#include "store/base/text/no_break.h"
 #include "store/base/text/shown.h"
 
 #define LIST_MAX 10000
@@ -255,6 +256,10 @@ static void refuse_unknown(struct load *l, enum place place,
 	const char *meant = split ? NULL : nearest_key(l, place, key->text);
 	size_t n = 0;
 
+	if (strstr(key->text, NO_BREAK_SPACE) != NULL) {
+		REFUSE(l, key->line, "the line has " NO_BREAK_ADVICE);
+		return;
+	}
 	for (const char *p = key->text; *p != '\0'; p++) {
 		shown = (uint8_t)*p < ' ' ? "(hidden)" : shown;
 	}

@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <yaml.h>
 
+#include "store/base/text/no_break.h"
+
 /* The manual states these limits. */
 #define FILE_MIB 16
 #define EXPANDED_MIB 64
@@ -78,6 +80,18 @@ const struct node **tree_name(struct tree *t, enum tree_space space,
 	return &e->node;
 }
 
+static void add_no_break_advice(const struct reader *r, char *why, size_t cap)
+{
+	size_t line = no_break_yaml_line(slice_of(r->bytes, r->n),
+					 r->parser.problem_mark.line + 1);
+	size_t n = strlen(why);
+
+	if (line != 0) {
+		(void)snprintf(why + n, cap - n,
+			       "; line %zu has " NO_BREAK_ADVICE, line);
+	}
+}
+
 static void parser_failed(struct reader *r)
 {
 	const yaml_parser_t *p = &r->parser;
@@ -105,6 +119,7 @@ static void parser_failed(struct reader *r)
 		       p->context == NULL ? "" : ", ",
 		       p->problem == NULL ? "?" : p->problem,
 		       encoding ? "; save the file as UTF-8" : "");
+	add_no_break_advice(r, why, sizeof why);
 	stop(r, (encoding ? line : p->problem_mark.line) + 1,
 	     !encoding && i < r->n && r->bytes[i] == '\t'
 		 ? "not YAML: the line is indented with a tab; use spaces"

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "store/base/text/duration.h"
+#include "store/base/text/relative_path.h"
 #include "store/base/text/shown.h"
 
 #define FILE_MAX ((size_t)64 * 1024) /* the largest file for a value */
@@ -172,6 +173,17 @@ static int check_file(const char *name, const char *path, const char *text,
 	return KV_OK;
 }
 
+static int fail_to_open(const char *name, const char *path, int errnum,
+			struct kv_err *err)
+{
+	bool is_shown = shown_path(path) == path;
+
+	(void)kv_fail(err, KV_BAD_ARGUMENT, "option %s: cannot open %s: %s",
+		      name, is_shown ? path : "its file", strerror(errnum));
+	relative_path_explain(path, err);
+	return KV_BAD_ARGUMENT;
+}
+
 static int read_file(const char *name, const char *path, char **out,
 		     struct kv_err *err)
 {
@@ -181,9 +193,7 @@ static int read_file(const char *name, const char *path, char **out,
 
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "option %s: cannot open %s: %s", name,
-			       shown_path(path), strerror(errno));
+		return fail_to_open(name, path, errno, err);
 	}
 	text = kv_malloc(FILE_MAX + 1);
 	if (text == NULL) {

@@ -1,6 +1,7 @@
 /* json.c: reads strict JSON (RFC 8259). jansson is not used, because it loses
  * the text of a number, refuses Consul's largest Flags, and would hold a whole
  * export as a tree. See reader.h. */
+#include "store/base/text/no_break.h"
 #include "store/document/reader.h"
 
 #define DIGITS "0123456789"
@@ -11,6 +12,8 @@ static void expected(struct doc_reader *r, const char *what)
 		doc_refuse(r, "not JSON: the file is cut short");
 	} else if (doc_at(r->rest, 0, "/#")) {
 		doc_refuse(r, "not JSON: comments are not allowed");
+	} else if (slice_starts(r->rest, slice_str(NO_BREAK_SPACE))) {
+		doc_refuse(r, "not JSON: " NO_BREAK_ADVICE);
 	} else {
 		doc_refuse(r, "not JSON: expected %s", what);
 	}

@@ -3,6 +3,7 @@
 #include <search.h>
 #include <yaml.h>
 
+#include "store/base/text/no_break.h"
 #include "store/document/reader.h"
 
 #define STANDARD_TAG "tag:yaml.org,2002:"
@@ -61,6 +62,7 @@ static void parser_failed(struct yaml *y)
 	const yaml_parser_t *p = &y->parser;
 	struct doc_reader *r = y->r;
 	struct slice text = r->rest, line = {0};
+	size_t no_break = no_break_yaml_line(text, p->problem_mark.line + 1);
 
 	if (p->error == YAML_MEMORY_ERROR || p->problem == NULL) {
 		doc_no_memory(r);
@@ -79,6 +81,9 @@ static void parser_failed(struct yaml *y)
 	if (p->error == YAML_SCANNER_ERROR && doc_at(line, 0, "\t")) {
 		doc_refuse(
 		    r, "not YAML: the line is indented with a tab; use spaces");
+	} else if (no_break != 0) {
+		doc_refuse(r, "not YAML: %s; line %zu has " NO_BREAK_ADVICE,
+			   p->problem, no_break);
 	} else if (p->context != NULL && p->context_mark.line + 1 < r->line) {
 		doc_refuse(r, "not YAML: %s %s that begins in line %zu",
 			   p->problem, p->context, p->context_mark.line + 1);

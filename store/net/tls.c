@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "store/base/files/ca_bundle.h"
+#include "store/base/text/relative_path.h"
 #include "store/base/text/shown.h"
 #include "store/net/client_cert.h"
 
@@ -51,13 +52,14 @@ static int fail_file(const char *option, const char *path, const char *content,
 	const char *shown = shown_path(path);
 	int error = access(path, R_OK) == 0 ? 0 : errno;
 
-	if (error == ENOENT && shown != path) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "the %s file does not exist", option);
-	}
 	if (error == ENOENT) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "the %s file does not exist: %s", option, shown);
+		(void)kv_fail(err, KV_BAD_ARGUMENT,
+			      "the %s file does not exist", option);
+		if (shown == path) {
+			kv_append(err, ": %s", path);
+		}
+		relative_path_explain(path, err);
+		return KV_BAD_ARGUMENT;
 	}
 	if (error != 0) {
 		return kv_fail(err, KV_BAD_ARGUMENT,

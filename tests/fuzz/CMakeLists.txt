@@ -76,11 +76,12 @@ fuzz_test(fuzz_glob ${FUZZ_RUNS} ${BASE} store/base/text/shown.c conf/glob.c
   agent/rules/filter.c)
 fuzz_test(fuzz_uri ${FUZZ_RUNS} ${BASE} store/uri.c store/base/text/no_scheme.c)
 fuzz_test(fuzz_options 20000 ${BASE} store/base/options.c store/base/text/duration.c
-  store/base/text/shown.c)
+  store/base/text/relative_path.c store/base/text/shown.c)
 # libyaml is not seen by the fuzzer, and slow.
 fuzz_test(fuzz_conf 5000 ${BASE} conf/conf.c conf/conf_route.c conf/settings.c conf/glob.c
   conf/expand.c conf/listen.c conf/load.c conf/mistakes.c conf/tree.c store/base/options.c
   conf/lint.c conf/suggest.c store/base/files/path.c store/base/text/no_scheme.c
+  store/base/text/no_break.c store/base/text/relative_path.c
   store/base/text/duration.c store/base/text/shell_word.c store/base/text/shown.c -lyaml)
 fuzz_test(fuzz_consul_names ${FUZZ_RUNS} ${BASE} store/consul/read/consul_names.c -ljansson)
 fuzz_test(fuzz_consul_txn ${FUZZ_RUNS} ${BASE} store/consul/client/consul_txn.c
@@ -98,6 +99,7 @@ fuzz_test(fuzz_zk_attrs ${FUZZ_RUNS} ${BASE} store/zookeeper/client/jute.c
   store/zookeeper/client/zk_proto.c store/zookeeper/client/zk_attrs.c)
 file(GLOB DOCUMENT CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/store/document/*.c)
 list(FILTER DOCUMENT EXCLUDE REGEX "/warnings\\.c$") # it only logs
-fuzz_test(fuzz_document 20000 ${BASE} ${DOCUMENT} store/base/text/base64.c -lyaml -ljansson)
+fuzz_test(fuzz_document 20000 ${BASE} ${DOCUMENT} store/base/text/base64.c
+  store/base/text/no_break.c -lyaml -ljansson)
 fuzz_test(fuzz_snapshot ${FUZZ_RUNS} ${BASE} store/file/snapshot/bolt.c
   store/file/snapshot/database.c store/file/snapshot/record.c -lcrypto)
