@@ -170,8 +170,8 @@ static int dir_write(struct store *st, struct store_write *req)
 	struct write_job *j;
 
 	if (req->epoch > 1) {
-		return kv_fail(&req->err, KV_NOT_REACHABLE,
-			       "dir: " STORE_EPOCH_OVER);
+		return kv_fail_tagged(&req->err, KV_NOT_REACHABLE,
+				      KV_TAG_REMEDY, "dir: " STORE_EPOCH_OVER);
 	}
 	if (req->lock.key.n > 0) {
 		return kv_fail(&req->err, KV_CALL_NOT_SUPPORTED,

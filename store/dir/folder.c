@@ -30,9 +30,11 @@ int folder_fail(const struct folder *f, const char *what, const char *path,
 	} else if (errnum == ENOMEM) {
 		status = KV_NO_MEMORY;
 	}
-	return kv_fail(err, status, "dir: cannot %s %s/%s: %s%s", what, f->path,
-		       slice_print(slice_str(path), shown, sizeof shown),
-		       strerror(errnum), kv_files_advice(errnum));
+	return kv_fail_tagged(err, status,
+			      status == KV_NOT_REACHABLE ? KV_TAG_REMEDY : 0,
+			      "dir: cannot %s %s/%s: %s%s", what, f->path,
+			      slice_print(slice_str(path), shown, sizeof shown),
+			      strerror(errnum), kv_files_advice(errnum));
 }
 
 /* Whoever may read the files may enter the folders. */

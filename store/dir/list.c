@@ -196,9 +196,10 @@ static int walk_until_undisturbed(struct listing *l)
 		}
 	}
 	if (w->swapped) {
-		return kv_fail(w->err, KV_NOT_REACHABLE,
-			       "dir: %s is swapped faster than it can be read",
-			       w->f->path);
+		return kv_fail_tagged(
+		    w->err, KV_NOT_REACHABLE, KV_TAG_REMEDY,
+		    "dir: %s is swapped faster than it can be read",
+		    w->f->path);
 	}
 	return KV_OK;
 }

@@ -61,9 +61,11 @@ int dir_place_find(const char *path, bool create, char **absolute,
 			       strerror(errno));
 	}
 	if (found && !S_ISDIR(sb.st_mode)) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "%s: not a folder; to read one file, use file:", path);
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "%s: not a folder; to copy this file as one "
+			       "key, use its folder with --include /NAME; to "
+			       "expand it into keys, use file:",
+			       path);
 	}
 	*absolute = kv_strdup(whole[0] == '\0' ? "/" : whole);
 	if (*absolute == NULL) {

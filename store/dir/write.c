@@ -404,9 +404,9 @@ static int prepare(struct batch *b, const struct store *st)
 		b->items[i] = (struct item){.op = &req->ops[i], .path = copy};
 	}
 	if (!folder_lock(b->f, LOCK_WAIT_MS)) {
-		return kv_fail(&req->err, KV_TIMED_OUT,
-			       "dir: another process has locked %s",
-			       b->f->path);
+		return kv_fail_tagged(&req->err, KV_TIMED_OUT, KV_TAG_REMEDY,
+				      "dir: another process has locked %s",
+				      b->f->path);
 	}
 	return KV_OK;
 }

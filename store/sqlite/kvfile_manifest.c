@@ -378,8 +378,9 @@ int kvfile_save_manifest(struct kvfile *f, const struct store *st,
 	}
 	if (req->epoch != f->epoch) {
 		kvfile_end(f);
-		return kv_fail(&req->err, KV_NOT_REACHABLE,
-			       "%s: " KVFILE_REPLACED, f->path);
+		return kv_fail_tagged(&req->err, KV_NOT_REACHABLE,
+				      KV_TAG_REMEDY, "%s: " KVFILE_REPLACED,
+				      f->path);
 	}
 	s.newest = head.index;
 	rc = save_all(&s);

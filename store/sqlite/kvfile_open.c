@@ -329,8 +329,9 @@ static int fail_gone(const struct kvfile *f, int error, struct kv_err *err)
 		    "%s: permission denied for one of its directories",
 		    f->path);
 	}
-	return kv_fail(err, KV_NOT_REACHABLE, "%s: the file is gone (%s)",
-		       f->path, strerror(error));
+	return kv_fail_tagged(err, KV_NOT_REACHABLE, KV_TAG_REMEDY,
+			      "%s: the file is gone (%s)", f->path,
+			      strerror(error));
 }
 
 /* Gives up after a while: the holder may be stopped, or be a script that locks
@@ -420,9 +421,9 @@ static int open_file(struct kvfile *f, bool create, struct kv_err *err)
 	if (stat(f->path, &after) != 0 ||
 	    (there && (before.st_dev != after.st_dev ||
 		       before.st_ino != after.st_ino))) {
-		rv = kv_fail(err, KV_NOT_REACHABLE,
-			     "%s: the file was replaced while it was opened",
-			     f->path);
+		rv = kv_fail_tagged(
+		    err, KV_NOT_REACHABLE, KV_TAG_REMEDY,
+		    "%s: the file was replaced while it was opened", f->path);
 		goto err_open;
 	}
 	f->dev = after.st_dev;

@@ -529,8 +529,8 @@ static int next_answer(struct kvfile *f, const struct store *st,
 	int rv;
 
 	if (f->epoch != c->epoch) {
-		return kv_fail(err, KV_NOT_REACHABLE, "%s: " KVFILE_REPLACED,
-			       f->path);
+		return kv_fail_tagged(err, KV_NOT_REACHABLE, KV_TAG_REMEDY,
+				      "%s: " KVFILE_REPLACED, f->path);
 	}
 	if (is_lost(head, c->position)) {
 		return fail_lost(f, head, c->position, err);

@@ -56,6 +56,25 @@ static bool is_on_read_only_mount(const char *path)
 	       errno == EROFS;
 }
 
+/* SQLite reports a full disk as an I/O error if it cannot extend the -shm file,
+ * and as CANTOPEN if it cannot create a file. */
+static const char *advice_for(const struct kvfile *f, int rc)
+{
+	int errnum = f->h == NULL ? 0 : sqlite3_system_errno(f->h);
+	const char *advice = kv_files_advice(errnum);
+
+	if (advice[0] != '\0' || code_of(f, rc) != KV_NOT_REACHABLE) {
+		return advice;
+	}
+	if ((rc & 0xff) == SQLITE_IOERR) {
+		return "; check whether the disk is full or faulty";
+	}
+	if ((rc & 0xff) == SQLITE_CANTOPEN) {
+		return "; check the path, and whether the disk is full";
+	}
+	return "";
+}
+
 int kvfile_fail(struct kvfile *f, int rc, const char *what, struct kv_err *err)
 {
 	int status = code_of(f, rc);
@@ -91,15 +110,16 @@ int kvfile_fail(struct kvfile *f, int rc, const char *what, struct kv_err *err)
 			       f->path, what);
 	}
 	if (status == KV_TIMED_OUT) {
-		return kv_fail(err, status,
-			       "%s: %s: another program holds the lock, "
-			       "waited %u ms (option busy_timeout)",
-			       f->path, what, f->waited_ms);
+		return kv_fail_tagged(err, status, KV_TAG_REMEDY,
+				      "%s: %s: another program holds the lock, "
+				      "waited %u ms (option busy_timeout)",
+				      f->path, what, f->waited_ms);
 	}
-	return kv_fail(
-	    err, status, "%s: %s: %s%s", f->path, what,
+	return kv_fail_tagged(
+	    err, status, status == KV_NOT_REACHABLE ? KV_TAG_REMEDY : 0,
+	    "%s: %s: %s%s", f->path, what,
 	    f->h == NULL ? sqlite3_errstr(rc) : sqlite3_errmsg(f->h),
-	    f->h == NULL ? "" : kv_files_advice(sqlite3_system_errno(f->h)));
+	    advice_for(f, rc));
 }
 
 /* ---- bytes ---------------------------------------------------------------*/

@@ -244,8 +244,8 @@ int kvfile_write(struct kvfile *f, const struct store *st,
 	}
 	if (req->epoch != 0 && req->epoch != f->epoch) {
 		kvfile_end(f);
-		rv = kv_fail(&req->err, KV_NOT_REACHABLE,
-			     "%s: " KVFILE_REPLACED, f->path);
+		rv = kv_fail_tagged(&req->err, KV_NOT_REACHABLE, KV_TAG_REMEDY,
+				    "%s: " KVFILE_REPLACED, f->path);
 		goto err_all;
 	}
 	rv = check_lock(f, req);

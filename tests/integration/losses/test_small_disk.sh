@@ -37,4 +37,12 @@ recreate /setting default
 check "the list" "$KVMIRROR" status --admin "unix:$T/admin.sock" --list replaced
 said /setting
 stop_agent
+
+note "the error about a file on a full disk mentions no server"
+check "a file" "$KVMIRROR" store put sqlite:full.db /a 1
+# shellcheck disable=SC2016
+refuse "a pass" 3 "${ON_DISK[@]}" sh -c 'cp full.db disk; cat /dev/zero >disk/rest; exec "$@"' - \
+	"$KVMIRROR" sync "$(store_uri e /app)" sqlite:disk/full.db --state full.state --timeout 1s
+said "disk is full"
+! grep server "$T/check.out" || fail "a file has no server"
 echo PASS
