@@ -204,6 +204,7 @@ struct cutover_status {
 	/* What a rejoin does to the old store, or --forget at most to the
 	 * target. */
 	struct cutover_keys overwritten, deleted;
+	uint64_t created; /* keys, by a rejoin */
 	struct forget_facts forget;
 };
 
@@ -300,5 +301,7 @@ const char *cutover_step_name(enum cutover_step step);
 const char *cutover_end_name(enum cutover_end end);
 /* "cutover", "failover", "rejoin", "forget". */
 const char *cutover_kind_name(enum cutover_kind kind);
+/* The same for the log, where a dry run must not look like a switch. */
+const char *cutover_log_name(const struct cutover_order *o);
 
 #endif /* KV_CUTOVER_H */

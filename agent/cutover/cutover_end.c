@@ -41,15 +41,22 @@ static void KV_PRINTF(2, 3) set_reason(struct cutover *c, const char *fmt, ...)
 	va_end(args);
 }
 
+static const char *abort_message(const struct cutover_order *o)
+{
+	if (o->dry_run) {
+		return "dry run aborted";
+	}
+	return o->kind == CUTOVER_PLANNED
+		   ? "cutover aborted, the route keeps running"
+		   : "not switched";
+}
+
 /* Aborts this one route, for st.reason. */
 static void abort_route(struct cutover *c, enum cutover_end how)
 {
 	PRE(c->ending == CUTOVER_RUNS);
 	PRE(how == CUTOVER_ABORTED || how == CUTOVER_FAILED);
-	LOG_WARN(c->st.order.kind == CUTOVER_PLANNED
-		     ? "cutover aborted, the route keeps running"
-		     : "not switched",
-		 LOG_S("route", c->name),
+	LOG_WARN(abort_message(&c->st.order), LOG_S("route", c->name),
 		 LOG_S("step", cutover_step_name(c->st.step)),
 		 LOG_S("reason", c->st.reason));
 	c->ending = how;

@@ -28,6 +28,18 @@ const char *cutover_kind_name(enum cutover_kind kind)
 	return names[kind];
 }
 
+const char *cutover_log_name(const struct cutover_order *o)
+{
+	static const char *const dry_runs[] = {
+	    [CUTOVER_PLANNED] = "dry run of a cutover",
+	    [CUTOVER_FAILOVER] = "dry run of a failover",
+	    [CUTOVER_REJOIN] = "dry run of a rejoin",
+	    [CUTOVER_FORGET] = "dry run of --forget"};
+
+	PRE((size_t)o->kind < KV_COUNT(dry_runs));
+	return o->dry_run ? dry_runs[o->kind] : cutover_kind_name(o->kind);
+}
+
 bool cutover_leads_to_source(const struct cutover_status *st)
 {
 	return st->order.back || st->order.kind == CUTOVER_FORGET;

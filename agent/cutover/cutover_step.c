@@ -93,7 +93,7 @@ static void enter_step(struct cutover *c, enum cutover_step step)
 	c->st.took_ms[c->st.step] += now - c->step_ms;
 	c->st.step = step;
 	c->step_ms = now;
-	LOG_INFO(cutover_kind_name(c->st.order.kind), LOG_S("route", c->name),
+	LOG_INFO(cutover_log_name(&c->st.order), LOG_S("route", c->name),
 		 LOG_S("step", cutover_step_name(step)));
 }
 

@@ -294,6 +294,7 @@ static void add_failover(json_t *object, const struct cutover_status *st)
 		json_add_text(object, "saved_file",
 			      st->is_saved ? st->saved_file : NULL);
 		json_add_uint(object, "saved_keys", st->saved);
+		json_add_uint(object, "created_keys", st->created);
 		report_keys(object, "overwritten", &st->overwritten);
 		report_keys(object, "deleted", &st->deleted);
 	} else if (st->order.kind == CUTOVER_FORGET && st->forget.is_known) {

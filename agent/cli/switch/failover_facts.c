@@ -140,6 +140,18 @@ void failover_print_flaws(struct out *o, const json_t *c, const char *lead)
 			  "%son kvmirror's own lease, and will expire", lead);
 }
 
+static void print_created(struct out *o, const json_t *c, const char *store,
+			  const char *lead)
+{
+	uint64_t n = json_number_of(c, "created_keys");
+	char keys[SUMMARY_MAX];
+
+	if (n > 0) {
+		out_text(o, "%sto be created at %s: %s\n", lead, store,
+			 summary_count(keys, sizeof keys, n, "key", "keys"));
+	}
+}
+
 void failover_print_rejoin(struct out *o, const json_t *c, const char *store,
 			   const char *lead)
 {
@@ -153,6 +165,7 @@ void failover_print_rejoin(struct out *o, const json_t *c, const char *store,
 		result_print_list(o, c, "deleted",
 				  "%sto be saved and deleted at %s", lead,
 				  store);
+		print_created(o, c, store, lead);
 	}
 	if (file[0] != '\0') {
 		out_text(o, "%ssaved %" PRIu64 " %s of %s in %s\n", lead, saved,

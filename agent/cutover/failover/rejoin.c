@@ -251,6 +251,7 @@ enum cutover_result rejoin_check_preview(struct cutover *c)
 	cutover_take_keys(&c->adopt->clients, &c->st.clients);
 	cutover_take_keys(&found->overwritten, &c->st.overwritten);
 	cutover_take_keys(&found->deleted, &c->st.deleted);
+	c->st.created = found->at_source - found->at_both;
 	cutover_describe_unfit(c);
 	if (sign == NULL || c->st.order.force) {
 		return CUTOVER_PROCEED;

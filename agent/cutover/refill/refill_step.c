@@ -214,8 +214,10 @@ static void finish(struct refill *f)
 	st->ended_ms = sched_wall(agent_sched(f->agent));
 	if (st->err.status != KV_OK) {
 		st->end = CUTOVER_FAILED;
-		LOG_WARN("the refill has failed", LOG_S("route", st->name),
-			 LOG_S("reason", st->err.text));
+		LOG_WARN(
+		    st->order.dry_run ? "the dry run of a refill has failed"
+				      : "the refill has failed",
+		    LOG_S("route", st->name), LOG_S("reason", st->err.text));
 	} else if (st->order.dry_run) {
 		st->end = CUTOVER_LOOKED;
 	} else {
