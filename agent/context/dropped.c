@@ -15,6 +15,10 @@
 /* How many keys are remembered. */
 #define KNOWN_MAX 4096
 
+/* Parts of the warning. */
+#define DROPS "the target drops the "
+#define EXAMPLE ", for example "
+
 void dropped_free(struct dropped *d)
 {
 	key_table_clear(&d->keys);
@@ -190,9 +194,19 @@ const char *dropped_text(const struct dropped_warning *w, char *text,
 		return NULL;
 	}
 	(void)snprintf(text, cap,
-		       "the target drops the %s of %s%" PRIu64
-		       " %s, for example %s: %s",
+		       DROPS "%s of %s%" PRIu64 " %s" EXAMPLE "%s: %s",
 		       acl ? "ACL" : "Flags", d->at_least ? "at least " : "",
 		       d->n, d->n == 1 ? "key" : "keys", d->key, w->remedy);
 	return text;
+}
+
+int dropped_brief_length(const char *text)
+{
+	const char *example = strstr(text, EXAMPLE);
+
+	if (example == NULL ||
+	    !slice_starts(slice_str(text), slice_str(DROPS "ACL"))) {
+		return 0;
+	}
+	return (int)(example - text);
 }

@@ -331,8 +331,12 @@ static void describe_changed(struct forecast *f)
 	char text[KV_ERR_TEXT_MAX];
 
 	if (dropped_text(&warning, text, sizeof text) != NULL) {
-		(void)snprintf(f->seen[FINDING_DROPPED].example,
-			       SLICE_PRINT_MAX, "%s", dropped->key);
+		struct finding *seen = &f->seen[FINDING_DROPPED];
+
+		(void)snprintf(seen->example, sizeof seen->example, "%s",
+			       dropped->key);
+		(void)snprintf(seen->brief, sizeof seen->brief, "%.*s",
+			       dropped_brief_length(text), text);
 		add(f, FINDING_DROPPED, dropped->n, "%s", text);
 	}
 	describe_counters(f);

@@ -1,6 +1,7 @@
 /* overview.c: decides the state in which people see a route. */
 #include "agent/report/overview.h"
 
+#include "agent/context/dropped.h"
 #include "agent/route/health.h"
 
 enum shown_state {
@@ -126,11 +127,15 @@ static char *shorten(const char *text)
 	static const char no_server[] = ": no server can be used: ";
 	const char *servers = strstr(text, no_server);
 	const char *see_status = strstr(text, ": `kvmirror status");
+	int brief = dropped_brief_length(text);
 
 	if (servers != NULL && blames_store(text)) {
 		return kv_asprintf("cannot reach the %.*s (%s)",
 				   (int)strcspn(text, ":"), text,
 				   servers + strlen(no_server));
+	}
+	if (brief > 0) {
+		return kv_asprintf("%.*s; see status --verbose", brief, text);
 	}
 	if (see_status != NULL) {
 		return kv_asprintf("%.*s", (int)(see_status - text), text);

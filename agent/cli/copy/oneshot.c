@@ -203,13 +203,27 @@ int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 	    plural(o->spared, "key differs and is", "keys differ and are"));
 }
 
-void oneshot_warn(const struct oneshot *o, const char *command)
+static void warn_of_dropped(const struct oneshot *o, const char *command)
 {
+	bool had_copies = o->last.copied.equal > 0;
 	char text[KV_ERR_TEXT_MAX];
+	int brief;
 
-	if (dropped_text(&o->last.dropped, text, sizeof text) != NULL) {
+	if (dropped_text(&o->last.dropped, text, sizeof text) == NULL) {
+		return;
+	}
+	brief = dropped_brief_length(text);
+	if (had_copies && brief > 0) {
+		(void)cli_complain(CLI_OK, "%s: %.*s; see sync --dry-run",
+				   command, brief, text);
+	} else {
 		(void)cli_complain(CLI_OK, "%s: %s", command, text);
 	}
+}
+
+void oneshot_warn(const struct oneshot *o, const char *command)
+{
+	warn_of_dropped(o, command);
 	if (o->last.made_persistent > 0) {
 		(void)cli_complain(CLI_OK, "%s: %s", command,
 				   o->last.made_persistent_text);
@@ -229,11 +243,21 @@ json_t *oneshot_replaced(const struct oneshot *o)
 	return report_replaced(&r);
 }
 
+/* A value is saved before the target accepts or refuses the write. */
+static bool has_refusals(const struct oneshot *o)
+{
+	const struct route_status *st = &o->last;
+
+	return st->quarantine > 0 &&
+	       st->copied.put + st->copied.deleted < st->saved_values;
+}
+
 void oneshot_report_replaced(const struct oneshot *o, const char *command)
 {
 	json_t *replaced = oneshot_replaced(o);
 
-	replaced_out(command, replaced, o->follow ? 0 : o->last.copied.deleted);
+	replaced_out(command, replaced, o->follow ? 0 : o->last.copied.deleted,
+		     has_refusals(o));
 	json_decref(replaced);
 }
 

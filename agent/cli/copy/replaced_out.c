@@ -43,10 +43,19 @@ static void print_extent(const char *command, const json_t *files, uint64_t n)
 	}
 }
 
-static void say_what_happened(uint64_t n, uint64_t deleted, char buf[PART_MAX])
+static void say_what_happened(uint64_t n, uint64_t deleted, bool has_refusals,
+			      char buf[PART_MAX])
 {
 	char count[PART_MAX / 2];
 
+	if (has_refusals) {
+		(void)snprintf(
+		    buf, PART_MAX,
+		    "%s of the target %s saved, but not every write succeeded",
+		    summary_count(count, sizeof count, n, "value", "values"),
+		    plural(n, "was", "were"));
+		return;
+	}
 	if (deleted == n) {
 		(void)snprintf(
 		    buf, PART_MAX, "Deleted %s",
@@ -60,7 +69,8 @@ static void say_what_happened(uint64_t n, uint64_t deleted, char buf[PART_MAX])
 				   : "replaced");
 }
 
-void replaced_out(const char *command, const json_t *replaced, uint64_t deleted)
+void replaced_out(const char *command, const json_t *replaced, uint64_t deleted,
+		  bool has_refusals)
 {
 	const json_t *files = json_object_get(replaced, "bring_back");
 	uint64_t n = json_number_of(replaced, "values");
@@ -69,7 +79,7 @@ void replaced_out(const char *command, const json_t *replaced, uint64_t deleted)
 	if (json_text_of(replaced, "file")[0] == '\0') {
 		return;
 	}
-	say_what_happened(n, deleted, what);
+	say_what_happened(n, deleted, has_refusals, what);
 	if (json_array_size(files) == 0) { /* they are a rehearsal's */
 		(void)cli_complain(CLI_OK, "%s: %s; see %s", command, what,
 				   json_text_of(replaced, "file"));

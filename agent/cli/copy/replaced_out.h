@@ -6,8 +6,9 @@
 #include "agent/report/json.h"
 
 /* `replaced` is the result of report_replaced(). `deleted` is the number of
- * keys that the run is known to have deleted. */
-void replaced_out(const char *command, const json_t *replaced,
-		  uint64_t deleted);
+ * keys that the run is known to have deleted. `has_refusals`: some saved values
+ * were not replaced after all. */
+void replaced_out(const char *command, const json_t *replaced, uint64_t deleted,
+		  bool has_refusals);
 
 #endif /* KV_REPLACED_OUT_H */

@@ -326,7 +326,7 @@ drops() {
 		[ "$n" -gt 0 ] || ! grep "drop" "$T/err" || fail "$*: a false alarm"
 	done
 	dropped_is "$n" || fail "$*: $(status_of --json)"
-	status_of | grep -qF -- "$text" || fail "$*: $(status_of)"
+	status_of --verbose | grep -qF -- "$text" || fail "$*: $(status_of --verbose)"
 }
 flag() { consul_call c PUT "/v1/kv/flags$1?flags=$2" "${3:-x}" >/dev/null; }
 
@@ -391,6 +391,9 @@ zk_do z owner:password <<<$'leave /acls/dir rwcda\nleave /acls/dir/secret r'
 drops 2 "drops the ACL of 2 keys, for example /dir:" "$ACLS" "$E/acls"
 stored_value_is e /acls/dir/secret 2 || fail "a readable znode was not copied"
 ! grep -E "backup|acls=copy" "$T/err" || fail "advice that does not fit etcd"
+exits_saying "the second pass" 0 "drops the ACL of 2 keys; see sync --dry-run" sync "$ACLS" "$E/acls" --state "$STATE"
+equal "the short warning" "the target drops the ACL of 2 keys; see status --verbose" \
+	"$(status_of --json | jq -r '.routes[0].overview.warnings[]')"
 drops 2 "" "$ACLS?acls=open" "$E/acls"
 ! grep "drops the ACL" "$T/err" || fail "acls=open does not end the warning"
 printf 'state: %s\nroutes: [{name: sync, source: "%s", target: "%s"}]\n' "$STATE" "$ACLS?acls=open" "$E/acls" >"$T/open.yaml"

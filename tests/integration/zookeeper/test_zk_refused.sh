@@ -77,6 +77,14 @@ equal "the other one is there" 1 "$(zk_do b <<<'get /acls/plain')"
 "$KVMIRROR_RELEASE" status --state "$T/acl.state" --list quarantine |
 	grep -q '^/theirs.*refuses its ACL' || fail "why is it not there?"
 
+note "a refused delete is not reported as done"
+zk_do a <<<$'put /del/dir/1 x\nput /del/dir/2 x'
+PASS=("$KVMIRROR" sync "$(zk_uri a /del)" "$(zk_uri b /del)" --delete all)
+check "the first pass" "${PASS[@]}"
+zk_do b joe:pw <<<$'put /del/dir/3 x\nleave /del/dir r'
+refuse "the second pass" 1 "${PASS[@]}"
+said "1 value of the target was saved, but not every write succeeded"
+
 note "no rights to the prefix itself are the store's trouble"
 zk_do b joe:pw <<<"leave /copy r"
 zk_do a <<<"put /app/new 1"
