@@ -228,6 +228,25 @@ json_t *report_replaced(const struct report_replaced *r)
 	return object;
 }
 
+char *report_command_after_switch(const struct report_replaced *r)
+{
+	size_t n = 0;
+
+	if (r->state == NULL || r->stores.source == NULL ||
+	    r->stores.target == NULL) {
+		return NULL;
+	}
+	kv_free(saved_files_of_route(r->state, r->route, &n));
+	if (n == 0) {
+		return NULL;
+	}
+	return bring_back_command(&r->stores,
+				  r->stores.target_is_primary
+				      ? BRING_BACK_TO_TARGET
+				      : BRING_BACK_TO_SOURCE,
+				  "FILE");
+}
+
 json_t *report_files_of_loss(const json_t *replaced)
 {
 	json_t *found = json_array(), *file;

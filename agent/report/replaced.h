@@ -25,6 +25,11 @@ struct report_replaced {
  * commands that bring them back. null: no value was saved. */
 json_t *report_replaced(const struct report_replaced *r) KV_MUSTCHECK;
 
+/* After a switch, the agent lacks the checkpoint that says which files have a
+ * rehearsal's values. So this command has FILE, for the user to choose. For
+ * kv_free; NULL if the route has no files on this machine. */
+char *report_command_after_switch(const struct report_replaced *r) KV_MUSTCHECK;
+
 /* The entries of its `bring_back` that have what the source has lost, as a new
  * array. */
 json_t *report_files_of_loss(const json_t *replaced) KV_MUSTCHECK;

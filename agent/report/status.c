@@ -275,11 +275,19 @@ void status_json_replaced(json_t *object, const struct report_status *s)
 				    .hold_began_ms = s->route.hold_began_ms,
 				    .forgotten = s->route.doubt.forgotten,
 				    .has_ha = s->ha.role != AGENT_ALONE};
+	json_t *replaced;
+	char *command = NULL;
 
 	r.has_failed_over = s->route.awaits_rejoin;
 	r.stores.target_is_primary =
 	    s->primary != NULL && s->primary->side == MARK_TARGET;
-	(void)json_object_set_new(object, "replaced", report_replaced(&r));
+	replaced = report_replaced(&r);
+	if (s->primary != NULL && json_is_null(replaced)) {
+		command = report_command_after_switch(&r);
+	}
+	(void)json_object_set_new(object, "replaced", replaced);
+	json_add_text(object, "replaced_command", command);
+	kv_free(command);
 }
 
 /* The present error, and the present or last outage. */

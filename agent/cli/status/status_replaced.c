@@ -118,6 +118,21 @@ static void print_elsewhere(struct out *o, const json_t *route)
 	}
 }
 
+static void print_before_switch(struct out *o, const json_t *route)
+{
+	if (text(route, "replaced_command") == NULL) {
+		return;
+	}
+	out_text(o,
+		 "  to see the values saved before the switch, and their FILE: "
+		 "kvmirror status %s --list replaced%s\n",
+		 LONG_ROUTE_WORD(word(route, "name")), suggest_options());
+	print_line(o, "  ",
+		   "if you need them back, and they are not a rehearsal's "
+		   "(overwrites the primary)",
+		   route, "replaced_command");
+}
+
 void status_print_replaced(struct out *o, const json_t *route)
 {
 	uint64_t here = status_saved_values(route);
@@ -129,6 +144,7 @@ void status_print_replaced(struct out *o, const json_t *route)
 				       "values"));
 	}
 	print_commands(o, route);
+	print_before_switch(o, route);
 	print_elsewhere(o, route);
 }
 

@@ -36,6 +36,14 @@ for line in '  source:_sqlite:a.db' '__source: sqlite:a.db' '  source_: sqlite:a
 	said "has a no-break space"
 done
 
+note "no-break spaces in a document"
+printf 'a:\xc2\xa01\nb: 2\n' >pasted.yaml
+refuse YAML 3 "$KVMIRROR" store tree file:pasted.yaml
+said "line 1 has a no-break space"
+printf '{"a":\xc2\xa01}\n' >pasted.json
+refuse JSON 3 "$KVMIRROR" store tree file:pasted.json
+said "line 1: not JSON: a no-break space"
+
 note "dry runs"
 store_fill e /app 1 3 copied
 store_put e /copy/k1 theirs
@@ -57,5 +65,27 @@ for name in "a cutover" "a rejoin" --forget; do
 	check "the log of $name" grep -q "\"dry run of $name\"" agent.log
 done
 ! grep -E '"msg":"(cutover|rejoin|forget)"' agent.log || fail "a dry run is logged as a switch"
+
+note "after a switch, the command for saved values writes to the primary"
+# offers_store PREFIX
+offers_store() {
+	for_app status --verbose
+	equal "the command's store" "$(store_uri e "$1")" \
+		"$(sed -n 's/.*kvmirror sync sqlite:[^ ]* \([^ ]*\).*/\1/p' "$T/check.out")"
+	for_app status --list replaced
+	said /k1
+}
+offers_store /copy
+for_app failover --rejoin
+offers_store /copy
+stop_agent
+offers_store /copy
+agent_start agent run -c app.yaml
+check "wait" "$KVMIRROR" wait app-back -c app.yaml
+for_app cutover --back --quiet 1s
+offers_store /app
+for_app wait
+for_app cutover --quiet 1s
+offers_store /copy
 stop_agent
 echo PASS
