@@ -30,12 +30,14 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ inputs.long && 300 || 90 }}
+    timeout-minutes: ${{ inputs.long && 320 || 200 }}
     container:
       image: debian:12
       # Some tests create network namespaces or run podman. --init reaps the
-      # processes that tests kill.
-      options: --privileged --init
+      # processes that tests kill. podman needs the host's cgroup namespace: the root
+      # of a private one contains processes, so cgroup v2 cannot pass its controllers
+      # on (https://github.com/containers/podman/issues/24737).
+      options: --privileged --init --cgroupns=host
     env:
       KVTEST_LONG: ${{ inputs.long && '1' || '' }}
       # Without optimization, the sanitizers also check code whose result is unused.
@@ -63,7 +65,10 @@ jobs:
           path: ${{ env.CACHES }}
           key: caches-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: caches-
+      # Without the caches, this takes about 80 minutes on 2 CPUs. Its limit is below
+      # the job's, so that a run that is too slow still saves them for the next one.
       - name: Build and test
+        timeout-minutes: ${{ inputs.long && 300 || 180 }}
         run: .ci/run
       - uses: actions/cache/save@v4
         if: ${{ !cancelled() }}

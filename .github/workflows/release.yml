@@ -4,6 +4,8 @@
 #   a GitHub release                                 the files of deploy/make-release.sh
 # Only the last job can write, and it starts when everything is built. You can repeat a
 # failed run. The GitHub release comes last, and once it exists, a run changes nothing.
+# A manual run, even on a tag, skips the last job. It builds the same files and images,
+# and keeps them only as the run's artifacts.
 # Provenance needs a public repository, or GitHub Enterprise Cloud.
 # This file passes actionlint, but it has not yet run on GitHub or any other host.
 name: Release
@@ -11,11 +13,12 @@ name: Release
 on:
   push:
     tags: ["v*"]
+  workflow_dispatch:
 
 permissions:
   contents: read
 
-concurrency: release-${{ github.ref }}
+concurrency: release-${{ github.event_name }}-${{ github.ref }}
 
 defaults:
   run:
@@ -38,6 +41,7 @@ jobs:
           persist-credentials: false
       - name: Stop without a licence
         id: licence
+        if: github.event_name == 'push'
         run: |
           if [ ! -s LICENSE ]; then
             echo "::error::The file LICENSE is missing or empty. Commit it, and move the tag to that commit."
@@ -49,19 +53,19 @@ jobs:
       - name: Check the tag, and derive the names
         id: names
         run: |
-          version=${GITHUB_REF_NAME#v}
-          if ! grep -qF "project(kvmirror VERSION $version " CMakeLists.txt; then
-            echo "::error::$version is not the version in CMakeLists.txt. Delete the tag, and tag that version."
+          version=$(grep -oP '^project\(kvmirror VERSION \K\S+' CMakeLists.txt)
+          if [ "$GITHUB_REF_TYPE" = tag ] && [ "$GITHUB_REF_NAME" != "v$version" ]; then
+            echo "::error::$GITHUB_REF_NAME is not the version in CMakeLists.txt. Delete the tag, and tag v$version."
             exit 1
           fi
           printf '%s\n' "version=$version" "image=$REGISTRY/${GITHUB_REPOSITORY,,}" >>"$GITHUB_OUTPUT"
-      # The checkout drops a tag's annotation. A tag without one leads to the commit's author.
+      # The checkout drops a tag's annotation. A branch, or a tag without one, leads to the commit's author.
       - name: Make the tagger the contact of the packages
         id: contact
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
-          url=$(gh api "repos/$GITHUB_REPOSITORY/git/ref/tags/$GITHUB_REF_NAME" --jq .object.url)
+          url=$(gh api "repos/$GITHUB_REPOSITORY/git/ref/${GITHUB_REF#refs/}" --jq .object.url)
           gh api "$url" --jq '(.tagger // .author) | "contact=\(.name) <\(.email)>"' >>"$GITHUB_OUTPUT"
 
   files:
@@ -120,6 +124,7 @@ jobs:
           overwrite: true
 
   publish:
+    if: github.event_name == 'push'
     needs: [check, files, image]
     runs-on: ubuntu-24.04
     timeout-minutes: 30

@@ -29,7 +29,7 @@ workflow_step() {
 		print(next(step["run"] for step in steps if step.get("id") == sys.argv[3]))
 	END
 	env -C "$TREE" REGISTRY=registry.example GITHUB_REPOSITORY=Owner/Name GITHUB_REF_NAME="v$VERSION" \
-		GITHUB_OUTPUT="$T/outputs" "${@:3}" bash -eo pipefail "$T/step.sh"
+		GITHUB_REF_TYPE=tag GITHUB_OUTPUT="$T/outputs" "${@:3}" bash -eo pipefail "$T/step.sh"
 }
 
 note "the workflow's checks"
@@ -42,9 +42,25 @@ check "a licence" workflow_step check licence
 refuse "another tag" 1 workflow_step check names GITHUB_REF_NAME="v${VERSION%.*}"
 check "the names" workflow_step check names
 equal "the names" "version=$VERSION image=$IMAGE" "$(paste -sd' ' outputs)"
+rm outputs
+check "a manual run on a branch" workflow_step check names GITHUB_REF_TYPE=branch GITHUB_REF_NAME=main
+equal "its names" "version=$VERSION image=$IMAGE" "$(paste -sd' ' outputs)"
 mkdir bin
-printf '#!/bin/sh\necho v0.0.1\n' >bin/gh
+cat >bin/gh <<-'END'
+	#!/bin/sh
+	case $2 in
+	repos/Owner/Name/git/ref/tags/v1) echo '{"object": {"url": "tag"}}' ;;
+	repos/Owner/Name/git/ref/heads/main) echo '{"object": {"url": "commit"}}' ;;
+	tag) echo '{"tagger": {"name": "Tagger", "email": "tag@example.org"}}' ;;
+	commit) echo '{"author": {"name": "Author", "email": "author@example.org"}}' ;;
+	esac | jq -r "$4"
+END
 chmod +x bin/gh
+check "a tag" workflow_step check contact PATH="$T/bin:$PATH" GITHUB_REF=refs/tags/v1
+equal "its contact" 'contact=Tagger <tag@example.org>' "$(tail -n 1 outputs)"
+check "a branch" workflow_step check contact PATH="$T/bin:$PATH" GITHUB_REF=refs/heads/main
+equal "its contact" 'contact=Author <author@example.org>' "$(tail -n 1 outputs)"
+printf '#!/bin/sh\necho v0.0.1\n' >bin/gh
 check "a new tag" workflow_step publish unpublished PATH="$T/bin:$PATH"
 refuse "a published tag" 1 workflow_step publish unpublished PATH="$T/bin:$PATH" GITHUB_REF_NAME=v0.0.1
 
