@@ -447,6 +447,7 @@ static void note_sign(struct route_env *env, struct slice key,
 	    row_side_of_target(store_capabilities(env->target));
 	const struct state_row *row = in->row;
 	enum env_sign sign = ENV_SIGN_NONE;
+	bool is_missing = false;
 
 	if (env_has_new_target(env) || !state_row_is_ours(row)) {
 		return;
@@ -456,12 +457,18 @@ static void note_sign(struct route_env *env, struct slice key,
 			sign = ENV_SIGN_BACK;
 		}
 	} else if (!intents_have_delete(in->intents, in->n_intents)) {
-		sign = row->leased ? ENV_SIGN_NONE : ENV_SIGN_LOST;
+		is_missing = !row->leased;
+		sign = is_missing ? ENV_SIGN_LOST : ENV_SIGN_NONE;
+	} else if (!in->maybe_done) {
+		/* The key was gone before our delete. A client may delete each
+		 * key at both stores, so that starts no check. It only counts
+		 * if the next sample finds another key lost. */
+		is_missing = !row->leased;
 	}
 	history_note_sign(env, sign);
-	if (sign == ENV_SIGN_LOST || is_changed_by_client(in)) {
+	if (is_missing || is_changed_by_client(in)) {
 		recent_writes_meet_change(&env->history.recent, key,
-					  sign == ENV_SIGN_LOST);
+					  is_missing);
 	}
 }
 

@@ -100,6 +100,20 @@ static void rewritten_keys_count_as_lost(void **state KV_UNUSED)
 	assert_true(has(west, "/app/quiet", "1"));
 }
 
+/* The same, but the other lost key is met by a delete. */
+static void deleted_keys_count_as_lost(void **state KV_UNUSED)
+{
+	uint64_t backup = begin_checked(APP);
+
+	copy("/app/quiet", "1");
+	copy("/app/job", "1");
+	fake_rewind(west, backup);
+	erase(east, "/app/job");
+	copy_many("/app/new", 20, "1");
+	run(host_a, WAIT, 0, "");
+	assert_true(has(west, "/app/quiet", "1"));
+}
+
 /* A guard with the ledger's version would let the delete through. */
 static void a_reused_version_is_not_our_copy(void **state KV_UNUSED)
 {
@@ -286,6 +300,20 @@ static void nor_are_changes_of_older_keys(void **state KV_UNUSED)
 	assert_int_equal(reconciles(), 1);
 }
 
+static void nor_are_deletes_at_both_stores(void **state KV_UNUSED)
+{
+	char key[32];
+
+	begin_checked(APP);
+	for (unsigned i = 10; i < 20; i++) {
+		(void)snprintf(key, sizeof key, "/app/k%03u", i);
+		erase(west, key);
+		erase(east, key);
+		run(host_a, WAIT, 0, "");
+	}
+	assert_int_equal(reconciles(), 1);
+}
+
 static void nor_are_equal_values(void **state KV_UNUSED)
 {
 	begin_checked(APP);
@@ -432,6 +460,7 @@ int main(int argc, char **argv)
 	const struct CMUnitTest tests[] = {
 	    STORY(heartbeats_do_not_hide_a_loss),
 	    STORY(rewritten_keys_count_as_lost),
+	    STORY(deleted_keys_count_as_lost),
 	    STORY(a_wipe_before_the_first_row_is_noticed),
 	    STORY(a_reused_version_is_not_our_copy),
 	    STORY(an_idle_route_notices_a_restore),
@@ -447,6 +476,7 @@ int main(int argc, char **argv)
 	    STORY(a_clients_few_edits_are_no_loss),
 	    STORY(nor_are_many_edits_of_two_keys),
 	    STORY(nor_are_changes_of_older_keys),
+	    STORY(nor_are_deletes_at_both_stores),
 	    STORY(nor_are_equal_values),
 	    STORY(nor_are_the_routes_own_writes),
 	    STORY(a_possible_loss_follows_the_policy),
