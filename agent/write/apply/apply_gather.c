@@ -253,6 +253,17 @@ static bool ends_contest(const struct route_env *env,
 	return ends_quarantine(it);
 }
 
+/* Has RECOVER found a key that the target cannot hold, just before a scan? The
+ * scan lists it if it still exists. No watch is open yet, so an earlier entry
+ * would outlast the key's delete. */
+static bool is_left_to_scan(const struct apply *a, const struct batch_item *it)
+{
+	bool precedes_scan = a->role == ROLE_SETTLES && a->park == NULL &&
+			     a->env->pos.cp.hold.reconciling;
+
+	return precedes_scan && it->cause == STATE_CAUSE_UNFIT;
+}
+
 /* Adds to the commit all that an item which is done has to save. */
 static void gather_item(struct apply *a, struct batch_item *it,
 			struct gather *g, struct state_commit *c)
@@ -278,7 +289,7 @@ static void gather_item(struct apply *a, struct batch_item *it,
 	if (it->conflict && it->report != CONFLICT_SAVED) {
 		gather_conflict(a, it, g, c);
 	}
-	if (it->listed == LISTED_QUARANTINED) {
+	if (it->listed == LISTED_QUARANTINED && !is_left_to_scan(a, it)) {
 		fill_quarantined(env, it, &g->quarantine[c->n_quarantine++]);
 	} else if (env->lists.quarantine > 0 && ends_quarantine(it)) {
 		g->unquarantine[c->n_unquarantine++] = it->source_key;

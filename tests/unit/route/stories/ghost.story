@@ -145,3 +145,15 @@ expect /k = none and log:'applying the held deletes' = 1
 set leases skip; two_keys; source put /k two^; lose_answer done
 source begin; source put /k three; source put /other three; source commit
 until /k = three; expect /other = three
+
+== a key that is too large at recovery, and gone before the scan, is not listed
+vary steps 0..40
+lab; target set write_timeout 10s; source put /k one; start; crash_in_write done
+source put /k a_value_that_is_too_long_for_the_target; target delete /k; start
+until log:'checking unconfirmed' = 1; step $steps; source delete /k
+wait 1m; expect quarantine = 0 and /k = none
+
+== if that key stays, the scan lists it
+lab; source put /k one; start; crash_in_write done
+source put /k a_value_that_is_too_long_for_the_target; start; wait 1m
+expect log:'checking unconfirmed' = 1 and quarantine = 1 and /k = one
