@@ -432,6 +432,7 @@ const struct store_ops store_consul_ops = {
     .check = consul_check,
     .scan = consul_scan,
     .changes = consul_changes,
+    .wanted = consul_wanted,
     .confirm = consul_confirm,
     .unwatch = consul_unwatch,
     .write = consul_write,

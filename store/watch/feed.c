@@ -3,6 +3,7 @@
  *   feed_pull --> ops->changes --store_done--> its owner: a subscriber, a hub
  *                                         `--> no owner left: frees the feed
  */
+#include "store/internal/shared_watch.h"
 #include "store/watch/hub.h"
 
 void watch_copy_names(struct store_watch *w, uint8_t *bytes,
@@ -105,6 +106,22 @@ int feed_pull(struct feed *f, uint64_t want, struct kv_err *err)
 		*err = f->next.err;
 	}
 	return rv;
+}
+
+void feed_set_want(struct feed *f, uint64_t want)
+{
+	const struct store_ops *ops = f->w.store->ops;
+
+	PRE(f->pulling);
+	f->next.want = want;
+	if (ops->wanted != NULL) {
+		ops->wanted(&f->w);
+	}
+}
+
+bool watch_is_shared(struct store_watch *w)
+{
+	return kv_container_of(w, struct feed, w)->hub != NULL;
 }
 
 struct store_batch *feed_take(struct feed *f)

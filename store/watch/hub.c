@@ -326,7 +326,7 @@ static bool serve_want(struct subscriber *sub, uint64_t want, bool *left)
 		hub_leave(sub);
 		return true;
 	}
-	if (!sub->hub->feed->pulling) {
+	if (!sub->hub->feed->pulling || sub->w.store->ops->wanted != NULL) {
 		return false; /* hub_pull passes `want` to the feed */
 	}
 	(void)kv_fail(&err, KV_NOT_REACHABLE,
@@ -336,11 +336,24 @@ static bool serve_want(struct subscriber *sub, uint64_t want, bool *left)
 	return true;
 }
 
+/* Has the feed answer at `want` at the latest. The lowest index of all members
+ * counts: each of them gets that answer, and asks again if it needs more. */
+static int pull_up_to(struct feed *feed, uint64_t want, struct kv_err *err)
+{
+	if (!feed->pulling) {
+		return feed_pull(feed, want, err);
+	}
+	if (want != 0 && (feed->next.want == 0 || want < feed->next.want)) {
+		feed_set_want(feed, want);
+	}
+	return KV_OK;
+}
+
 int hub_pull(struct subscriber *sub, bool *left, struct kv_err *err)
 {
 	struct hub *hub = sub->hub;
 	uint64_t want = sub->w.next->want;
-	int rv = KV_OK;
+	int rv;
 
 	sub->waiting = true;
 	if (serve_from_log(sub)) {
@@ -350,10 +363,8 @@ int hub_pull(struct subscriber *sub, bool *left, struct kv_err *err)
 	if (serve_want(sub, want, left)) {
 		return KV_OK;
 	}
-	if (!hub->feed->pulling) {
-		rv = feed_pull(hub->feed,
-			       feeds_tell_deletes(hub->store) ? 0 : want, err);
-	}
+	rv = pull_up_to(hub->feed, feeds_tell_deletes(hub->store) ? 0 : want,
+			err);
 	if (rv != KV_OK) {
 		sub->waiting = false;
 		return rv;

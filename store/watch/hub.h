@@ -152,6 +152,8 @@ struct feed *feed_new(const struct store_watch *like, uint64_t after,
  * the feed by then. If the backend refuses the request, the feed can still be
  * used. */
 int feed_pull(struct feed *f, uint64_t want, struct kv_err *err) KV_MUSTCHECK;
+/* Changes `want` of the request that is under way. */
+void feed_set_want(struct feed *f, uint64_t want);
 /* The batch that has come. The caller must free it. NULL: there was an error,
  * see f->next.err. */
 struct store_batch *feed_take(struct feed *f);

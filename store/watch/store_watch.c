@@ -270,10 +270,7 @@ void store_watch_want(struct store_watch *w, uint64_t want)
 	if (sub->hub != NULL && sub->waiting) {
 		raise_want_in_hub(sub, req);
 	} else if (sub->feed != NULL && sub->feed->pulling) {
-		sub->feed->next.want = want;
-		if (w->store->ops->wanted != NULL) {
-			w->store->ops->wanted(&sub->feed->w);
-		}
+		feed_set_want(sub->feed, want);
 	}
 }
 

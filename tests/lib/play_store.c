@@ -373,7 +373,9 @@ static bool get_on(struct play_watch *pw)
 		}
 		return (has_told(pw) || wants(pw)) && tell_next(pw);
 	}
-	if (pw->announce || pw->queue_at < pw->n_queue || wants(pw)) {
+	/* `want` may change during a look, which must end first. */
+	if (pw->announce || pw->queue_at < pw->n_queue ||
+	    (wants(pw) && !pw->looking)) {
 		return tell_next(pw);
 	}
 	if (pw->looking) {
@@ -491,6 +493,11 @@ static void close_play(struct store *st)
 static const char *const schemes[] = {"play", NULL};
 static const struct option_row no_options[] = {{.name = NULL}};
 
+/* play_step() looks at the request each time. */
+static void want_changed(struct store_watch *w KV_UNUSED)
+{
+}
+
 const struct store_ops play_ops = {
     .name = "play",
     .schemes = schemes,
@@ -501,6 +508,7 @@ const struct store_ops play_ops = {
     .open = open_play,
     .scan = scan,
     .changes = changes,
+    .wanted = want_changed,
     .unwatch = unwatch,
     .write = no_write,
     .cancel = cancel,

@@ -14,6 +14,7 @@
  * a round. Servers with enable_key_list_policy refuse that list unless the
  * token has rights to the neighbours; the long list is used then. */
 #include "store/consul/watch/consul_watch.h"
+#include "store/internal/shared_watch.h"
 
 /* A list with more names than this is not short. */
 #define SHORT_LIST 64
@@ -125,6 +126,20 @@ bool consul_confirm(struct store_watch *w)
 	call->ctx = cw;
 	http_start(cw->c->http, call);
 	return true;
+}
+
+/* A round lists all names. The only user of a watch can do without one, because
+ * its request has begun as it asked, and consul_confirm() covers later indexes.
+ */
+void consul_wanted(struct store_watch *w)
+{
+	struct consul_watch *cw = *(struct consul_watch **)w->impl;
+
+	if (cw != NULL && watch_is_shared(w) && is_waiting(cw)) {
+		cw->tried_want = cw->next->want;
+		names_drop(cw);
+		watch_round_start(cw, true);
+	}
 }
 
 void confirm_stop(struct consul_watch *cw)

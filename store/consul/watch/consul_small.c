@@ -96,7 +96,7 @@ static void on_sample(struct fetch *f)
 	} else {
 		cw->sampled = true;
 	}
-	watch_round_start(cw, false);
+	watch_round_start(cw, watch_take_want(cw));
 }
 
 static void start_sample(struct consul_watch *cw)

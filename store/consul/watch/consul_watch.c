@@ -604,12 +604,23 @@ static void start_first(struct consul_watch *cw)
 
 /* ---- pulls --------------------------------------------------------------- */
 
+bool watch_take_want(struct consul_watch *cw)
+{
+	uint64_t want = cw->next->want;
+
+	if (want <= cw->found_to || want == cw->tried_want) {
+		return false;
+	}
+	cw->tried_want = want;
+	return true;
+}
+
 static void on_pause(struct sched_timer *t)
 {
 	struct consul_watch *cw =
 	    kv_container_of(t, struct consul_watch, pause);
 
-	watch_round_start(cw, false);
+	watch_round_start(cw, watch_take_want(cw));
 }
 
 static uint64_t pause_ms(const struct consul_watch *cw)
@@ -636,9 +647,7 @@ static void start_round(struct consul_watch *cw)
 
 	ahead_clear(cw);
 	watch_drained(cw->w);
-	if (cw->next->want > cw->found_to && cw->next->want != cw->tried_want) {
-		/* `want` may be an index that does not exist yet */
-		cw->tried_want = cw->next->want;
+	if (watch_take_want(cw)) {
 		watch_round_start(cw, true);
 	} else if (cw->ended_ms != 0 && now < due) {
 		cw->pause.fire = on_pause;

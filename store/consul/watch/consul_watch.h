@@ -234,6 +234,7 @@ static inline struct slice plan_key(const struct consul_watch *cw,
 
 int consul_changes(struct store_watch *w, struct store_next *req);
 bool consul_confirm(struct store_watch *w);
+void consul_wanted(struct store_watch *w);
 void consul_changes_cancel(struct store_next *req);
 void consul_unwatch(struct store_watch *w);
 
@@ -242,6 +243,9 @@ void consul_unwatch(struct store_watch *w);
  * stands for the index of the whole store. Else it waits until something
  * changes. */
 void watch_round_start(struct consul_watch *cw, bool forced);
+/* Does the request's `want` need a forced round? True only once for each index,
+ * because it may be one that does not exist yet. */
+bool watch_take_want(struct consul_watch *cw);
 /* Drops what the round has found, and starts a forced one. PRE: this one is not
  * forced. */
 void watch_round_repeat(struct consul_watch *cw);

@@ -443,6 +443,26 @@ static void one_that_lags_is_told_to_look(void **state)
 	assert_int_equal(pull(&w->users[0]), KV_BAD_ARGUMENT);
 }
 
+/* An index that is still to come must not delay one that exists. */
+static void a_shared_watch_reports_progress(void **state)
+{
+	struct world *w = *state;
+
+	open_all(w);
+	play_write(w->st, 1);
+	pull_all(w, 0, MOST);
+	play(w)->index++; /* a change elsewhere */
+	store_watch_want(w->users[0].watch, play(w)->index + 5);
+	store_watch_want(w->users[1].watch, play(w)->index);
+	store_watch_want(w->users[2].watch, play(w)->index + 9);
+	turn(w);
+	for (size_t i = 0; i < MOST; i++) {
+		assert_int_equal(w->users[i].status, KV_OK);
+	}
+	assert_int_equal(w->users[1].index, play(w)->index);
+	assert_int_equal(play(w)->n_watches, 1);
+}
+
 /* A log of few large batches is bounded, too. */
 static void bytes_bound_the_log(void **state)
 {
@@ -593,6 +613,7 @@ int main(void)
 	    T(one_that_lags_falls_out_and_goes_on),
 	    T(what_was_compacted_is_lost_to_who_lags),
 	    I(one_that_lags_is_told_to_look),
+	    I(a_shared_watch_reports_progress),
 	    T(bytes_bound_the_log),
 	    T(a_lost_connection_ends_all),
 	    T(one_that_is_canceled_ends_alone),
