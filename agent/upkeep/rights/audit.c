@@ -186,9 +186,10 @@ static void end_audit(struct auditor *a)
 		  LOG_U("took_ms", now_ms(a) - a->began_ms),
 		  LOG_U("interval_s", interval_ms(a) / 1000));
 	if (p->missed > 0) {
-		LOG_WARN("found changes that the source did not report; an ACL "
-			 "has probably hidden them for a while",
-			 LOG_S("route", name), LOG_U("keys", p->missed));
+		LOG_WARN(
+		    "found changes that the source did not report; if it has "
+		    "ACLs, check whether one hid these keys for a while",
+		    LOG_S("route", name), LOG_U("keys", p->missed));
 	}
 	if (p->missed > 0 && maybe_renew_watch(a)) {
 		/* The old watch may have missed more during this audit. */

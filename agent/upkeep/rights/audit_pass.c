@@ -3,12 +3,14 @@
 #include "agent/upkeep/rights/audit_pass.h"
 
 #include "agent/write/reread.h"
+#include "agent/write/reverse.h"
 
 /* A part ends after so many suspects, or so many keys. */
 #define PART_SUSPECTS 256
 #define PART_KEYS 5000
 /* A key that keeps changing while its row stays the same counts as missed after
- * so many reads. The general reader of ZooKeeper can lose a znode's watch. */
+ * so many reads. The general reader of ZooKeeper can lose a znode's watch.
+ * A delete needs as many. */
 #define ROUNDS_MAX 4
 /* With more missed deletes, the route reconciles instead. */
 #define DELETES_MAX 4096
@@ -189,6 +191,11 @@ static void look_up_done(void *ctx)
 	for (size_t i = 0; i < p->n; i++) {
 		const struct audit_suspect *s = &p->suspects[i];
 
+		/* The stream drops its puts, and rereads it after the contest.
+		 */
+		if (reverse_has_contested(p->u->env, s->key)) {
+			continue;
+		}
 		if (missed_in_state(p->u->env->conf, s->seen, &s->state)) {
 			p->suspects[n++] = *s;
 		}
@@ -240,7 +247,12 @@ static enum verdict judge(const struct audit_pass *p,
 			  const struct audit_suspect *s, struct sighting now)
 {
 	if (is_unchanged(s->seen, now)) {
-		return IS_MISSED;
+		/* An absent key has no index. It may have come and gone between
+		 * the two reads, as a lock does, with its changes on their way.
+		 */
+		bool is_sure = now.as != SEEN_ABSENT || p->rounds >= ROUNDS_MAX;
+
+		return is_sure ? IS_MISSED : IS_UNCLEAR;
 	}
 	if (s->state.row.source_index != s->row_index) {
 		return IS_FOLLOWED;

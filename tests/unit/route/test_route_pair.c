@@ -754,6 +754,40 @@ static void an_audit_finds_withheld_changes(void **state)
 	end(l);
 }
 
+static void count_missed(void *count, const char *line, size_t n)
+{
+	static const char text[] = "did not report";
+
+	*(unsigned *)count += memmem(line, n, text, strlen(text)) != NULL;
+}
+
+/* The route back drops the puts of the client that contests the key. */
+static void an_audit_passes_over_a_contested_key(void **state KV_UNUSED)
+{
+	struct lab *l = begin(&(struct lab_kind){.atomic = true, .pair = true});
+	struct fake_kind *target = &l->target.kind;
+	unsigned missed = 0;
+
+	target->caps.told_deletes = false;
+	target->caps.resumable = target->caps.denies_keys = true;
+	target->czxid = target->runs = target->only_newer = true;
+	lab_put(&l->source, "/hot", "1", FAKE_OWNER);
+	lab_start(l);
+	assert_true(lab_rest(l));
+
+	log_set_level(LOG_LEVEL_WARN);
+	log_set_sink(count_missed, &missed);
+	fake_contest_begin(&l->target, slice_str("/hot"), 300);
+	lab_put(&l->source, "/hot", "2", FAKE_OWNER);
+	run_for(l, 130000);
+	log_set_sink(NULL, NULL);
+	assert_true(contested_has(&l->route->env.contested, slice_str("/hot")));
+	assert_true(l->back.route->auditor.began_ms > 0);
+	assert_int_equal(missed, 0);
+	fake_contest_end(&l->target);
+	end(l);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -774,6 +808,7 @@ int main(void)
 	    cmocka_unit_test(a_pause_keeps_how_far_the_source_was_read),
 	    cmocka_unit_test(a_new_watch_waits_for_the_last_pull),
 	    cmocka_unit_test(an_audit_finds_withheld_changes),
+	    cmocka_unit_test(an_audit_passes_over_a_contested_key),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

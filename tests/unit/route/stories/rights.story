@@ -76,6 +76,12 @@ let before = audit.began_ms; until audit.began_ms != $before; wait 1s
 withhold_put /app/a; expect /app/a = 1; wait 1m
 expect /app/a = 2 and log:'did not report' = 1
 
+# ZooKeeper's watch reports only the put if a znode is back when it is read.
+== nor is the delete of a lock that is taken again
+zookeeper_source; mirror; withhold delete /app/a
+until audit.rounds = 1; source put /app/a 2; wait 10s
+expect log:'did not report' = 0 and /app/a = 2
+
 == an audit that finds nothing writes nothing
 zookeeper_source; mirror; let last = target.index
 let since = phase_since_ms; wait 10m; expect audit.began_ms > 10m
