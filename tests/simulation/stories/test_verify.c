@@ -103,6 +103,24 @@ static void held_deletes_are_differences(void **state KV_UNUSED)
 	    "keys missing at the source, with the delete held");
 }
 
+static void revived_keys_count_once(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_verified(APP);
+	backup = west->index;
+	erase(east, "/app/a");
+	erase(east, "/app/b");
+	put(east, "/app/c", "newer");
+	run(host_a, "wait app", 0, "");
+	fake_restore(west, backup, false);
+	AWAIT(has(west, "/app/c", "newer"));
+	pass_time(5 * SECONDS);
+	run(host_a, VERIFY, 1, "; 2 differ.\n  including 2 keys missing");
+	put(west, "/app/c", "theirs");
+	run(host_a, VERIFY, 1, "; 3 differ.\n");
+}
+
 static void a_route_in_doubt_is_not_verified(void **state KV_UNUSED)
 {
 	uint64_t backup;
@@ -190,6 +208,7 @@ int main(int argc, char **argv)
 	    STORY(two_agents_are_asked_at_once),
 	    STORY(an_unfinished_comparison_fails),
 	    STORY(held_deletes_are_differences),
+	    STORY(revived_keys_count_once),
 	    STORY(a_route_in_doubt_is_not_verified),
 	    STORY(a_doubt_outdates_the_result),
 	    STORY(a_result_stays_outdated_after_a_takeover),
