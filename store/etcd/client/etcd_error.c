@@ -249,3 +249,11 @@ bool etcd_version_orders_progress(const char *version)
 	}
 	return (minor == 5 && patch >= 8) || (minor == 4 && patch >= 25);
 }
+
+bool etcd_version_lists_leases(const char *version)
+{
+	unsigned major, minor;
+
+	return sscanf(version, "%u.%u", &major, &minor) == 2 && major == 3 &&
+	       minor < 7;
+}

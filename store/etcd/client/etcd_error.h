@@ -49,5 +49,7 @@ bool etcd_fault_auth_off(int code, const char *text);
 /* Does a server of this version ("3.4.23") answer a progress request only after
  * the events that came before? False if the version is not understood. */
 bool etcd_version_orders_progress(const char *version);
+/* Do its answers with keys_only have the keys' leases? Likewise. */
+bool etcd_version_lists_leases(const char *version);
 
 #endif /* KV_ETCD_ERROR_H */

@@ -18,6 +18,10 @@
  * is not taken, and fewer keys are requested. A single pair that is too large
  * is returned as unreadable.
  *
+ * Leases. etcd 3.7 leaves them out of a listing with keys_only. A listing of
+ * names that has to report leases therefore reads the values too, and drops
+ * them, unless the server is known to be older.
+ *
  * The decoder copies keys and values into the page's arena. They are not copied
  * again.
  */
@@ -58,6 +62,8 @@ struct scan {
 			  name */
 	bool local;
 	bool asked_limit;
+	bool asked_version;
+	bool keys_only; /* names_only, unless the leases would be missing */
 	/* For store_scan.lease_left: the leases that are yet to be looked up.
 	 */
 	int64_t *leases;
@@ -122,7 +128,7 @@ static uint32_t first_limit(const struct scan *s)
 	uint32_t most = s->req->limit == 0 ? page : s->req->limit;
 	size_t fit;
 
-	if (s->req->names_only) {
+	if (s->keys_only) {
 		return KV_MIN(most, page);
 	}
 	if (s->e->pair_size == 0) {
@@ -192,7 +198,9 @@ static bool take_kvs(struct scan *s, const Etcdserverpb__RangeResponse *m)
 		if (s->no_value) {
 			flag_too_large(pair);
 		} else {
-			pair->value = slice_of(kv->value.data, kv->value.len);
+			pair->value =
+			    slice_of(kv->value.data,
+				     s->req->names_only ? 0 : kv->value.len);
 			pair->version.a = (uint64_t)kv->mod_revision;
 		}
 		if (store_tells_leases(s->e->st)) {
@@ -205,7 +213,7 @@ static bool take_kvs(struct scan *s, const Etcdserverpb__RangeResponse *m)
 		page->n++;
 		bytes += kv->key.len + kv->value.len;
 	}
-	if (m->n_kvs > 0 && !s->req->names_only) {
+	if (m->n_kvs > 0 && !s->keys_only) {
 		learn_size(s->e, bytes, m->n_kvs);
 	}
 	return true;
@@ -479,6 +487,65 @@ static void explain_lost_view(struct scan *s)
 	}
 }
 
+/* ---- leases in listings -------------------------------------------------- */
+
+/* May an answer on this connection lack leases that the page has to report? */
+static bool may_lack_leases(const struct scan *s, uint64_t epoch)
+{
+	const struct store_scan *req = s->req;
+	bool is_listing =
+	    req->keys == NULL && !req->origin_only && !req->unslashed;
+
+	return is_listing && s->keys_only && store_tells_leases(s->e->st) &&
+	       epoch != s->e->lists_leases_epoch;
+}
+
+static void request_values(struct scan *s)
+{
+	s->keys_only = false;
+	s->limit = first_limit(s);
+	send_request(s);
+}
+
+/* The server may refuse to report its version to this user. */
+static void version_cb(struct etcd_call *c)
+{
+	struct scan *s = kv_container_of(c, struct scan, call);
+	Etcdserverpb__StatusResponse *m;
+	bool lists_leases =
+	    c->err.status == KV_OK &&
+	    etcd_unpack(&etcdserverpb__status_response__descriptor, &s->names,
+			c->reply, c->reply_n, &m, NULL) == KV_OK &&
+	    etcd_version_lists_leases(m->version);
+
+	kv_free(c->reply);
+	if (lists_leases) {
+		s->e->lists_leases_epoch = c->epoch;
+		send_request(s);
+	} else {
+		request_values(s);
+	}
+}
+
+/* Reads the page in the way that the server's version needs. */
+static void request_with_leases(struct scan *s)
+{
+	Etcdserverpb__StatusRequest m = ETCDSERVERPB__STATUS_REQUEST__INIT;
+
+	if (s->asked_version) {
+		request_values(s); /* the connection has changed since */
+		return;
+	}
+	s->asked_version = true;
+	if (!etcd_call_send(s->e->client, &s->call,
+			    "/etcdserverpb.Maintenance/Status", &m.base, false,
+			    version_cb)) {
+		end_no_memory(s);
+	}
+}
+
+/* ---- the end of a call --------------------------------------------------- */
+
 static void done_cb(struct etcd_call *c)
 {
 	struct scan *s = kv_container_of(c, struct scan, call);
@@ -499,6 +566,11 @@ static void done_cb(struct etcd_call *c)
 		} else {
 			end_scan(s, &err);
 		}
+		return;
+	}
+	if (may_lack_leases(s, c->epoch)) {
+		kv_free(c->reply);
+		request_with_leases(s);
 		return;
 	}
 	if (s->req->unslashed) {
@@ -529,7 +601,7 @@ static void fill_range(const struct scan *s, Etcdserverpb__RangeRequest *m)
 {
 	m->revision = (int64_t)s->revision;
 	m->serializable = s->local;
-	m->keys_only = s->req->names_only || s->no_value;
+	m->keys_only = s->keys_only || s->no_value;
 }
 
 static uint8_t *pack_range(struct scan *s, size_t *n)
@@ -595,6 +667,13 @@ static uint8_t *pack_named(struct scan *s, size_t *n)
 		etcdserverpb__request_op__init(&parts[i].op);
 		fill_range(s, &parts[i].range);
 		parts[i].range.key = etcd_bytes(key);
+		if (parts[i].range.keys_only) {
+			/* Otherwise etcd 3.7 answers from its index, which has
+			 * no leases. For one key, the order makes no
+			 * difference. */
+			parts[i].range.sort_target =
+			    ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__VALUE;
+		}
 		parts[i].op.request_case =
 		    ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
 		parts[i].op.request_range = &parts[i].range;
@@ -727,6 +806,7 @@ int etcd_scan(struct store *st, struct store_scan *req)
 	s->revision = pinned_revision(s);
 	/* The proxy would answer from its cache, however old that is. */
 	s->local = req->local && !s->e->client->is_proxy;
+	s->keys_only = req->names_only;
 	s->limit = first_limit(s);
 	s->most_keys = SIZE_MAX;
 	if (!allocate_page(s, req)) {
@@ -736,10 +816,14 @@ int etcd_scan(struct store *st, struct store_scan *req)
 			       "etcd: no memory for a scan");
 	}
 	req->req.impl = s;
-	if (!etcd_needs_limit(s->e)) {
+	if (etcd_needs_limit(s->e)) {
+		if (!etcd_ask_limit(s->e, &s->call, limit_cb)) {
+			end_no_memory(s);
+		}
+	} else if (may_lack_leases(s, s->e->client->epoch)) {
+		request_with_leases(s);
+	} else {
 		send_request(s);
-	} else if (!etcd_ask_limit(s->e, &s->call, limit_cb)) {
-		end_no_memory(s);
 	}
 	return KV_OK;
 }

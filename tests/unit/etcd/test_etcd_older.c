@@ -2,7 +2,8 @@
  * any more, and which are hard to meet in time: one whose stream is behind its
  * reads, and one that compacts as a watch is made and leaves events out. And
  * three that have no nested transactions: one is too old to know them, one
- * refuses them, one takes them for nothing. And kine, which is refused.
+ * refuses them, one takes them for nothing. And kine, which is refused, and
+ * etcd 3.7, which lists names without their leases.
  *
  *   store --> played server: a few keys with their revisions, one watch
  */
@@ -35,6 +36,9 @@ struct world {
 	const char *code;    /* its gRPC code; NULL: 3 */
 	size_t compares;     /* of the last transaction */
 	char never[64];	     /* its operations of the other case */
+	int64_t lease;	     /* of every key */
+	unsigned values;     /* that were sent */
+	bool reads_leases;   /* the last transaction would get them */
 	unsigned txns;
 	unsigned reads;	   /* at the present revision */
 	unsigned counts;   /* reads that only count keys */
@@ -72,6 +76,13 @@ static Etcdserverpb__ResponseHeader header(void)
 	return h;
 }
 
+static bool has_leases(const Etcdserverpb__RangeRequest *q)
+{
+	return !q->keys_only || strcmp(world->version, "3.7.1") != 0 ||
+	       q->sort_target ==
+		   ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__VALUE;
+}
+
 /* All keys lie in any range that is asked for. */
 static void answer_range(struct conn *c, int32_t id,
 			 const Etcdserverpb__RangeRequest *q)
@@ -103,6 +114,11 @@ static void answer_range(struct conn *c, int32_t id,
 		kvs[i].key = etcd_bytes(slice_str(k->name));
 		kvs[i].create_revision = k->created;
 		kvs[i].mod_revision = k->modified;
+		kvs[i].lease = has_leases(q) ? world->lease : 0;
+		if (!q->keys_only) {
+			kvs[i].value = etcd_bytes(slice_str("v"));
+			world->values++;
+		}
 		list[m.count++] = &kvs[i];
 	}
 	m.n_kvs = q->count_only ? 0 : (size_t)m.count;
@@ -234,6 +250,11 @@ static void on_message(struct conn *c, int32_t id, const char *path,
 			answer_lease(c, id);
 		} else {
 			world->compares = txn->n_compare;
+			world->reads_leases =
+			    txn->n_success == 1 &&
+			    txn->success[0]->request_case ==
+				ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE &&
+			    has_leases(txn->success[0]->request_range);
 			note_never(txn);
 			answer_txn(c, id);
 		}
@@ -707,6 +728,58 @@ static void kine_is_refused_by_name(void **state)
 	world_close(&w);
 }
 
+static void scan_names(struct world *w, struct store *st,
+		       struct store_scan *scan)
+{
+	w->done = false;
+	scan->names_only = true;
+	scan->cb = on_scan;
+	scan->data = w;
+	assert_int_equal(store_scan(st, scan), KV_OK);
+	test_loop_until(&w->s.loop, &w->done);
+}
+
+static void expect_leases_with_names(const char *version, bool reads_values)
+{
+	struct slice key = slice_str("/a");
+	struct store_scan named = {.keys = &key, .n_keys = 1};
+	struct kv_err err = {0};
+	struct store *st;
+	struct world w;
+	char uri[64];
+
+	world_open(&w, 0);
+	w.version = version;
+	w.lease = 5;
+	(void)snprintf(uri, sizeof uri, "etcd://127.0.0.1:%s", w.s.port);
+	assert_int_equal(store_open(&w.registry, w.s.loop.sched, uri,
+				    STORE_LEASES, &st, &err),
+			 KV_OK);
+	/* The second listing finds the connection open. */
+	for (int i = 0; i < 2; i++) {
+		struct store_scan listing = {0};
+
+		scan_names(&w, st, &listing);
+		assert_int_equal(listing.err.status, KV_OK);
+		assert_int_equal(listing.page->n, 2);
+		assert_true(listing.page->pairs[0].leased);
+		assert_int_equal(listing.page->pairs[0].value.n, 0);
+		store_page_free(listing.page);
+	}
+	assert_int_equal(w.values > 0, reads_values);
+	scan_names(&w, w.st, &named);
+	assert_true(w.reads_leases);
+	close_store(&w, st);
+	world_close(&w);
+}
+
+static void names_come_with_their_leases(void **state KV_UNUSED)
+{
+	expect_leases_with_names("3.6.14", false);
+	expect_leases_with_names("3.7.1", true);
+	expect_leases_with_names("", true);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -725,6 +798,7 @@ int main(void)
 	    cmocka_unit_test(a_denied_range_is_guarded_key_by_key),
 	    cmocka_unit_test(an_old_server_guards_no_range),
 	    cmocka_unit_test(kine_is_refused_by_name),
+	    cmocka_unit_test(names_come_with_their_leases),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
