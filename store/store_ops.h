@@ -32,6 +32,7 @@ struct store_backup;
 struct store_identify;
 struct store_revalidate;
 struct store_peek;
+struct store_source;
 
 /* An open store. The library allocates it, so it can grow at its end without
  * breaking compiled backends. */
@@ -84,14 +85,11 @@ struct store {
 	bool is_snapshot;	/* it is a view even without the option `at` */
 	uint8_t logins;		/* see store_logins() in rights.h there */
 	uint32_t session_limit; /* see session_limit.h there */
-	/* NULL, or see store_is_loading() in source.h there. */
-	bool (*is_loading)(const struct store *st, unsigned *percent);
+	const struct store_source *source; /* NULL, or see source.h there */
 	/* NULL, or see unreadable.h there. */
 	bool (*does_not_parse)(const struct store *st, struct slice key);
 	/* NULL, or see revalidate.h there. */
 	int (*revalidate)(struct store *st, struct store_revalidate *req);
-	/* NULL, or see store_find_full_name() in source.h there. */
-	char *(*find_full_name)(const struct store *st, bool *has_others);
 };
 
 /* The lock that all writes of a store depend on. Stored keys include the prefix

@@ -397,6 +397,9 @@ static char *find_full_name(const struct store *st, bool *has_others)
 	return full_names_find(st->uri->path, &keys, has_others);
 }
 
+static const struct store_source source_calls = {.find_full_name =
+						     find_full_name};
+
 static int file_check(struct store *st, struct kv_err *err)
 {
 	const struct uri *u = st->uri;
@@ -429,7 +432,7 @@ static int file_check(struct store *st, struct kv_err *err)
 	}
 	st->has_flags = may_have_flags(&f->keys, u->path);
 	st->is_stream = input_is_stream(u->path);
-	st->find_full_name = find_full_name;
+	st->source = &source_calls;
 	st->only_source = "to write an export, use kvmirror store tree with "
 			  "--json or --format consul";
 	return maybe_become_snapshot(st, err);

@@ -31,12 +31,17 @@ bool store_is_loading(const struct store *st, unsigned *percent)
 {
 	unsigned ignored;
 
-	return st != NULL && st->is_loading != NULL &&
-	       st->is_loading(st, percent != NULL ? percent : &ignored);
+	if (st == NULL || st->source == NULL ||
+	    st->source->is_loading == NULL) {
+		return false;
+	}
+	return st->source->is_loading(st, percent != NULL ? percent : &ignored);
 }
 
 char *store_find_full_name(const struct store *st, bool *has_others)
 {
-	return st->find_full_name == NULL ? NULL
-					  : st->find_full_name(st, has_others);
+	if (st->source == NULL || st->source->find_full_name == NULL) {
+		return NULL;
+	}
+	return st->source->find_full_name(st, has_others);
 }

@@ -28,4 +28,10 @@ bool store_is_loading(const struct store *st, unsigned *percent);
 char *store_find_full_name(const struct store *st,
 			   bool *has_others) KV_MUSTCHECK;
 
+/* The backend's side of these two. Either may be NULL. */
+struct store_source {
+	bool (*is_loading)(const struct store *st, unsigned *percent);
+	char *(*find_full_name)(const struct store *st, bool *has_others);
+};
+
 #endif /* KV_SOURCE_H */

@@ -12,3 +12,8 @@
 #include "tests/released/79a29900/headers.inc"
 #include "tests/released/cb7039bf/headers.inc"
 #include "tests/released/d5fd5efc/headers.inc"
+
+/* A new hook belongs in a table of store/internal. */
+_Static_assert(sizeof(struct store) <=
+		   offsetof(struct store, revalidate) + _Alignof(struct store),
+	       "struct store has grown");

@@ -8,6 +8,7 @@
 
 #include "store/base/worker.h"
 #include "store/file/snapshot/contents.h"
+#include "store/internal/source.h"
 
 #define NAMED_KEYS_MAX 1024
 
@@ -154,6 +155,8 @@ static bool is_loading(const struct store *st, unsigned *percent)
 	return s->n_jobs > 0 && !s->is_indexed;
 }
 
+static const struct store_source source_calls = {.is_loading = is_loading};
+
 /* ---- opening and closing ------------------------------------------------- */
 
 static void release(struct snapshot *s)
@@ -207,7 +210,7 @@ int snapshot_open(struct store *st, struct kv_err *err)
 		release(s);
 		return err->status;
 	}
-	st->is_loading = is_loading;
+	st->source = &source_calls;
 	st->caps = (struct store_caps){.max_ops = NAMED_KEYS_MAX,
 				       .read_only = true,
 				       .resumable = true,
