@@ -11,8 +11,8 @@ kv_test(released/store_calls unit released_store_calls)
 
 add_executable(released_abbreviations abbreviations.c)
 target_link_libraries(released_abbreviations PRIVATE kv_testlib)
-target_compile_definitions(released_abbreviations PRIVATE RELEASED_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
 kv_test(released/abbreviations unit released_abbreviations)
+set_property(TEST released/abbreviations PROPERTY WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 
 file(GLOB RELEASED_TESTS CONFIGURE_DEPENDS test_*.sh)
 foreach(script ${RELEASED_TESTS})

@@ -1,7 +1,7 @@
 /* abbreviations.c: every prefix of an option that a release accepted still
  * means that option. Each line of a release's options.txt has a command and its
  * options. If a new option fails this test, add the prefixes that it reports to
- * kept_abbreviations in agent/cli/cli.c. */
+ * kept_abbreviations in agent/cli/cli.c. It runs in this directory. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -86,8 +86,7 @@ static void abbreviations_keep_their_meaning(void **state KV_UNUSED)
 	glob_t releases;
 	size_t lost = 0;
 
-	assert_int_equal(glob(RELEASED_DIR "/[0-9a-f]*/", 0, NULL, &releases),
-			 0);
+	assert_int_equal(glob("[0-9a-f]*/", 0, NULL, &releases), 0);
 	for (size_t i = 0; i < releases.gl_pathc; i++) {
 		char *path = kv_asprintf("%soptions.txt", releases.gl_pathv[i]);
 		FILE *f = fopen(path, "r");
