@@ -203,9 +203,10 @@ int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 	    plural(o->spared, "key differs and is", "keys differ and are"));
 }
 
+/* A run that finds most keys already copied gives the short warning. */
 static void warn_of_dropped(const struct oneshot *o, const char *command)
 {
-	bool had_copies = o->last.copied.equal > 0;
+	bool is_repeat = o->last.copied.equal > o->last.copied.put;
 	char text[KV_ERR_TEXT_MAX];
 	int brief;
 
@@ -213,7 +214,7 @@ static void warn_of_dropped(const struct oneshot *o, const char *command)
 		return;
 	}
 	brief = dropped_brief_length(text);
-	if (had_copies && brief > 0) {
+	if (is_repeat && brief > 0) {
 		(void)cli_complain(CLI_OK, "%s: %.*s; see sync --dry-run",
 				   command, brief, text);
 	} else {
