@@ -418,8 +418,6 @@ static void end_run(struct verifier *v, uint64_t retry_ms)
 static void log_result(const struct verifier *v)
 {
 	const struct state_verify *s = &v->saved;
-	uint64_t differences =
-	    s->n[STATE_MISSING] + s->n[STATE_EXTRA] + s->n[STATE_CHANGED];
 
 	LOG_INFO("verified", LOG_S("route", v->u->env->conf->name),
 		 LOG_U("keys", s->ended_keys),
@@ -428,9 +426,8 @@ static void log_result(const struct verifier *v)
 		 LOG_U("changed", s->n[STATE_CHANGED]),
 		 LOG_U("foreign", v->u->env->lists.foreign),
 		 LOG_U("left_out", v->left_out->found.names));
-	topic_say("%s: verify found %s.", v->u->env->conf->name,
-		  differences > 0 ? "differences; see kvmirror status"
-				  : "no differences");
+	topic_say("%s: verify has ended; see kvmirror status.",
+		  v->u->env->conf->name);
 }
 
 static void job_done(void *ctx)

@@ -175,7 +175,7 @@ agent_shows '^Listening on 127.0.0.1:' wait
 agent_shows '^Reloaded ' ctl reload
 agent_shows '^app: paused' ctl pause
 agent_shows '^app: resumed' ctl resume
-agent_shows '^app: verify found no differences' ctl verify --wait
+agent_shows '^app: verify has ended' ctl verify --wait
 equal "info lines" '' "$(grep level=info "$T/screen")"
 agent_shows 'msg="log level changed"' ctl log-level info
 echo 'log: {level: info}' >>"$T/calm.yaml"
