@@ -160,7 +160,7 @@ static const struct cli_command commands[] = {
 	 "                     limits in the configuration file change\n"
 	 "  cancel ROUTE       cancel the command that is in progress\n"
 	 "  reload             reload the configuration file\n"
-	 "  log-level LEVEL    set debug, info, warn or error until the agent exits\n"
+	 "  log-level LEVEL    set debug, info, warn or error until the next reload\n"
 	 "  backup FILE        copy the state file, whether or not an agent is running;\n"
 	 "                     `-` writes the copy to standard output\n",
 	 .exit_codes =
