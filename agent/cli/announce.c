@@ -2,7 +2,7 @@
  * Twice a second it looks at the status of all routes.
  *
  *   copies that have ended --> a sentence for each route, or their sum
- *   all routes follow      --> "Following ..."
+ *   all routes have begun  --> "Following ..."
  *   the rest               --> the progress line
  */
 #include "agent/cli/announce.h"
@@ -50,6 +50,7 @@ struct sight {
 	unsigned all;
 	unsigned copying;
 	unsigned following, standby;
+	unsigned switched, paused, held;
 	unsigned resumed; /* following without a copy */
 	bool fresh; /* a copy has ended just now: the next look announces it */
 	bool first; /* one of them makes its first copy */
@@ -145,29 +146,52 @@ static const char *activity_of(const struct sight *s)
 	return "Following or standing by for";
 }
 
+static unsigned count_idle(const struct sight *s)
+{
+	return s->switched + s->paused + s->held;
+}
+
+static void add_idle(char text[SUMMARY_MAX], unsigned n, const char *state)
+{
+	size_t used = strlen(text);
+
+	if (n > 0) {
+		(void)snprintf(text + used, SUMMARY_MAX - used, "; %u %s %s", n,
+			       plural(n, "is", "are"), state);
+	}
+}
+
+static void say_routes(struct announce *a, const struct sight *s)
+{
+	char routes[64], idle[SUMMARY_MAX] = "", line[2 * SUMMARY_MAX];
+
+	add_idle(idle, s->switched, "switched");
+	add_idle(idle, s->paused, "paused");
+	add_idle(idle, s->held, "held");
+	(void)snprintf(
+	    line, sizeof line, "%s %s%s; stop with Ctrl-C.", activity_of(s),
+	    summary_count(routes, sizeof routes, s->following + s->standby,
+			  "route", "routes"),
+	    idle);
+	progress_say(&a->line, line);
+}
+
 static void say_following(struct announce *a, const struct sight *s)
 {
-	char routes[64], line[128];
-
 	a->follows = true;
-	if (a->kind == ANNOUNCE_FOLLOW) {
-		if (a->replaces_log) {
-			/* From here on the log says what happens. */
-			topic_set_muted(TOPIC_STEP);
-			log_set_level(LOG_LEVEL_INFO);
-		}
-		progress_say(
-		    &a->line,
-		    s->resumed > 0
-			? "Following from where the last run stopped; stop "
-			  "with Ctrl-C."
-			: "Following; stop with Ctrl-C.");
-		return;
+	if (a->replaces_log) {
+		/* From here on the log says what happens. */
+		topic_set_muted(TOPIC_STEP);
+		log_set_level(LOG_LEVEL_INFO);
 	}
-	(void)snprintf(
-	    line, sizeof line, "%s %s; stop with Ctrl-C.", activity_of(s),
-	    summary_count(routes, sizeof routes, s->all, "route", "routes"));
-	progress_say(&a->line, line);
+	if (a->kind == ANNOUNCE_RUN || count_idle(s) > 0) {
+		say_routes(a, s);
+	} else if (s->resumed > 0) {
+		progress_say(&a->line, "Following from where the last run "
+				       "stopped; stop with Ctrl-C.");
+	} else {
+		progress_say(&a->line, "Following; stop with Ctrl-C.");
+	}
 }
 
 /* ---- the routes ---- */
@@ -203,8 +227,10 @@ static void look_at(const struct announce *a, const struct route_status *st,
 
 	s->all++;
 	s->standby += st->phase == ROUTE_STANDBY;
-	if (st->phase == ROUTE_FOLLOWING || st->phase == ROUTE_HELD ||
-	    st->phase == ROUTE_PAUSED || st->phase == ROUTE_CUT) {
+	s->switched += st->phase == ROUTE_CUT;
+	s->paused += st->phase == ROUTE_PAUSED;
+	s->held += st->phase == ROUTE_HELD;
+	if (st->phase == ROUTE_FOLLOWING) {
 		s->following++;
 		s->resumed += st->copied.n == 0;
 	}
@@ -327,7 +353,7 @@ static bool text_cb(void *ctx, char *buf, size_t cap)
 			say_sum(a);
 		}
 		if (!a->follows && !s.fresh && s.all > 0 &&
-		    s.following + s.standby == s.all) {
+		    s.following + s.standby + count_idle(&s) == s.all) {
 			say_following(a, &s);
 		}
 	} else {

@@ -180,6 +180,10 @@ equal "info lines" '' "$(grep level=info "$T/screen")"
 agent_shows 'msg="log level changed"' ctl log-level info
 echo 'log: {level: info}' >>"$T/calm.yaml"
 agent_shows 'msg="configuration read again"' ctl reload
+check "pause" "$KVMIRROR" ctl pause -c "$T/calm.yaml"
+press_ctrl_c
+follow_typed run -c "$T/calm.yaml"
+await 30 is_shown '^Following 0 routes; 1 is paused;'
 press_ctrl_c
 
 # ---- status ------------------------------------------------------------------
