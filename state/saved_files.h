@@ -46,16 +46,21 @@ static inline bool saved_file_is_routine(uint64_t time_ms)
 	return time_ms == saved_file_day(time_ms);
 }
 
+/* Most of a test's values are replaced right after --forget. Others follow
+ * while its application still runs, or when a paused route resumes. */
+#define SAVED_FILE_REHEARSAL_MS ((uint64_t)24 * 3600 * 1000)
+
 /* May the file have a rehearsal's values? Then no command is suggested for it,
  * since that would write them to production. `forgotten` is the generation of
- * the route's last --forget, which is a time. The file with the values that it
- * discards is dated back to that time; an older one may be that of an earlier
- * rehearsal. */
+ * the last --forget at the route's target, which is a time, or 0. An older file
+ * may be that of an earlier rehearsal. */
 static inline bool saved_file_is_forgotten(uint64_t time_ms, bool is_lost,
 					   uint64_t forgotten)
 {
-	return time_ms <= forgotten && !is_lost &&
-	       !saved_file_is_routine(time_ms);
+	if (forgotten == 0 || is_lost || saved_file_is_routine(time_ms)) {
+		return false;
+	}
+	return time_ms <= forgotten + SAVED_FILE_REHEARSAL_MS;
 }
 
 struct saved_file {

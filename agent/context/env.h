@@ -293,6 +293,7 @@ struct env_shared {
 	size_t n_before;
 	/* The latest open.lands_until_ms of those that have ended. */
 	uint64_t ended_lands_until_ms;
+	uint64_t forgotten; /* their last --forget; LOAD sets it */
 };
 
 /* Owner: admission.c. */

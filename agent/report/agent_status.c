@@ -61,7 +61,7 @@ static void add_own_files(json_t *route, struct report_status *s)
 	    .file_values = json_number_of(all, "file_values"),
 	    .rollback_ms = json_number_of(all, "rollback_ms"),
 	    .rollback_from_ms = json_number_of(all, "rollback_from_ms")};
-	s->route.doubt.forgotten = json_number_of(all, "forgotten_ms");
+	s->route.forgotten = json_number_of(all, "forgotten_ms");
 	s->route.hold_began_ms = json_number_of(route, "hold_began_ms");
 	status_json_replaced(route, s);
 }

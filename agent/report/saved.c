@@ -278,11 +278,25 @@ static void hide_former_trouble(struct state_summary *r)
 {
 	r->held = 0;
 	r->hold = 0;
-	r->checkpoint.doubt =
-	    (struct state_doubt){.forgotten = r->checkpoint.doubt.forgotten};
+	r->checkpoint.doubt = (struct state_doubt){0};
 	r->live.held[0] = '\0';
 	r->live.error[0] = '\0';
 	r->live.error_side = 0;
+}
+
+static int load_forgotten(const struct report_file *f,
+			  const struct state_summary *r, uint64_t *forgotten,
+			  struct kv_err *err)
+{
+	uint64_t of_sharers = 0;
+
+	if (r->filters != NULL &&
+	    route_find_sharers_forget(f->state, r->filters, &of_sharers, err) !=
+		KV_OK) {
+		return err->status;
+	}
+	*forgotten = KV_MAX(r->checkpoint.doubt.forgotten, of_sharers);
+	return KV_OK;
 }
 
 int report_saved(struct report_file *f, const struct state_summary *r,
@@ -323,6 +337,9 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	if (status == KV_OK) {
 		status = left_out_load(f->state, r->name, &st->left_out,
 				       st->left_out_text, err);
+	}
+	if (status == KV_OK) {
+		status = load_forgotten(f, r, &st->forgotten, err);
 	}
 	if (status != KV_OK) {
 		return status;

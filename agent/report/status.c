@@ -273,7 +273,7 @@ void status_json_replaced(json_t *object, const struct report_status *s)
 				    .route = s->route.name,
 				    .stores = s->stores,
 				    .hold_began_ms = s->route.hold_began_ms,
-				    .forgotten = s->route.doubt.forgotten,
+				    .forgotten = s->route.forgotten,
 				    .has_ha = s->ha.role != AGENT_ALONE};
 	json_t *replaced;
 	char *command = NULL;

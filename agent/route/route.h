@@ -163,6 +163,7 @@ struct route_status {
 	uint64_t hold;
 	struct state_doubt doubt; /* the route is in doubt if doubt.hold != 0 */
 	bool doubts_first_copy;	  /* ... and has no ledger */
+	uint64_t forgotten;	  /* see saved_file_is_forgotten() */
 	/* If `sync -c` has dropped its ledger: those of the end that has
 	 * changed. Otherwise all zeros. */
 	struct conf_variables changed_variables;
@@ -335,6 +336,12 @@ void route_reconcile(struct route *r);
 /* The target may have been restored. The route compares both sides as soon as
  * it follows. */
 void route_doubt_target(struct route *r);
+
+/* Finds the last --forget among the routes that the fingerprint `filters` names
+ * as sharing a target; 0: there was none. */
+int route_find_sharers_forget(struct state *st, const char *filters,
+			      uint64_t *forgotten,
+			      struct kv_err *err) KV_MUSTCHECK;
 
 /* A person has just chosen the source, so a first copy is not doubted. */
 void route_accept_first_copy(struct route *r);

@@ -89,6 +89,7 @@ struct route_load {
 
 	int64_t route;
 	struct state_checkpoint cp;
+	uint64_t sharers_forgotten;
 	bool has_other_source;	/* than its last ledger */
 	bool has_rebuilt_store; /* since the ledger was saved */
 	enum state_match match; /* are the saved fingerprints the same? */

@@ -514,6 +514,10 @@ static void load_work(void *ctx)
 	if (l->err.status == KV_OK) {
 		l->err.status = find_absent_sharers(st, l);
 	}
+	if (l->err.status == KV_OK) {
+		l->err.status = route_find_sharers_forget(
+		    st, l->job_filters, &l->sharers_forgotten, &l->err);
+	}
 	if (l->err.status == KV_OK && l->n > 0 && reverse != NULL) {
 		l->err.status = load_theirs(r, l, reverse->route);
 	}
@@ -609,6 +613,7 @@ static void load_done(void *ctx)
 	r->restart.lost = KV_MAX(r->restart.lost, l->lost);
 	lease_loaded(&r->lease, &l->lease);
 	r->env.leases.keys = l->details.leased;
+	r->env.shared.forgotten = l->sharers_forgotten;
 	memcpy(r->sameness, l->sameness, sizeof r->sameness);
 	if (l->err.status == KV_OK) {
 		take_over(r, l);

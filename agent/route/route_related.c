@@ -266,6 +266,36 @@ int route_order_sharers(struct state *st, const struct route_load *l,
 	return status;
 }
 
+static int load_checkpoint(struct state *st, struct slice route_name,
+			   struct state_checkpoint *cp, struct kv_err *err)
+{
+	char *name = kv_asprintf("%.*s", (int)route_name.n, route_name.p);
+	int64_t route = 0;
+	int status = state_route_find(st, name, &route, err);
+
+	kv_free(name);
+	if (status != KV_OK || route == 0) {
+		return status;
+	}
+	return state_checkpoint_load(st, route, cp, err);
+}
+
+int route_find_sharers_forget(struct state *st, const char *filters,
+			      uint64_t *forgotten, struct kv_err *err)
+{
+	struct slice list = fingerprint_sharers(filters), other;
+	int status = KV_OK;
+
+	*forgotten = 0;
+	while (status == KV_OK && fingerprint_next_sharer(&list, &other)) {
+		struct state_checkpoint cp = {0};
+
+		status = load_checkpoint(st, other, &cp, err);
+		*forgotten = KV_MAX(*forgotten, cp.doubt.forgotten);
+	}
+	return status;
+}
+
 void route_restart_sharers(struct route *r)
 {
 	for (size_t i = 0; i < r->env.shared.n_others; i++) {

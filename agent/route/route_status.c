@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "agent/route/route_int.h"
+#include "agent/write/replaced/replaced.h"
 #include "agent/write/reverse.h"
 #include "store/base/log.h"
 
@@ -229,6 +230,7 @@ void route_status(const struct route *r, struct route_status *out)
 	out->lease_warning = lease_warning_text(&r->env.lease_warning);
 	out->replaced = r->env.pos.cp.replaced;
 	out->doubt = r->env.pos.cp.doubt;
+	out->forgotten = replaced_forgotten(&r->env);
 	out->doubts_first_copy = route_is_first_copy_in_doubt(r);
 	out->changed_variables = r->scan.changed_variables;
 	out->extra = r->seed.extra;

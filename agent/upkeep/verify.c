@@ -4,6 +4,7 @@
 
 #include "agent/context/topic.h"
 #include "agent/write/reread.h"
+#include "conf/suggest.h"
 #include "store/base/log.h"
 
 /* The most keys of a part. */
@@ -426,8 +427,8 @@ static void log_result(const struct verifier *v)
 		 LOG_U("changed", s->n[STATE_CHANGED]),
 		 LOG_U("foreign", v->u->env->lists.foreign),
 		 LOG_U("left_out", v->left_out->found.names));
-	topic_say("%s: verify has ended; see kvmirror status.",
-		  v->u->env->conf->name);
+	topic_say("%s: verify has ended; see kvmirror status%s",
+		  v->u->env->conf->name, suggest_options());
 }
 
 static void job_done(void *ctx)

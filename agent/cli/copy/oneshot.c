@@ -238,7 +238,7 @@ json_t *oneshot_replaced(const struct oneshot *o)
 				    .state = agent_saves_beside(o->agent),
 				    .route = o->conf.name,
 				    .stores = bring_back_of(&o->conf),
-				    .forgotten = o->last.doubt.forgotten,
+				    .forgotten = o->last.forgotten,
 				    .pass_ms = o->follow ? 0 : o->began_ms};
 
 	return report_replaced(&r);

@@ -81,6 +81,21 @@ static void print_pause(struct out *o, const json_t *route)
 	}
 }
 
+/* A test's value can stay at the target for any time before it is replaced. */
+static void warn_of_rehearsal(struct out *o, const json_t *route)
+{
+	uint64_t ms =
+	    number(json_object_get(route, "replaced"), "forgotten_ms");
+	char when[TIME_TEXT_MAX];
+
+	if (ms != 0 && status_saved_values(route) > 0) {
+		out_text(o,
+			 "  saved values may be from the rehearsal that ended "
+			 "at %s; check them before you bring any back\n",
+			 time_text(ms, when));
+	}
+}
+
 static void print_commands(struct out *o, const json_t *route)
 {
 	const json_t *replaced = json_object_get(route, "replaced");
@@ -88,6 +103,7 @@ static void print_commands(struct out *o, const json_t *route)
 	size_t n = json_array_size(files);
 	char more[SUMMARY_MAX];
 
+	warn_of_rehearsal(o, route);
 	if (json_is_true(json_object_get(replaced, "needs_pause"))) {
 		print_pause(o, route);
 	}
@@ -163,6 +179,7 @@ static void print_way_back(struct out *o, const json_t *route,
 	    store_label(word(route, "source"), word(route, "target"));
 	char values[SUMMARY_MAX];
 
+	warn_of_rehearsal(o, route);
 	out_text(o, "  If %s lost data, bring back the %s (overwrites %s):\n",
 		 source,
 		 summary_count(values, sizeof values,

@@ -13,7 +13,6 @@
 #include "store/base/scope.h"
 
 #define STREAM_FILE_MS (3600U * 1000)
-#define RECENT_FORGET_MS ((uint64_t)24 * 3600 * 1000)
 #define IDLE_MS 1000 /* until the file is closed */
 /* The free space is measured again after this many bytes, or this part of the
  * room. On disk, a pair can take five times its estimated size. */
@@ -79,7 +78,7 @@ static void log_file(const struct replaced *r)
 				   : LOG_LEVEL_WARN;
 
 	if (saved_file_is_forgotten(r->open.time_ms, r->open.is_lost,
-				    r->env->pos.cp.doubt.forgotten)) {
+				    replaced_forgotten(r->env))) {
 		LOG_OUTCOME(
 		    "replaced values are saved", LOG_S("route", conf->name),
 		    LOG_U("values", r->open.values), LOG_S("file", r->path));
@@ -162,9 +161,7 @@ static bool saves_rehearsal(const struct replaced *r)
 	}
 	/* A new state also finds the notice of a rehearsal that is long over.
 	 */
-	return cp->counters.reconciles > 0 ||
-	       sched_wall(r->env->sched) <
-		   cp->doubt.forgotten + RECENT_FORGET_MS;
+	return cp->counters.reconciles > 0;
 }
 
 static bool needs_new_file(const struct replaced *r, const struct file *f)
@@ -186,17 +183,15 @@ static const struct file *file_of_group(struct replaced *r)
 	/* The hold may have begun at an agent whose clock is ahead. */
 	uint64_t wall_ms =
 	    KV_MAX(sched_wall(r->env->sched), r->env->pos.cp.hold.began_ms);
+	uint64_t rehearsal_ms =
+	    r->env->pos.cp.doubt.forgotten + SAVED_FILE_REHEARSAL_MS;
 
 	if (r->occasion == REPLACED_ROUTINE) {
 		return file_at(r, saved_file_day(sched_wall(r->env->sched)));
 	}
-	if (needs_new_file(r, f) && saves_rehearsal(r)) {
-		/* See saved_file_is_forgotten(). */
-		uint64_t time_ms =
-		    KV_MIN(wall_ms, r->env->pos.cp.doubt.forgotten);
-
-		r->newest_ms = KV_MAX(r->newest_ms, time_ms);
-		return file_at(r, time_ms);
+	if (wall_ms > rehearsal_ms && saves_rehearsal(r)) {
+		/* The file is dated back for saved_file_is_forgotten(). */
+		return file_at(r, rehearsal_ms);
 	}
 	if (needs_new_file(r, f)) {
 		r->newest_ms = KV_MAX(wall_ms, r->newest_ms + 1);
@@ -601,4 +596,12 @@ void replaced_end(struct replaced *r, enum replaced_occasion occasion)
 const char *replaced_trouble(const struct replaced *r)
 {
 	return replaced_is_on(r) && r->err.status != KV_OK ? r->err.text : NULL;
+}
+
+uint64_t replaced_forgotten(const struct route_env *env)
+{
+	if (env->conf->is_once) { /* its command writes to the target */
+		return 0;
+	}
+	return KV_MAX(env->pos.cp.doubt.forgotten, env->shared.forgotten);
 }

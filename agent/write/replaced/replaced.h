@@ -69,4 +69,7 @@ void replaced_end(struct replaced *r, enum replaced_occasion occasion);
 /* Why the last values could not be saved; NULL: they could, or `r` is NULL. */
 const char *replaced_trouble(const struct replaced *r);
 
+/* The route's argument for saved_file_is_forgotten(). */
+uint64_t replaced_forgotten(const struct route_env *env);
+
 #endif /* KV_REPLACED_H */

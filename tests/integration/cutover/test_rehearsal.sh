@@ -73,13 +73,13 @@ agent_start agent run -c app.yaml
 on_route wait
 status_offers_no_command
 
-note "the value of a later conflict is offered"
-store_put west /offer/k3 client
+note "nor when the test's application keeps writing"
+store_put west /offer/k3 rehearsal
 source_put /k3 changed
 on_route wait
-on_route status --verbose
-said "kvmirror sync sqlite:"
+status_offers_no_command
 stop_agent
+equal "the log" '' "$(grep 'kvmirror sync' "$T/agent.log")"
 
 for policy in stop target-wins; do
 	note "with conflict: $policy, the route's own old copies are not conflicts"
@@ -113,7 +113,13 @@ store_put west /shared/own rehearsal
 on_route cutover --forget
 agent_start agent run -c app.yaml
 await 30 target_has /own default
-stop_agent
+check "the defaults" "$KVMIRROR" wait defaults -c app.yaml
+for next in stop_agent true; do
+	check "status" "$KVMIRROR" status defaults --verbose -c app.yaml
+	said "may be from the rehearsal"
+	equal "commands" '' "$(grep -h 'kvmirror sync' "$T/check.out" "$T/agent.log")"
+	"$next"
+done
 
 note "kvmirror's own keys are not the data of a whole store"
 check "wipe" ectl east del --prefix /

@@ -2,6 +2,8 @@
  */
 #include "story.h"
 
+#include "store/base/log.h"
+
 #define FORGET "cutover app --forget"
 #define HOUR ((int64_t)3600 * 1000)
 
@@ -145,6 +147,37 @@ static void no_route_is_forgotten_unless_all_can_be(void **state KV_UNUSED)
 	    "route cfg copies its source");
 	mirrors_from(host_a, "app", east);
 	mirrors_from(host_a, "cfg", east);
+}
+
+/* ---- commands for the saved values ---- */
+
+static unsigned saved_files, commands;
+
+static void count_commands(void *ctx, const char *line, size_t n)
+{
+	static const char saved[] = "values are saved",
+			  sync[] = "kvmirror sync";
+
+	saved_files += memmem(line, n, saved, strlen(saved)) != NULL;
+	commands += memmem(line, n, sync, strlen(sync)) != NULL;
+	trace_log(ctx, line, n);
+}
+
+static void only_later_conflicts_get_a_command(void **state KV_UNUSED)
+{
+	rehearse(APP);
+	kill_agent(host_a);
+	run(host_a, FORGET, 0, "");
+	pass_time(48 * HOUR);
+	log_set_level(LOG_LEVEL_INFO);
+	log_set_sink(count_commands, NULL);
+	start_agent(host_a);
+	AWAIT(saved_files == 1);
+	assert_int_equal(commands, 0);
+
+	put(west, "/app/a", "client");
+	put(east, "/app/a", "2");
+	AWAIT(commands == 1);
 }
 
 /* ---- a drill that cuts the agent off from the source ---- */
@@ -325,6 +358,7 @@ int main(int argc, char **argv)
 	    STORY(the_preview_follows_the_settings),
 	    STORY(equal_stores_cost_nothing),
 	    STORY(no_route_is_forgotten_unless_all_can_be),
+	    STORY(only_later_conflicts_get_a_command),
 	    STORY(a_retrying_route_keeps_its_ledger),
 	    STORY(so_does_one_with_ha),
 	    STORY(so_does_a_stopped_one),
