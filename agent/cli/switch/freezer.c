@@ -3,6 +3,7 @@
 
 #include <signal.h>
 #include <spawn.h>
+#include <sys/ioctl.h>
 #include <sys/wait.h>
 #include <termios.h>
 #include <unistd.h>
@@ -14,13 +15,20 @@
 /* The command gets 2 s for each signal. */
 #define PAUSE_MS 20
 #define PAUSES 100
+#define EARLY_ENTERS_MAX 4
 
 /* The command may ask a person whether the writers have stopped. An Enter that
- * was pressed during the first comparison must not answer that. A background
- * job leaves the terminal alone, because it would be stopped by SIGTTOU. */
+ * was pressed during the first comparison must not answer that. Longer input
+ * stays, because it may be the shell's next command, which starts the
+ * applications. Only its length is known without consuming it. A background job
+ * leaves the terminal alone, because it would be stopped by SIGTTOU. */
 static void discard_early_input(void)
 {
-	if (tcgetpgrp(STDIN_FILENO) == getpgrp()) {
+	int n = 0;
+
+	if (tcgetpgrp(STDIN_FILENO) == getpgrp() &&
+	    ioctl(STDIN_FILENO, FIONREAD, &n) == 0 &&
+	    IN(1, n, EARLY_ENTERS_MAX)) {
 		(void)tcflush(STDIN_FILENO, TCIFLUSH);
 	}
 }

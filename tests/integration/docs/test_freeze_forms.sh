@@ -54,4 +54,9 @@ write_until_freeze returned ectl new put /app/counter
 form_switches "$BY_SCRIPT" --back
 equal "the last write" returned "$(counter_at old)"
 
+note "a command that is typed ahead is not discarded"
+type_next_command() { echo systemctl start app; }
+with_person type_next_command form_switches "kvmirror cutover main -c mirror.yaml --timeout 10s --freeze 'head -n 1 >typed'"
+equal "the input" "systemctl start app" "$(cat typed)"
+
 echo PASS
