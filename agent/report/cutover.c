@@ -383,7 +383,8 @@ static const char *new_primary(struct agent *a, const struct cutover_status *st)
 	if (r == NULL) {
 		return NULL;
 	}
-	return agent_uri(r, st->order.back ? AGENT_SOURCE : AGENT_TARGET);
+	return agent_uri(r, cutover_leads_to_source(st) ? AGENT_SOURCE
+							: AGENT_TARGET);
 }
 
 static json_t *cutover_object(struct agent *a, const struct cutover_status *st)

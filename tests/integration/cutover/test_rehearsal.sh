@@ -67,6 +67,7 @@ on_route failover --force
 status_offers_no_command
 store_put west /offer/k2 rehearsal
 offers_no_command cutover --forget --json
+said "\"primary\":\"$SOURCE\""
 offers_no_command sync
 said "1 value of the target was saved"
 agent_start agent run -c app.yaml
