@@ -396,6 +396,17 @@ static int set_verify(struct load *l, const char *text)
 	return KV_OK;
 }
 
+static void take_text(struct load *l, const struct row *row,
+		      const struct node *n)
+{
+	int status = set_text(l, row, n);
+
+	if (status != KV_OK && strstr(n->text, NO_BREAK_SPACE) != NULL) {
+		kv_append(&l->err, "; the value has " NO_BREAK_ADVICE);
+	}
+	report(l, n->line, status);
+}
+
 /* Takes a value, or one entry of a list. */
 static void take(struct load *l, const struct row *row, const struct node *n)
 {
@@ -412,7 +423,7 @@ static void take(struct load *l, const struct row *row, const struct node *n)
 		return;
 	}
 	if (row->section == NOWHERE) {
-		report(l, n->line, set_text(l, row, n));
+		take_text(l, row, n);
 		lint(l, row, n);
 	} else if (row->section == ROUTE) {
 		take_route(l, n);

@@ -30,7 +30,7 @@ check "that advice" "$KVMIRROR" sync dir:folder sqlite:one.db --include /one.yam
 equal "the keys" /one.yaml "$("$KVMIRROR" store list sqlite:one.db)"
 
 note "no-break spaces in a configuration"
-for line in '  source:_sqlite:a.db' '__source: sqlite:a.db' '  source_: sqlite:a.db'; do
+for line in '  source:_sqlite:a.db' '__source: sqlite:a.db' '  source_: sqlite:a.db' '  rollback: hold_'; do
 	printf 'routes:\n- name: a\n  target: sqlite:b.db\n%s\n' "${line//_/$'\xc2\xa0'}" >pasted.yaml
 	refuse "$line" 2 "$KVMIRROR" check pasted.yaml
 	said "has a no-break space"
