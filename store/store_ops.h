@@ -204,7 +204,7 @@ struct store_ops {
 	 * may close one of them and let the other serve both users. */
 	int (*changes)(struct store_watch *w, struct store_next *req);
 
-	/* w->next->want was raised while that request waits. NULL: the request
+	/* w->next->want has changed while that request waits. NULL: the request
 	 * goes on as it was. */
 	void (*wanted)(struct store_watch *w);
 

@@ -47,8 +47,9 @@ struct etcd {
 	/* The connection whose server has them, and conditions for ranges; 0:
 	 * not known yet. */
 	uint64_t nests_epoch;
-	/* The connection whose server lists leases with keys_only, or 0. */
-	uint64_t lists_leases_epoch;
+	/* The connection whose server is known to list leases with keys_only,
+	 * and the one whose server may not; or 0. */
+	uint64_t lists_leases_epoch, omits_leases_epoch;
 	/* Conditions for ranges were refused, or the user has no right to all
 	 * that is between the keys of a write. */
 	bool no_ranges;

@@ -507,33 +507,47 @@ static void request_values(struct scan *s)
 	send_request(s);
 }
 
-/* The server may refuse to report its version to this user. */
+static bool server_lists_leases(struct scan *s, const struct etcd_call *c)
+{
+	Etcdserverpb__StatusResponse *m;
+
+	/* Only some releases of 3.5 and 3.6 reserve their status for root. */
+	if (c->err.status != KV_OK) {
+		return strstr(c->err.text, "permission denied") != NULL;
+	}
+	return etcd_unpack(&etcdserverpb__status_response__descriptor,
+			   &s->names, c->reply, c->reply_n, &m,
+			   NULL) == KV_OK &&
+	       etcd_version_lists_leases(m->version);
+}
+
 static void version_cb(struct etcd_call *c)
 {
 	struct scan *s = kv_container_of(c, struct scan, call);
-	Etcdserverpb__StatusResponse *m;
-	bool lists_leases =
-	    c->err.status == KV_OK &&
-	    etcd_unpack(&etcdserverpb__status_response__descriptor, &s->names,
-			c->reply, c->reply_n, &m, NULL) == KV_OK &&
-	    etcd_version_lists_leases(m->version);
+	bool lists_leases = server_lists_leases(s, c);
 
 	kv_free(c->reply);
 	if (lists_leases) {
 		s->e->lists_leases_epoch = c->epoch;
 		send_request(s);
-	} else {
-		request_values(s);
+		return;
 	}
+	if (c->err.status == KV_OK) {
+		s->e->omits_leases_epoch = c->epoch;
+	}
+	request_values(s);
 }
 
 /* Reads the page in the way that the server's version needs. */
 static void request_with_leases(struct scan *s)
 {
 	Etcdserverpb__StatusRequest m = ETCDSERVERPB__STATUS_REQUEST__INIT;
+	uint64_t epoch = s->e->client->epoch;
 
-	if (s->asked_version) {
-		request_values(s); /* the connection has changed since */
+	/* A scan asks only once, even if its connection changes. */
+	if (s->asked_version ||
+	    (epoch != 0 && epoch == s->e->omits_leases_epoch)) {
+		request_values(s);
 		return;
 	}
 	s->asked_version = true;

@@ -20,6 +20,8 @@ struct key {
 	int64_t gone; /* 0: it is there */
 };
 
+#define HIDDEN_VERSION "3.5.28" /* only root may ask for it */
+
 struct world {
 	struct server s;
 	struct store_registry registry;
@@ -266,7 +268,12 @@ static void on_message(struct conn *c, int32_t id, const char *path,
 	} else {
 		assert_string_equal(path, "/etcdserverpb.Maintenance/Status");
 		status.version = (char *)(uintptr_t)world->version;
-		answer_with(c, id, &status.base);
+		if (strcmp(world->version, HIDDEN_VERSION) == 0) {
+			respond_status(c, id, "7",
+				       "etcdserver: permission denied");
+		} else {
+			answer_with(c, id, &status.base);
+		}
 	}
 	arena_free(&a);
 }
@@ -776,6 +783,7 @@ static void expect_leases_with_names(const char *version, bool reads_values)
 static void names_come_with_their_leases(void **state KV_UNUSED)
 {
 	expect_leases_with_names("3.6.14", false);
+	expect_leases_with_names(HIDDEN_VERSION, false);
 	expect_leases_with_names("3.7.1", true);
 	expect_leases_with_names("", true);
 }
