@@ -459,10 +459,11 @@ static void note_sign(struct route_env *env, struct slice key,
 	} else if (!intents_have_delete(in->intents, in->n_intents)) {
 		is_missing = !row->leased;
 		sign = is_missing ? ENV_SIGN_LOST : ENV_SIGN_NONE;
-	} else if (!in->maybe_done) {
-		/* The key was gone before our delete. A client may delete each
-		 * key at both stores, so that starts no check. It only counts
-		 * if the next sample finds another key lost. */
+	} else if (!in->maybe_done && env->conf->way_back) {
+		/* The key was gone before our delete. That is normal before a
+		 * switch, when a client may delete each key at both stores.
+		 * Afterwards, it counts if the next sample finds another key
+		 * lost. */
 		is_missing = !row->leased;
 	}
 	history_note_sign(env, sign);

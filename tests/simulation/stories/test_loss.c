@@ -100,18 +100,24 @@ static void rewritten_keys_count_as_lost(void **state KV_UNUSED)
 	assert_true(has(west, "/app/quiet", "1"));
 }
 
-/* The same, but the other lost key is met by a delete. */
+/* The same after a switch, where the other lost key is met by a delete. */
 static void deleted_keys_count_as_lost(void **state KV_UNUSED)
 {
-	uint64_t backup = begin_checked(APP);
+	uint64_t backup;
 
-	copy("/app/quiet", "1");
-	copy("/app/job", "1");
-	fake_rewind(west, backup);
-	erase(east, "/app/job");
-	copy_many("/app/new", 20, "1");
-	run(host_a, WAIT, 0, "");
-	assert_true(has(west, "/app/quiet", "1"));
+	begin_checked(APP);
+	run(host_a, "cutover app", 0, "");
+	pass_time(2 * MINUTE);
+	backup = east->index;
+	put(west, "/app/quiet", "1");
+	put(west, "/app/job", "1");
+	AWAIT(has(east, "/app/job", "1"));
+	fake_rewind(east, backup);
+	erase(west, "/app/job");
+	put_many(west, "/app/new", 20);
+	AWAIT(has(east, "/app/new00019", "1"));
+	run(host_a, "wait app-back", 0, "");
+	assert_true(has(east, "/app/quiet", "1"));
 }
 
 /* A guard with the ledger's version would let the delete through. */
@@ -306,10 +312,11 @@ static void nor_are_deletes_at_both_stores(void **state KV_UNUSED)
 
 	begin_checked(APP);
 	for (unsigned i = 10; i < 20; i++) {
-		(void)snprintf(key, sizeof key, "/app/k%03u", i);
+		(void)snprintf(key, sizeof key, "/app/job%u", i);
+		copy(key, "1");
 		erase(west, key);
+		run(host_a, WAIT, 0, ""); /* between the two deletes */
 		erase(east, key);
-		run(host_a, WAIT, 0, "");
 	}
 	assert_int_equal(reconciles(), 1);
 }

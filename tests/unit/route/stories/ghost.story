@@ -157,3 +157,8 @@ wait 1m; expect quarantine = 0 and /k = none
 lab; source put /k one; start; crash_in_write done
 source put /k a_value_that_is_too_long_for_the_target; start; wait 1m
 expect log:'checking unconfirmed' = 1 and quarantine = 1 and /k = one
+
+== without a scan, it is listed too
+lab; two_keys; source put /k two; crash_in_write done
+source put /k a_value_that_is_too_long_for_the_target; start; wait 1m
+expect log:'checking unconfirmed' = 1 and quarantine = 1 and /k = two
