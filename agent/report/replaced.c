@@ -100,8 +100,7 @@ static json_t *describe(const struct files *f, uint64_t time_ms)
 	json_add_uint(object, "file_ms", time_ms);
 	json_add_uint(object, "file_values", count_values(r, time_ms, path));
 	json_add_text(object, "file", path);
-	json_add_text(object, "restore",
-		      is_forgotten(r, time_ms) ? NULL : restore);
+	json_add_text(object, "restore", restore);
 	json_add_text(object, "command", command);
 	json_add_bool(object, "of_loss", is_of_loss(f, time_ms));
 	kv_free(path);

@@ -30,11 +30,12 @@ begin_with_setting() {
 # offers_no_command ARGUMENTS...
 offers_no_command() {
 	on_route "$@"
-	equal "$*: commands" '' "$(grep 'kvmirror sync' "$T/check.out")"
+	equal "$*: commands" '' "$(grep "kvmirror sync [^ ]* '*$SOURCE" "$T/check.out")"
 }
 
 status_offers_no_command() {
 	offers_no_command status --json
+	check "the released command for the target" jq -e '.routes[0].replaced | . == null or (.restore | type) == "string"' <<<"$(<"$T/check.out")"
 	offers_no_command status --verbose
 	said "saved before being replaced"
 }
