@@ -256,10 +256,12 @@ run_in_terminal() {
 	proc_wait terminal || fail "the agent ended with $?"
 }
 
+move_files() { page_block install.md '^if . -e .etc' | check "moving the files" in_guide_folder sh -e; }
+
 turn_into_service() {
 	local old new
 
-	page_block install.md '^install -d .etc' | check "moving the files" in_guide_folder sh -e
+	move_files
 	while read -r old && read -r new; do
 		on sed -i "s|${old#-}|${new#+}|" /etc/kvmirror/kvmirror.yaml </dev/null
 	done < <(page_block install.md '^```diff')
@@ -294,5 +296,11 @@ for folder in used new; do
 	check "the saved value" kv_in_machine status app --list replaced
 	said /changed
 done
+
+note "a second mirror does not replace the first one's files"
+in_guide_folder touch app.yaml app.db backup.db
+move_files
+said "in use"
+check "its files stay" in_guide_folder ls app.yaml app.db backup.db
 
 echo PASS
