@@ -1,9 +1,9 @@
 /* freezer.c: runs the command of `cutover --freeze`. */
 #include "agent/cli/switch/freezer.h"
 
+#include <regex.h>
 #include <signal.h>
 #include <spawn.h>
-#include <sys/ioctl.h>
 #include <sys/wait.h>
 #include <termios.h>
 #include <unistd.h>
@@ -15,20 +15,30 @@
 /* The command gets 2 s for each signal. */
 #define PAUSE_MS 20
 #define PAUSES 100
-#define EARLY_ENTERS_MAX 4
 
-/* The command may ask a person whether the writers have stopped. An Enter that
- * was pressed during the first comparison must not answer that. Longer input
- * stays, because it may be the shell's next command, which starts the
- * applications. Only its length is known without consuming it. A background job
- * leaves the terminal alone, because it would be stopped by SIGTTOU. */
-static void discard_early_input(void)
+/* Does the command run the shell's `read`, as the manual's form for a person
+ * does? */
+static bool asks_person(const char *command)
 {
-	int n = 0;
+	regex_t pattern;
+	bool asks;
 
-	if (tcgetpgrp(STDIN_FILENO) == getpgrp() &&
-	    ioctl(STDIN_FILENO, FIONREAD, &n) == 0 &&
-	    IN(1, n, EARLY_ENTERS_MAX)) {
+	if (regcomp(&pattern, "(^|[;&|({\"'\n]) *read([ ;]|$)",
+		    REG_EXTENDED | REG_NOSUB) != 0) {
+		return false;
+	}
+	asks = regexec(&pattern, command, 0, NULL, 0) == 0;
+	regfree(&pattern);
+	return asks;
+}
+
+/* What was typed during the first comparison must not answer the question
+ * whether the writers have stopped. Without such a question, it stays: it may
+ * be the shell's next command, which starts the applications. A background job
+ * leaves the terminal alone, because it would be stopped by SIGTTOU. */
+static void discard_early_answer(const char *command)
+{
+	if (tcgetpgrp(STDIN_FILENO) == getpgrp() && asks_person(command)) {
 		(void)tcflush(STDIN_FILENO, TCIFLUSH);
 	}
 }
@@ -42,7 +52,7 @@ static int start(struct freezer *f, const char *command, struct kv_err *err)
 	sigset_t ignored;
 	int rc;
 
-	discard_early_input();
+	discard_early_answer(command);
 	descend_adopt();
 	/* What the command prints is not our result. */
 	(void)posix_spawn_file_actions_init(&actions);

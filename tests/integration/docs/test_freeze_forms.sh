@@ -27,7 +27,7 @@ form_aborts() {
 form_switches() { FREE=. type_in "$* --quiet 200ms" '' && cat said; }
 answer_ctrl_c() { await_freeze_prompt && printf '\003'; }
 answer_ctrl_d() { await_freeze_prompt && printf '\004'; }
-press_enter_early() { echo; }
+press_enter_early() { printf '\n\nsystemctl start app\n'; }
 counter_at() { ectl "$1" get /app/counter --print-value-only; }
 
 etcd_start old
@@ -54,7 +54,7 @@ write_until_freeze returned ectl new put /app/counter
 form_switches "$BY_SCRIPT" --back
 equal "the last write" returned "$(counter_at old)"
 
-note "a command that is typed ahead is not discarded"
+note "without a prompt, what is typed ahead stays in the terminal"
 type_next_command() { echo systemctl start app; }
 with_person type_next_command form_switches "kvmirror cutover main -c mirror.yaml --timeout 10s --freeze 'head -n 1 >typed'"
 equal "the input" "systemctl start app" "$(cat typed)"
