@@ -284,19 +284,31 @@ static void hide_former_trouble(struct state_summary *r)
 	r->live.error_side = 0;
 }
 
-static int load_forgotten(const struct report_file *f,
-			  const struct state_summary *r, uint64_t *forgotten,
-			  struct kv_err *err)
+static uint64_t forget_of(const struct report_file *f, struct slice name)
 {
-	uint64_t of_sharers = 0;
-
-	if (r->filters != NULL &&
-	    route_find_sharers_forget(f->state, r->filters, &of_sharers, err) !=
-		KV_OK) {
-		return err->status;
+	for (size_t i = 0; i < f->n; i++) {
+		if (slice_eq(slice_str(f->routes[i].name), name)) {
+			return f->routes[i].checkpoint.doubt.forgotten;
+		}
 	}
-	*forgotten = KV_MAX(r->checkpoint.doubt.forgotten, of_sharers);
-	return KV_OK;
+	return 0;
+}
+
+/* The last --forget of the route, or of one that shares its target. */
+static uint64_t last_forget(const struct report_file *f,
+			    const struct state_summary *r)
+{
+	struct slice list = fingerprint_sharers(r->filters != NULL ? r->filters
+								   : ""),
+		     other;
+	uint64_t last = r->checkpoint.doubt.forgotten;
+
+	while (fingerprint_next_sharer(&list, &other)) {
+		uint64_t theirs = forget_of(f, other);
+
+		last = KV_MAX(last, theirs);
+	}
+	return last;
 }
 
 int report_saved(struct report_file *f, const struct state_summary *r,
@@ -338,9 +350,6 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 		status = left_out_load(f->state, r->name, &st->left_out,
 				       st->left_out_text, err);
 	}
-	if (status == KV_OK) {
-		status = load_forgotten(f, r, &st->forgotten, err);
-	}
 	if (status != KV_OK) {
 		return status;
 	}
@@ -364,6 +373,7 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	s.source = source;
 	s.target = target;
 	s.stores = stores_of(f, &s, stores);
+	st->forgotten = s.stores.is_once ? 0 : last_forget(f, r);
 	st->dropped = dropped_warning_of(&r->checkpoint.dropped,
 					 s.stores.source, s.stores.target);
 	if (removed) { /* it is not expected to work */

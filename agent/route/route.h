@@ -337,12 +337,6 @@ void route_reconcile(struct route *r);
  * it follows. */
 void route_doubt_target(struct route *r);
 
-/* Finds the last --forget among the routes that the fingerprint `filters` names
- * as sharing a target; 0: there was none. */
-int route_find_sharers_forget(struct state *st, const char *filters,
-			      uint64_t *forgotten,
-			      struct kv_err *err) KV_MUSTCHECK;
-
 /* A person has just chosen the source, so a first copy is not doubted. */
 void route_accept_first_copy(struct route *r);
 /* While this is set, a doubt does not end by itself. */

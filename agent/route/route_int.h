@@ -361,6 +361,11 @@ void route_settle_lost_ledger(struct route *r);
 int route_order_sharers(struct state *st, const struct route_load *l,
 			struct kv_err *err) KV_MUSTCHECK;
 void route_restart_sharers(struct route *r);
+/* Finds the last --forget among the routes that the fingerprint `filters` names
+ * as sharing a target; 0: there was none. */
+int route_find_sharers_forget(struct state *st, const char *filters,
+			      uint64_t *forgotten,
+			      struct kv_err *err) KV_MUSTCHECK;
 
 /* Does the source's watch report deletes? If not, it reads the whole list again
  * and again, and infers a delete from a key that is missing there. */

@@ -213,6 +213,10 @@ class OneRoute(Played):
         self.see("#replaced-line", "kvmirror sync " + MARKUP)
         self.see("#route", "/db")
         self.see("#route", "/x.sqlite")
+        replaced.update(forgotten_ms=1, file_values=7, bring_back=[])
+        self.see("#replaced-size", "7 values saved")
+        self.see("#replaced-rehearsal", "rehearsal")
+        self.until("no command", lambda: self.texts("#replaced-line") == [])
         replaced.update(file=None, bring_back=[])  # the file has expired
         self.until("no box", lambda: self.texts("#r-replaced") == [])
 

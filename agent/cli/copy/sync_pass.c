@@ -7,6 +7,7 @@
 #include "agent/cli/status/status_int.h"
 #include "agent/cli/summary.h"
 #include "agent/cutover/cutover_keys.h"
+#include "agent/report/replaced.h"
 #include "agent/report/report.h"
 #include "agent/route/health.h"
 #include "conf/suggest.h"
@@ -493,6 +494,10 @@ static bool is_routine_of_quiet_job(const struct sync_pass *s, int code)
 	}
 	replaced = oneshot_replaced(&s->shot);
 	files = json_object_get(replaced, "bring_back");
+	if (s->shot.last.forgotten != 0) { /* the list may omit conflicts */
+		is_routine = report_count_values(files) >=
+			     json_number_of(replaced, "values");
+	}
 	for (size_t i = 0; i < json_array_size(files); i++) {
 		is_routine &= saved_file_is_routine(
 		    json_number_of(json_array_get(files, i), "file_ms"));

@@ -104,7 +104,7 @@ static void print_commands(struct out *o, const json_t *route)
 	char more[SUMMARY_MAX];
 
 	warn_of_rehearsal(o, route);
-	if (json_is_true(json_object_get(replaced, "needs_pause"))) {
+	if (n > 0 && json_is_true(json_object_get(replaced, "needs_pause"))) {
 		print_pause(o, route);
 	}
 	for (size_t i = 0; i < n; i++) {
@@ -179,7 +179,6 @@ static void print_way_back(struct out *o, const json_t *route,
 	    store_label(word(route, "source"), word(route, "target"));
 	char values[SUMMARY_MAX];
 
-	warn_of_rehearsal(o, route);
 	out_text(o, "  If %s lost data, bring back the %s (overwrites %s):\n",
 		 source,
 		 summary_count(values, sizeof values,
@@ -228,6 +227,10 @@ void status_print_rollback(struct out *o, const json_t *route)
 	files = report_files_of_loss(replaced);
 	if (json_array_size(files) > 0 &&
 	    strcmp(word(replaced, "overwrites"), "source") == 0) {
+		if (ms <= number(replaced, "forgotten_ms") +
+			      SAVED_FILE_REHEARSAL_MS) {
+			warn_of_rehearsal(o, route);
+		}
 		print_way_back(o, route, files);
 	} else {
 		print_commands(o, route);

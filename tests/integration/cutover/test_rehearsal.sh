@@ -69,7 +69,7 @@ status_offers_no_command
 store_put west /offer/k2 rehearsal
 offers_no_command cutover --forget --json
 said "\"primary\":\"$SOURCE\""
-offers_no_command sync
+offers_no_command sync --quiet
 said "1 value of the target was saved"
 agent_start agent run -c app.yaml
 on_route wait
