@@ -9,6 +9,7 @@
 #include "conf/suggest.h"
 #include "store/base/text/err_text.h"
 #include "store/base/text/shown.h"
+#include "store/internal/login_retry.h"
 
 #define AGAIN_MS 20
 #define LEAD_MS 20000 /* less than the default timeout of `ctl` */
@@ -309,6 +310,9 @@ static void ask(struct api *api, struct web_request *q, uint64_t began_ms)
 
 void api_ask(struct api *api, struct web_request *q)
 {
+	if (strcmp(web_method(q), "POST") == 0) {
+		login_retry_request();
+	}
 	ask(api, q, sched_now(agent_sched(api->agent)));
 }
 

@@ -16,6 +16,7 @@
 #include "agent/context/topic.h"
 #include "agent/process/check.h"
 #include "agent/process/cuts/clashes.h"
+#include "store/internal/login_retry.h"
 
 /* What a reload does with one route of the file. */
 struct step {
@@ -392,6 +393,7 @@ static int reload(struct run *run, struct kv_err *err)
 		return KV_OK;
 	}
 	notify_reloading();
+	login_retry_request();
 	warnings = json_array();
 	status = cli_load_conf(run->cli, run->args->conf, &conf, err);
 	if (status == KV_OK) {

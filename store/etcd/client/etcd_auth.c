@@ -15,6 +15,7 @@
 #include "store/base/log.h"
 #include "store/base/text/shown.h"
 #include "store/etcd/client/etcd_client.h"
+#include "store/internal/login_retry.h"
 
 /* A refused login also costs a hash, and all routes and locks that share the
  * client retry on their own. So they get the same refusal for this long. */
@@ -122,6 +123,7 @@ static void login_refused(struct etcd_client *c, const struct kv_err *err)
 		return; /* the waiting calls start the next login */
 	}
 	c->refusal = *err;
+	c->retry_requests = login_retry_requests();
 	c->refused_until_ms = sched_now(c->sched) + REFUSAL_MS;
 	etcd_client_fail_waiting(c, err);
 }
@@ -165,6 +167,12 @@ static void auth_deadline_cb(struct sched_timer *t)
 	etcd_client_retire(c, &err);
 }
 
+static bool is_refusal_current(const struct etcd_client *c)
+{
+	return sched_now(c->sched) < c->refused_until_ms &&
+	       c->retry_requests == login_retry_requests();
+}
+
 void etcd_auth_maybe_start(struct etcd_client *c)
 {
 	Etcdserverpb__AuthenticateRequest m =
@@ -174,7 +182,7 @@ void etcd_auth_maybe_start(struct etcd_client *c)
 	if (grpc_call_is_open(&c->auth)) {
 		return;
 	}
-	if (sched_now(c->sched) < c->refused_until_ms && !etcd_auth_renew(c)) {
+	if (is_refusal_current(c) && !etcd_auth_renew(c)) {
 		etcd_client_fail_waiting(c, &c->refusal);
 		return;
 	}

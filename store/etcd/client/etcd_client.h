@@ -71,6 +71,7 @@ struct etcd_client {
 	/* The last refused login, which is not repeated before this time. */
 	struct kv_err refusal;
 	uint64_t refused_until_ms;
+	unsigned retry_requests; /* at the refusal; see login_retry.h */
 	struct list waiting;
 	struct list active;
 	struct list failed; /* `done` is called on a later turn */

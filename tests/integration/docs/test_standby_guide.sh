@@ -82,6 +82,9 @@ rm -r data-production
 etcd_restart production
 ETCD_CTL[production]=${ETCD_CTL[production]% --user *}
 etcd_auth production
+# The agent must not answer the later rejoin with this refusal.
+refuse "a rejoin without kvmirror's user" 3 "$KVMIRROR" failover app -c app.yaml --rejoin
+said "authentication failed"
 repeat_script deploy/docs/etcd.md Permissions 1
 HERE=$THERE repeat_script deploy/docs/etcd.md Permissions 1
 # The running agent has logged in already, and would not show a changed password.

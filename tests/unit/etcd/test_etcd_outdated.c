@@ -8,6 +8,7 @@
 
 #include "store/etcd/etcd.h"
 #include "store/etcd/watch/etcd_watch.h"
+#include "store/internal/login_retry.h"
 #include "tests/unit/etcd/test_etcd_played.h"
 
 #define OUTDATED "etcdserver: revision of auth store is old"
@@ -276,6 +277,21 @@ static void a_refused_login_is_repeated_only_later(void **state)
 	world_close(&w);
 }
 
+static void a_command_gets_one_new_login(void **state)
+{
+	struct world w;
+
+	(void)state;
+	world_open(&w, "?user=u");
+	w.is_password_wrong = true;
+	assert_int_equal(put_refused(&w, 0).status, KV_DENIED);
+	login_retry_request();
+	assert_int_equal(put_refused(&w, 0).status, KV_DENIED);
+	assert_int_equal(put_refused(&w, 0).status, KV_DENIED);
+	assert_int_equal(w.logins, 2);
+	world_close(&w);
+}
+
 static void a_corrected_password_is_tried_at_once(void **state)
 {
 	char options[] = "?user=u&password=file:/tmp/kvtest-password-XXXXXX";
@@ -307,6 +323,7 @@ int main(void)
 	    cmocka_unit_test(endless_changes_are_a_temporary_error),
 	    cmocka_unit_test(a_changed_password_is_denied),
 	    cmocka_unit_test(a_refused_login_is_repeated_only_later),
+	    cmocka_unit_test(a_command_gets_one_new_login),
 	    cmocka_unit_test(a_corrected_password_is_tried_at_once),
 	};
 
