@@ -169,13 +169,12 @@ static void one_opens_while_the_last_one_closes(void **state)
 	struct store *st;
 	struct tail *t;
 	struct call *get;
-	unsigned closed = 0;
 	uint64_t index;
 
 	(void)put_ok(w, "/a", "1");
 	(void)start_get(w, w->st, S("/a"));
 	for (unsigned i = 0; i < 5; i++) {
-		world_close_begin(w, i == 0 ? w->st : st, &closed);
+		world_close_begin(w, i == 0 ? w->st : st, NULL);
 		if (i % 2 == 0) {
 			world_turns(w, i);
 		}
