@@ -284,29 +284,23 @@ static void hide_former_trouble(struct state_summary *r)
 	r->live.error_side = 0;
 }
 
-static uint64_t forget_of(const struct report_file *f, struct slice name)
-{
-	for (size_t i = 0; i < f->n; i++) {
-		if (slice_eq(slice_str(f->routes[i].name), name)) {
-			return f->routes[i].checkpoint.doubt.forgotten;
-		}
-	}
-	return 0;
-}
-
 /* The last --forget of the route, or of one that shares its target. */
 static uint64_t last_forget(const struct report_file *f,
 			    const struct state_summary *r)
 {
-	struct slice list = fingerprint_sharers(r->filters != NULL ? r->filters
-								   : ""),
-		     other;
 	uint64_t last = r->checkpoint.doubt.forgotten;
 
-	while (fingerprint_next_sharer(&list, &other)) {
-		uint64_t theirs = forget_of(f, other);
+	if (r->filters == NULL || fingerprint_sharers(r->filters).n == 0) {
+		return last;
+	}
+	for (size_t i = 0; i < f->n; i++) {
+		const struct state_summary *other = &f->routes[i];
+		uint64_t theirs = other->checkpoint.doubt.forgotten;
 
-		last = KV_MAX(last, theirs);
+		if (theirs > last && fingerprint_names_sharer(
+					 r->filters, slice_str(other->name))) {
+			last = theirs;
+		}
 	}
 	return last;
 }

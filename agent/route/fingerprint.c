@@ -627,3 +627,15 @@ bool fingerprint_next_sharer(struct slice *list, struct slice *name)
 	(void)take_byte(list, '|');
 	return take_counted(list, name);
 }
+
+bool fingerprint_names_sharer(const char *filters, struct slice name)
+{
+	struct slice list = fingerprint_sharers(filters), other;
+
+	while (fingerprint_next_sharer(&list, &other)) {
+		if (slice_eq(other, name)) {
+			return true;
+		}
+	}
+	return false;
+}

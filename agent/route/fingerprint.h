@@ -116,6 +116,7 @@ bool fingerprint_same_policies(struct slice saved, struct slice now);
  * with fingerprint_next_sharer(), which returns false at its end. */
 struct slice fingerprint_sharers(const char *filters);
 bool fingerprint_next_sharer(struct slice *list, struct slice *name);
+bool fingerprint_names_sharer(const char *filters, struct slice name);
 
 /* A quick test for loops over many cut rows. True: the prefixes alone show that
  * neither of these stores has a key in common with `tree`. */

@@ -134,18 +134,6 @@ void route_share(struct route_sharing *all, size_t n)
 	}
 }
 
-static bool names_sharer(const char *filters, struct slice name)
-{
-	struct slice list = fingerprint_sharers(filters), other;
-
-	while (fingerprint_next_sharer(&list, &other)) {
-		if (slice_eq(other, name)) {
-			return true;
-		}
-	}
-	return false;
-}
-
 static int order_reconcile(struct state *st, const char *name, uint64_t wall_ms,
 			   struct kv_err *err)
 {
@@ -166,7 +154,7 @@ static int part_from(struct state *st, struct route_load *l, const char *self,
 	int status = state_summary_of(st, name, &l->arena, &saved, &l->err);
 
 	if (status == KV_OK && saved != NULL &&
-	    names_sharer(saved->filters, slice_str(self))) {
+	    fingerprint_names_sharer(saved->filters, slice_str(self))) {
 		status = order_reconcile(st, name, l->wall_ms, &l->err);
 	}
 	kv_free(name);
@@ -183,7 +171,7 @@ int route_part_from_removed(struct state *st, struct route_load *l,
 		return KV_OK;
 	}
 	while (status == KV_OK && fingerprint_next_sharer(&list, &other)) {
-		if (!names_sharer(l->job_filters, other)) {
+		if (!fingerprint_names_sharer(l->job_filters, other)) {
 			l->lost = KV_MAX(l->lost, LOST_OTHERS_LEDGER);
 			status = part_from(st, l, saved->name, other);
 		}
