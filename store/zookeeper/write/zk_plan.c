@@ -381,7 +381,6 @@ static bool decide_acls(struct zk_plan *p)
 {
 	bool known = true;
 
-	p->partial_parent = NULL;
 	for (size_t i = 0; i < p->n_nodes; i++) {
 		struct zk_node *node = &p->nodes[i];
 		struct zk_node *up =
@@ -395,12 +394,22 @@ static bool decide_acls(struct zk_plan *p)
 			up->need_acl = true;
 			known = false;
 		}
-		if (inherits && !is_new(up) && up->acl_is_partial) {
-			p->partial_parent = up;
-		}
+		node->partial_parent =
+		    inherits && !is_new(up) && up->acl_is_partial ? up : NULL;
 		node->acl = inherits ? up->acl : node->attrs;
 	}
 	return known;
+}
+
+size_t zk_plan_partial_step(const struct zk_plan *p)
+{
+	for (size_t i = 0; i < p->n_steps; i++) {
+		if (p->steps[i].kind == ZK_STEP_CREATE &&
+		    p->steps[i].node->partial_parent != NULL) {
+			return i;
+		}
+	}
+	return ZK_NO_NODE;
 }
 
 bool zk_plan_puts_null(const struct zk_node *node)

@@ -108,6 +108,9 @@ struct zk_node {
 	 * plan creates: the ACL that it is created with. */
 	struct zk_attrs acl;
 	bool acl_is_partial; /* with acl_known: the server hides a part */
+	/* For a node that the plan creates: its existing parent, if it inherits
+	 * a partial ACL from that; otherwise NULL. */
+	struct zk_node *partial_parent;
 	bool key; /* it exists and is a key; when `null` is not known: as if its
 		     data were empty, not null */
 	struct zk_stat stat;
@@ -188,8 +191,6 @@ struct zk_plan {
 	 * be missing, and its parent to exist. It inherits its ACL. */
 	struct store_op *note;
 	struct zk_node top; /* "/"; only its ACL is ever read */
-	/* NULL, or a node whose partial ACL a new znode inherits. */
-	const struct zk_node *partial_parent;
 	/* A znode that must exist, or nothing is done: the contender of the
 	 * lock. Its path has a NUL behind it; n == 0: none. May be set after
 	 * zk_plan_build. */
@@ -263,6 +264,10 @@ bool zk_plan_is_tagged(const struct zk_plan *p, const struct zk_node *node);
 
 /* Is step i followed by a set of the same znode? */
 bool zk_plan_sets_again(const struct zk_plan *p, size_t i);
+
+/* The first step that creates a node with a partial_parent; ZK_NO_NODE: there
+ * is none. */
+size_t zk_plan_partial_step(const struct zk_plan *p);
 
 /* Does the put write null data? */
 bool zk_plan_puts_null(const struct zk_node *node);

@@ -18,7 +18,6 @@
 #include <zookeeper/zookeeper.h>
 
 #include "store/base/log.h"
-#include "store/zookeeper/client/zk_inherit.h"
 
 /* How often a multi is planned again because the tree has changed. Of several
  * writes to the same znodes, each round lets one succeed. The first TRIES_ABOVE
@@ -267,6 +266,13 @@ static void multi_ended(struct zk_writing *x)
 	}
 }
 
+void zk_writing_deny_step(struct zk_writing *x, size_t at)
+{
+	x->rc = ZNOAUTH;
+	x->failed = at;
+	multi_ended(x);
+}
+
 static void multi_done(struct zk_lib *c)
 {
 	struct zk_writing *x = c->data;
@@ -395,12 +401,8 @@ static void step(struct zk_writing *x)
 	case ZK_PLAN_SEND:
 		if (x->plan.bytes > x->plan.packet) {
 			zk_writing_end_large(x);
-		} else if (x->plan.partial_parent != NULL &&
-			   x->w->zk->needs_whole_acls) {
-			zk_acl_refuse_hidden(x->plan.partial_parent->path,
-					     &x->req->err);
-			zk_writing_end_all(x, KV_CANCELED);
-		} else if (zk_writing_has_turn(x, true)) {
+		} else if (zk_writing_may_inherit(x) &&
+			   zk_writing_has_turn(x, true)) {
 			send_multi(x);
 		}
 		break;

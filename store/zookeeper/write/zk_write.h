@@ -39,6 +39,8 @@ struct zk_writer {
 	unsigned n_active;
 	bool alone;  /* the active write deletes: no other may run beside it */
 	bool primed; /* `seen` includes what the reads know about the prefix */
+	/* The user may create znodes below one whose ACL is partly hidden. */
+	bool accepts_partial_acls;
 	struct zk_note_acl {
 		struct arena arena;
 		struct slice parent; /* the path of the notes' directory */
@@ -86,6 +88,10 @@ struct zk_writing {
 				above it */
 	bool lock_over;	     /* the lock is not held with the token any more */
 
+	/* zk_write_acl.c */
+	struct zk_step trial[2];
+	const struct zk_node *tried_parent; /* it has allowed a create */
+
 	struct list calls; /* under way, by zk_lib.mine */
 	unsigned pending;
 	unsigned tries;
@@ -110,6 +116,9 @@ void zk_writing_keep_acl(struct zk_writing *x, struct zk_node *node,
 			 const struct zk_attrs *read);
 /* Gives a new plan the ACL for its note, if an earlier write has read it. */
 void zk_writing_recall_note_acl(struct zk_writing *x);
+/* The plan has a multi. May it be sent with the ACLs that it has? If not, the
+ * write checks its rights first, or has ended. */
+bool zk_writing_may_inherit(struct zk_writing *x) KV_MUSTCHECK;
 
 /* ---- zk_outcome.c ---- */
 
@@ -187,6 +196,8 @@ bool zk_writing_has_turn(struct zk_writing *x, bool sends) KV_MUSTCHECK;
 
 /* All reads are answered: continues with the plan. */
 void zk_writing_reads_done(struct zk_writing *x);
+/* Continues as if the server had denied this step of the plan's multi. */
+void zk_writing_deny_step(struct zk_writing *x, size_t at);
 /* Continues from BEHIND; or, once a connection is up, from WAITING, CONNECTING
  * or LOST. */
 void zk_writing_step(struct zk_writing *x);

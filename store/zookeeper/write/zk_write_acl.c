@@ -2,6 +2,8 @@
  *
  * With `ha`, every write has a note, which inherits its ACL. To read that for
  * each write would cost a round trip, so the writer keeps it for a while. */
+#include <zookeeper/zookeeper.h>
+
 #include "store/zookeeper/client/zk_inherit.h"
 #include "store/zookeeper/write/zk_write.h"
 
@@ -73,10 +75,82 @@ void zk_writing_keep_acl(struct zk_writing *x, struct zk_node *node,
 		return;
 	}
 	node->acl_is_partial = !is_whole;
-	if (!is_whole && !zk->needs_whole_acls) {
-		zk_acl_warn_hidden(node->path, &zk->told_hidden_acl);
-	}
-	if (has_notes) {
+	if (has_notes && (is_whole || x->w->accepts_partial_acls)) {
 		remember_note_acl(x, node);
 	}
+}
+
+/* ---- partial ACLs -------------------------------------------------------- */
+
+/* The server also hides an ACL from a user who is about to be granted all
+ * rights. If the grant came between the read and the multi, the new znode would
+ * lock the application out. A multi cannot check the version of an ACL, so the
+ * write first tries its right to create, and then reads the ACL again. */
+
+static void trial_done(struct zk_lib *c)
+{
+	struct zk_writing *x = c->data;
+	struct zk_node *parent = x->trial[0].node->partial_parent;
+
+	if (c->failed == ZK_NO_NODE || zk_rc_is_lost(c->rc) ||
+	    zk_rc_is_moved(c->rc)) {
+		(void)zk_writing_read_ended(x, c, parent->path);
+		zk_writing_reads_done(x);
+		return;
+	}
+	x->pending--;
+	zk_writing_note_answer(x, c->rc);
+	if (c->failed == 0 && c->failed_rc == ZNOAUTH) {
+		zk_writing_deny_step(x, zk_plan_partial_step(&x->plan));
+		return;
+	}
+	x->tried_parent = parent;
+	parent->acl_known = false;
+	zk_writing_reads_done(x);
+}
+
+/* Sends the create in a multi that changes nothing: its check must fail, as a
+ * new znode has version 0. */
+static void try_create(struct zk_writing *x, struct zk_node *node)
+{
+	struct zk_lib *c =
+	    zk_writing_call(x, ZK_LIB_MULTI, slice_str("/"), trial_done, NULL);
+
+	x->phase = ZK_WRITE_READING;
+	if (c == NULL) {
+		zk_writing_end_no_memory(x);
+		return;
+	}
+	x->trial[0] = (struct zk_step){
+	    .kind = ZK_STEP_CREATE, .node = node, .null = true};
+	x->trial[1] =
+	    (struct zk_step){.kind = ZK_STEP_CHECK, .node = node, .version = 1};
+	c->steps = x->trial;
+	c->n_steps = KV_COUNT(x->trial);
+	zk_writing_send(x, c);
+}
+
+bool zk_writing_may_inherit(struct zk_writing *x)
+{
+	struct zk *zk = x->w->zk;
+	size_t at = zk_plan_partial_step(&x->plan);
+	struct zk_node *node;
+
+	if (at == ZK_NO_NODE || x->w->accepts_partial_acls) {
+		return true;
+	}
+	node = x->plan.steps[at].node;
+	if (zk->needs_whole_acls) {
+		zk_acl_refuse_hidden(node->partial_parent->path, &x->req->err);
+		zk_writing_end_all(x, KV_CANCELED);
+		return false;
+	}
+	if (node->partial_parent != x->tried_parent) {
+		try_create(x, node);
+		return false;
+	}
+	/* The user's rights are meant to be that narrow. */
+	zk_acl_warn_hidden(node->partial_parent->path, &zk->told_hidden_acl);
+	x->w->accepts_partial_acls = true;
+	return true;
 }

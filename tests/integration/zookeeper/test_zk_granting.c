@@ -1,0 +1,165 @@
+/* test_zk_granting.c: an administrator grants kvmirror its rights in the middle
+ * of a write, on a real server. New znodes must still inherit the whole ACL.
+ */
+#include <poll.h>
+
+#include "tests/lib/integration/test_zk_calls.h"
+
+#define LOGIN "&inherit_acls=yes&digest=env:KVTEST_LOGIN"
+
+static struct zk_server *server;
+static char mirror_id[] = "mirror:zzcbWHHj2vE+mofm/kI69+/VnPc=";
+
+/* Does the znode have both the administrator's entry and kvmirror's? */
+static bool has_whole_acl(struct zw *w, const char *path)
+{
+	struct ACL_vector acl;
+	struct Stat stat;
+	bool is_whole;
+
+	if (zoo_get_acl(w->hand, path, &acl, &stat) != ZOK) {
+		return false;
+	}
+	is_whole = acl.count == 2;
+	(void)deallocate_ACL_vector(&acl);
+	return is_whole;
+}
+
+/* Returns when the server has answered, but before the backend sees that. */
+static void await_event(uv_loop_t *loop)
+{
+	struct pollfd events = {.fd = uv_backend_fd(loop), .events = POLLIN};
+
+	CHECK(poll(&events, 1, uv_backend_timeout(loop)) >= 0);
+}
+
+/* Creates a key below each of two closed znodes, and grants all rights to them
+ * before turn number `first` and `second` of the loop. False: the write has
+ * ended before the last grant. */
+static bool write_with_grants(struct zw *w, struct store *st, unsigned first,
+			      unsigned second)
+{
+	struct store_op ops[] = {
+	    {.kind = STORE_OP_PUT, .key = slice_str("/a/k")},
+	    {.kind = STORE_OP_PUT, .key = slice_str("/b/dir/k")}};
+	bool done = false;
+	struct store_write req = {.ops = ops,
+				  .n_ops = KV_COUNT(ops),
+				  .cb = ew_write_cb,
+				  .data = &done};
+	unsigned turn;
+
+	CHECK(store_write(st, &req) == KV_OK);
+	for (turn = 0; !done; turn++) {
+		await_event(&w->e.loop.uv);
+		if (turn == first) {
+			zk_hand_allow(w->hand, "/t/a", mirror_id, "cdrwa");
+		}
+		if (turn == second) {
+			zk_hand_allow(w->hand, "/t/b", mirror_id, "cdrwa");
+		}
+		test_loop_turns(&w->e.loop, 1);
+	}
+	if (req.err.status == KV_OK) {
+		CHECK(has_whole_acl(w, "/t/a/k"));
+		CHECK(has_whole_acl(w, "/t/b/dir"));
+		CHECK(has_whole_acl(w, "/t/b/dir/k"));
+	} else {
+		CHECK(second > 0);
+		CHECK_STATUS(req.err, KV_DENIED);
+		CHECK(ops[0].status == KV_DENIED || ops[1].status == KV_DENIED);
+	}
+	return turn > second;
+}
+
+static void reset_znode(struct zw *w, const char *path, const char *rights)
+{
+	zk_hand_delete_all(w->hand, path);
+	zk_hand_put_text(w->hand, path, "1");
+	zk_hand_allow(w->hand, path, mirror_id, rights);
+}
+
+static void grant_at_every_turn(const char *rights_before)
+{
+	struct zw w;
+	struct store *st;
+
+	zw_open(&w, server, "general");
+	st = zw_store(&w, LOGIN);
+	for (unsigned gap = 0; gap < 8; gap++) {
+		bool is_in_time = true;
+
+		for (unsigned turn = 0; is_in_time; turn++) {
+			reset_znode(&w, "/t/a", rights_before);
+			reset_znode(&w, "/t/b", rights_before);
+			is_in_time =
+			    write_with_grants(&w, st, turn, turn + gap);
+		}
+	}
+	ew_shut(&w.e, st);
+	zw_close(&w);
+}
+
+static void the_acl_was_unreadable(void **state KV_UNUSED)
+{
+	grant_at_every_turn("");
+}
+
+static void its_digests_were_hidden(void **state KV_UNUSED)
+{
+	grant_at_every_turn("r");
+}
+
+/* Every multi takes a zxid, even one that fails. */
+static int64_t next_zxid(struct zw *w)
+{
+	struct Stat stat;
+
+	zk_hand_put_text(w->hand, "/t", "1");
+	CHECK(zk_hand_stat(w->hand, "/t", &stat));
+	return stat.mzxid;
+}
+
+static void narrow_rights_are_tried_only_once(void **state KV_UNUSED)
+{
+	static const char *const rights[] = {"cdrw", "c"};
+	struct zw w;
+
+	zw_open(&w, server, "general");
+	for (size_t i = 0; i < KV_COUNT(rights); i++) {
+		struct store *st = zw_store(&w, LOGIN);
+		int64_t before;
+
+		reset_znode(&w, "/t/a", rights[i]);
+		CHECK(ew_put(&w.e, st, "/a/1", slice_str("v")).status == KV_OK);
+		before = next_zxid(&w);
+		CHECK(ew_put(&w.e, st, "/a/2", slice_str("v")).status == KV_OK);
+		CHECK(next_zxid(&w) == before + 2);
+		CHECK(zk_hand_delete(w.hand, "/t/a/1"));
+		CHECK(zk_hand_delete(w.hand, "/t/a/2"));
+		ew_shut(&w.e, st);
+	}
+	zw_close(&w);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(narrow_rights_are_tried_only_once),
+	    cmocka_unit_test(the_acl_was_unreadable),
+	    cmocka_unit_test(its_digests_were_hidden),
+	};
+	const char *missing = zk_server_missing(false);
+	int failed;
+
+	if (missing != NULL) {
+		print_message("SKIP: %s\n", missing);
+		return 77;
+	}
+	CHECK(setenv("KVTEST_LOGIN", "mirror:pw", 1) == 0);
+	cmocka_set_test_filter(getenv("KVTEST_FILTER"));
+	server = zk_server_start(&(struct zk_options){.nodes = 1});
+	failed = cmocka_run_group_tests(tests, NULL, NULL);
+	zk_server_free(server);
+	return failed;
+}
