@@ -93,23 +93,33 @@ enum job_start apply_job_start(const struct apply *a)
 /* How often an apply checks whether the park can take its keys. */
 #define PARK_RETRY_MS 50
 
-/* Two kinds of writes have to wait for an earlier write that may still land. A
- * delete waits for an open put that is guarded by the key's absence: the put
- * would bring the key back. Any write waits if the target was restored from a
- * backup, because it then gives out the same versions again: the earlier
- * write's guard could match the value that we write now. */
+/* Until when must the write wait for an earlier one that may still land? For
+ * deletes and leased puts, see open_writes.h. */
+static uint64_t write_waits_until(struct route_env *env,
+				  const struct batch_item *it)
+{
+	if (it->is_delete) {
+		return env_open_put_until(env, it->key);
+	}
+	/* A restored target gives out the same versions again, so the earlier
+	 * write's guard could match the value that we write now. */
+	if (it->tries.earlier != WRITES_ANSWERED && env_has_new_target(env)) {
+		return env->open.lands_until_ms;
+	}
+	if (it->content.leased) {
+		return env_open_unleased_put_until(env, it->key);
+	}
+	return 0;
+}
+
 uint64_t apply_wait_until(const struct apply *a, const struct batch_item *it)
 {
 	uint64_t until = 0;
 
 	if (it->step == ITEM_WAIT) {
 		until = it->wait_until_ms;
-	} else if (it->step == ITEM_WRITE && it->is_delete) {
-		until = env_open_put_until(a->env, it->key);
-	} else if (it->step == ITEM_WRITE &&
-		   it->tries.earlier != WRITES_ANSWERED &&
-		   env_has_new_target(a->env)) {
-		until = a->env->open.lands_until_ms;
+	} else if (it->step == ITEM_WRITE) {
+		until = write_waits_until(a->env, it);
 	}
 	/* Most items never wait, and the clock need not be read for them. */
 	if (until == 0 || until <= sched_now(a->env->sched)) {

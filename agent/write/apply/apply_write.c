@@ -298,7 +298,7 @@ static void ops_results(struct apply *a, bool all_unknown)
 		if (op->status == KV_UNKNOWN_OUTCOME &&
 		    op->kind == STORE_OP_PUT &&
 		    op->guard == STORE_GUARD_ABSENT) {
-			env_open_put_add(a->env, op->key);
+			env_open_put_add(a->env, op->key, op->leased);
 		}
 	}
 }

@@ -11,26 +11,49 @@ void env_note_write_may_land(struct route_env *env)
 	    store_capabilities(env->target)->write_timeout_ms;
 }
 
-static bool may_land(const void *until_ms, const void *now)
+/* A value of env->open.puts: until when a put of the key may land. */
+struct open_puts {
+	uint64_t any_ms;
+	uint64_t unleased_ms;
+};
+_Static_assert(sizeof(struct open_puts) <= KEY_TABLE_VALUE_MAX, "too large");
+
+static bool may_land(const void *value, const void *now)
 {
-	return *(const uint64_t *)until_ms > *(const uint64_t *)now;
+	const struct open_puts *open = value;
+
+	return open->any_ms > *(const uint64_t *)now;
 }
 
-void env_open_put_add(struct route_env *env, struct slice key)
+void env_open_put_add(struct route_env *env, struct slice key, bool is_leased)
 {
 	uint64_t now = sched_now(env->sched);
-	uint64_t *until_ms =
+	struct open_puts *open =
 	    key_table_add_pruning(&env->open.puts, key, may_land, &now);
 
-	*until_ms = KV_MAX(*until_ms, env->open.lands_until_ms);
+	open->any_ms = KV_MAX(open->any_ms, env->open.lands_until_ms);
+	if (!is_leased) {
+		open->unleased_ms = open->any_ms;
+	}
+}
+
+static uint64_t unless_past(const struct route_env *env, uint64_t ms)
+{
+	return ms > sched_now(env->sched) ? ms : 0;
 }
 
 uint64_t env_open_put_until(struct route_env *env, struct slice key)
 {
-	const uint64_t *until_ms = key_table_find(&env->open.puts, key);
+	const struct open_puts *open = key_table_find(&env->open.puts, key);
 
-	return until_ms != NULL && *until_ms > sched_now(env->sched) ? *until_ms
-								     : 0;
+	return open == NULL ? 0 : unless_past(env, open->any_ms);
+}
+
+uint64_t env_open_unleased_put_until(struct route_env *env, struct slice key)
+{
+	const struct open_puts *open = key_table_find(&env->open.puts, key);
+
+	return open == NULL ? 0 : unless_past(env, open->unleased_ms);
 }
 
 /* ---- intents that stay open for them ------------------------------------ */

@@ -18,6 +18,9 @@
  * open put of its key that was guarded by absence has expired; and a key that
  * is found deleted is read again at that time.
  *
+ * The end of a lease deletes a key too, so a leased put waits in the same way.
+ * It need not wait for a leased put, which fails once its lease has ended.
+ *
  * After a crash the open intents tell which puts may be open. A `versioned`
  * intent is harmless. So is one that is the only one of its key if the target
  * shows its value: each try saves an intent of its own, so there was no second
@@ -30,9 +33,11 @@ void env_note_write_may_land(struct route_env *env);
 
 /* Notes that an open put, guarded by the key's absence, may land until
  * env->open.lands_until_ms. */
-void env_open_put_add(struct route_env *env, struct slice key);
+void env_open_put_add(struct route_env *env, struct slice key, bool is_leased);
 /* Until when such a put of the key may land; 0: there is none. */
 uint64_t env_open_put_until(struct route_env *env, struct slice key);
+/* The same for those that are not known to be leased. */
+uint64_t env_open_unleased_put_until(struct route_env *env, struct slice key);
 
 /* Keeps a batch of intents open until that time. */
 void env_open_intent_add(struct route_env *env, int64_t id, uint64_t until_ms);

@@ -111,6 +111,7 @@ void tries_note_read(struct batch_item *it,
 /* Call the first before the key is decided, and the second afterwards, with the
  * ledger's row. */
 void tries_judge_puts(struct route_env *env, struct batch_item *it,
+		      const struct reconcile_side *source,
 		      const struct reconcile_side *target);
 void tries_judge_delete(struct route_env *env, struct batch_item *it,
 			const struct state_row *row,

@@ -173,7 +173,7 @@ static void a_released_delete_waits_for_a_late_put(void **state)
 
 	(void)state;
 	env->open.lands_until_ms = sched_now(env->sched) + 60000;
-	env_open_put_add(env, slice_str("/k000"));
+	env_open_put_add(env, slice_str("/k000"), false);
 	assert_int_equal(give(w, ROUTE_ORDER_RELEASE, status_of(w).hold).status,
 			 KV_OK);
 	until_gone(w, 101);

@@ -69,6 +69,27 @@ crash; target end_lease; expect /k = none
 start; crash_with_ghost; source delete /k
 start; ghosts_land; until /k = none; settle; expect /k = none
 
+define leased_keys
+lab leases; target set write_timeout 10s; source put /k one^; start; settle
+
+== a leased put waits for an unleased ghost, which would outlive the lease
+leased_keys; source put /new one; lose_answer later; settle
+source put /new two^; source put /k two^; soon /k = two^
+until /new = two^; expect target.has_late_writes = 0
+
+== it also waits after a crash
+leased_keys; source put /new one; crash_with_ghost
+source put /new two^; start
+until /new = two^; expect target.has_late_writes = 0
+
+== a leased put does not wait for a leased ghost
+leased_keys; source put /new one^; lose_answer later; soon /new = one^
+source put /new two^; soon /new = two^
+
+== nor does it after a crash, if the ghost has the same value
+leased_keys; source put /new one^; crash_with_ghost
+start; soon /new = one^
+
 == the agent stops without waiting for a ghost, whose intent is saved
 lab; two_keys; source put /new one; crash_with_ghost
 source delete /new; source put /other two; start; soon /other = two
