@@ -156,8 +156,8 @@ static void leave_change(const struct apply *park, struct batch_item *parked,
 	}
 	parked->created = KV_MAX(parked->created, it->created);
 	if (parked->step == ITEM_WRITE) {
-		parked->step = ITEM_WAIT;
 		parked->wait_until_ms = apply_wait_until(park, parked);
+		parked->step = ITEM_WAIT;
 	}
 	batch_item_blank(it);
 }
