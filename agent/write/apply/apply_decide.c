@@ -576,7 +576,7 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	}
 	apply_shared_read(it, &in);
 	tries_note_read(it, &in.target);
-	tries_judge_puts(env, it, &in.source, &in.target);
+	tries_judge_puts(env, it, &in.target);
 	if (it->relevance == ITEM_EXCLUDED) {
 		drop_excluded(a, it, &in);
 		return;

@@ -19,7 +19,8 @@
  * is found deleted is read again at that time.
  *
  * The end of a lease deletes a key too, so a leased put waits in the same way.
- * It need not wait for a leased put, which fails once its lease has ended.
+ * It does not wait for an open put that is leased too, because that one fails
+ * once its lease has ended.
  *
  * After a crash the open intents tell which puts may be open. A `versioned`
  * intent is harmless. So is one that is the only one of its key if the target
@@ -36,7 +37,7 @@ void env_note_write_may_land(struct route_env *env);
 void env_open_put_add(struct route_env *env, struct slice key, bool is_leased);
 /* Until when such a put of the key may land; 0: there is none. */
 uint64_t env_open_put_until(struct route_env *env, struct slice key);
-/* The same for those that are not known to be leased. */
+/* The same for the open puts without a lease. */
 uint64_t env_open_unleased_put_until(struct route_env *env, struct slice key);
 
 /* Keeps a batch of intents open until that time. */

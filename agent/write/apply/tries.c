@@ -80,7 +80,11 @@ void tries_recover(struct batch *b, struct batch_item *it,
 	struct tries *t = &it->tries;
 
 	t->recovered = true;
-	t->open_puts += !intent->is_delete && !intent->versioned ? 1 : 0;
+	if (!intent->is_delete && !intent->versioned) {
+		t->open_puts++;
+		t->recovered_unleased =
+		    t->recovered_unleased || !intent->leased;
+	}
 	if (!settled) {
 		tries_add_intent(b, it, intent);
 		t->earlier = WRITES_OPEN;
@@ -203,29 +207,13 @@ void tries_read_begins(struct route_env *env, struct batch_item *it)
 	it->tries.open_put_until_ms = env_open_put_until(env, it->key);
 }
 
-/* An intent has only a hash, so it is known to be leased only if it has the
- * source's leased value. */
-static bool creates_are_leased(const struct batch_item *it,
-			       const struct reconcile_side *source)
-{
-	for (size_t i = 0; i < it->tries.n_intents; i++) {
-		const struct state_intent *in = &it->tries.intents[i];
-
-		if (!in->is_delete && !in->versioned &&
-		    !kv_hash_eq(&in->hash, &source->hash)) {
-			return false;
-		}
-	}
-	return source->leased;
-}
-
 /* The first decision of a key whose intents come from an earlier run. A put of
  * that run which is guarded by the key's absence may still land: it is noted,
- * so that later deletes wait for it. It has landed if there was only one, and
- * the target shows its value, which no other write of ours can have put there.
+ * so that later writes can wait for it. It has landed if there was only one,
+ * and the target shows its value, which no other write of ours can have put
+ * there.
  */
 void tries_judge_puts(struct route_env *env, struct batch_item *it,
-		      const struct reconcile_side *source,
 		      const struct reconcile_side *target)
 {
 	size_t absent = 0;
@@ -242,7 +230,7 @@ void tries_judge_puts(struct route_env *env, struct batch_item *it,
 	}
 	landed = it->tries.open_puts == 1 && absent > 0 && versioned == 0;
 	if (it->tries.recovered && it->tries.open_puts > 0 && !landed) {
-		env_open_put_add(env, it->key, creates_are_leased(it, source));
+		env_open_put_add(env, it->key, !it->tries.recovered_unleased);
 		it->tries.open_put_until_ms = env->open.lands_until_ms;
 	}
 	it->tries.recovered = false;

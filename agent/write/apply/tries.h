@@ -44,6 +44,7 @@ struct tries {
 	/* Some of these puts may be those of an earlier run. It is not checked
 	 * yet whether they can still land. */
 	bool recovered;
+	bool recovered_unleased; /* one of that run's puts has no lease */
 	/* Until when a put that is guarded by the key's absence may land, as
 	 * known when READ began; 0: there is none. */
 	uint64_t open_put_until_ms;
@@ -111,7 +112,6 @@ void tries_note_read(struct batch_item *it,
 /* Call the first before the key is decided, and the second afterwards, with the
  * ledger's row. */
 void tries_judge_puts(struct route_env *env, struct batch_item *it,
-		      const struct reconcile_side *source,
 		      const struct reconcile_side *target);
 void tries_judge_delete(struct route_env *env, struct batch_item *it,
 			const struct state_row *row,

@@ -82,13 +82,18 @@ leased_keys; source put /new one; crash_with_ghost
 source put /new two^; start
 until /new = two^; expect target.has_late_writes = 0
 
+== it also waits if the ghost's put was retried before the crash
+leased_keys; source put /new one; lose_answer later; settle
+crash; source put /new two^; start
+until /new = two^; expect target.has_late_writes = 0
+
 == a leased put does not wait for a leased ghost
 leased_keys; source put /new one^; lose_answer later; soon /new = one^
 source put /new two^; soon /new = two^
 
-== nor does it after a crash, if the ghost has the same value
+== nor does it after a crash
 leased_keys; source put /new one^; crash_with_ghost
-start; soon /new = one^
+source put /new two^; start; soon /new = two^
 
 == the agent stops without waiting for a ghost, whose intent is saved
 lab; two_keys; source put /new one; crash_with_ghost
