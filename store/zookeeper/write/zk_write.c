@@ -4,6 +4,7 @@
  *           --> plan --READ-> READING --answers--> plan
  *                |                `-- connection lost: CONNECTING
  *                |-- REFUSE, NOTHING: end
+ *                |-- SEND with a partial ACL: see zk_write_acl.c
  *                `-- SEND --> SENT --done--> (ACLS) --> end
  *                               |-- the lock is lost: end
  *                               |-- the tree has changed: plan again
@@ -266,9 +267,9 @@ static void multi_ended(struct zk_writing *x)
 	}
 }
 
-void zk_writing_deny_step(struct zk_writing *x, size_t at)
+void zk_writing_fail_step(struct zk_writing *x, size_t at, int rc)
 {
-	x->rc = ZNOAUTH;
+	x->rc = rc;
 	x->failed = at;
 	multi_ended(x);
 }
@@ -401,7 +402,7 @@ static void step(struct zk_writing *x)
 	case ZK_PLAN_SEND:
 		if (x->plan.bytes > x->plan.packet) {
 			zk_writing_end_large(x);
-		} else if (zk_writing_may_inherit(x) &&
+		} else if (zk_writing_settle_acls(x) &&
 			   zk_writing_has_turn(x, true)) {
 			send_multi(x);
 		}

@@ -116,9 +116,9 @@ void zk_writing_keep_acl(struct zk_writing *x, struct zk_node *node,
 			 const struct zk_attrs *read);
 /* Gives a new plan the ACL for its note, if an earlier write has read it. */
 void zk_writing_recall_note_acl(struct zk_writing *x);
-/* The plan has a multi. May it be sent with the ACLs that it has? If not, the
- * write checks its rights first, or has ended. */
-bool zk_writing_may_inherit(struct zk_writing *x) KV_MUSTCHECK;
+/* The plan has a multi. True: it may be sent with the ACLs that it has. False:
+ * the write checks its rights first, or has ended. */
+bool zk_writing_settle_acls(struct zk_writing *x) KV_MUSTCHECK;
 
 /* ---- zk_outcome.c ---- */
 
@@ -196,8 +196,8 @@ bool zk_writing_has_turn(struct zk_writing *x, bool sends) KV_MUSTCHECK;
 
 /* All reads are answered: continues with the plan. */
 void zk_writing_reads_done(struct zk_writing *x);
-/* Continues as if the server had denied this step of the plan's multi. */
-void zk_writing_deny_step(struct zk_writing *x, size_t at);
+/* Continues as if the server had refused this step of the plan's multi. */
+void zk_writing_fail_step(struct zk_writing *x, size_t at, int rc);
 /* Continues from BEHIND; or, once a connection is up, from WAITING, CONNECTING
  * or LOST. */
 void zk_writing_step(struct zk_writing *x);

@@ -85,7 +85,21 @@ void zk_writing_keep_acl(struct zk_writing *x, struct zk_node *node,
 /* The server also hides an ACL from a user who is about to be granted all
  * rights. If the grant came between the read and the multi, the new znode would
  * lock the application out. A multi cannot check the version of an ACL, so the
- * write first tries its right to create, and then reads the ACL again. */
+ * write first checks that it may create the znode, and then reads the ACL
+ * again.
+ *
+ * If it is still partial, the user's rights are meant to be that narrow. The
+ * log then warns of lockouts, and the store makes no more trials for any
+ * parent, as they would double its multis. */
+
+/* The server checks the right before it looks whether the znode exists. That of
+ * a key may exist, for example because the plan deletes it first. */
+static bool was_create_allowed(const struct zk_writing *x,
+			       const struct zk_lib *c)
+{
+	return c->failed > 0 ||
+	       (c->failed_rc == ZNODEEXISTS && x->trial[0].node->op != NULL);
+}
 
 static void trial_done(struct zk_lib *c)
 {
@@ -100,8 +114,9 @@ static void trial_done(struct zk_lib *c)
 	}
 	x->pending--;
 	zk_writing_note_answer(x, c->rc);
-	if (c->failed == 0 && c->failed_rc == ZNOAUTH) {
-		zk_writing_deny_step(x, zk_plan_partial_step(&x->plan));
+	if (!was_create_allowed(x, c)) {
+		zk_writing_fail_step(x, zk_plan_partial_step(&x->plan),
+				     c->failed_rc);
 		return;
 	}
 	x->tried_parent = parent;
@@ -130,7 +145,7 @@ static void try_create(struct zk_writing *x, struct zk_node *node)
 	zk_writing_send(x, c);
 }
 
-bool zk_writing_may_inherit(struct zk_writing *x)
+bool zk_writing_settle_acls(struct zk_writing *x)
 {
 	struct zk *zk = x->w->zk;
 	size_t at = zk_plan_partial_step(&x->plan);
@@ -149,7 +164,6 @@ bool zk_writing_may_inherit(struct zk_writing *x)
 		try_create(x, node);
 		return false;
 	}
-	/* The user's rights are meant to be that narrow. */
 	zk_acl_warn_hidden(node->partial_parent->path, &zk->told_hidden_acl);
 	x->w->accepts_partial_acls = true;
 	return true;
