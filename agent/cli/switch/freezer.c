@@ -4,6 +4,7 @@
 #include <regex.h>
 #include <signal.h>
 #include <spawn.h>
+#include <sys/ioctl.h>
 #include <sys/wait.h>
 #include <termios.h>
 #include <unistd.h>
@@ -15,6 +16,7 @@
 /* The command gets 2 s for each signal. */
 #define PAUSE_MS 20
 #define PAUSES 100
+#define STRAY_BYTES_MAX 4
 
 /* Does the command run the shell's `read`, as the manual's form for a person
  * does? */
@@ -32,13 +34,25 @@ static bool asks_person(const char *command)
 	return asks;
 }
 
+/* Is the pending input too short for a command? Only its length is known
+ * without consuming it. */
+static bool has_stray_keys(void)
+{
+	int n = 0;
+
+	return ioctl(STDIN_FILENO, FIONREAD, &n) == 0 &&
+	       IN(1, n, STRAY_BYTES_MAX);
+}
+
 /* What was typed during the first comparison must not answer the question
- * whether the writers have stopped. Without such a question, it stays: it may
- * be the shell's next command, which starts the applications. A background job
- * leaves the terminal alone, because it would be stopped by SIGTTOU. */
+ * whether the writers have stopped. A script may ask that too, so a stray Enter
+ * is always discarded. Otherwise the input stays: it may be the shell's next
+ * command, which starts the applications. A background job leaves the terminal
+ * alone, because it would be stopped by SIGTTOU. */
 static void discard_early_answer(const char *command)
 {
-	if (tcgetpgrp(STDIN_FILENO) == getpgrp() && asks_person(command)) {
+	if (tcgetpgrp(STDIN_FILENO) == getpgrp() &&
+	    (asks_person(command) || has_stray_keys())) {
 		(void)tcflush(STDIN_FILENO, TCIFLUSH);
 	}
 }

@@ -42,6 +42,8 @@ note "the source is quiet, but nobody confirms that the writers have stopped"
 with_person answer_ctrl_c form_aborts
 with_person answer_ctrl_d form_aborts
 BY_HAND=${BY_HAND/30m/2s} with_person press_enter_early form_aborts
+echo 'read -r answer' >ask.sh
+BY_HAND="kvmirror cutover main -c mirror.yaml --timeout 2s --freeze 'sh ask.sh'" with_person echo form_aborts
 refuse "no input, as in kubectl exec without -it" 1 eval "$BY_HAND" </dev/null
 said "route main keeps running"
 
