@@ -1,6 +1,7 @@
 /* login_retry.h: a backend may repeat a server's refusal of a login for a few
  * seconds, instead of asking again. A person's command must not get that
- * response, because they may just have repaired the user. It is not installed.
+ * response, because they may just have repaired the user. This header is not
+ * installed.
  */
 #ifndef KV_LOGIN_RETRY_H
 #define KV_LOGIN_RETRY_H
