@@ -316,8 +316,8 @@ bool route_has_same_store(const struct route *a, const struct route *b,
 /* Starts a route that route_open made. Results come through `changed` and
  * route_status. */
 void route_start(struct route *r);
-/* With `ha`: an outage of the target keeps the route from starting. It will
- * catch up like a route that has kept running. */
+/* With `ha`: a store has an outage before the route has started. The route will
+ * catch up like one that has kept running. */
 void route_note_outage(struct route *r);
 
 /* Ends a route that does not follow in DONE with this error, even if it was not

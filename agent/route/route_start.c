@@ -228,13 +228,14 @@ static bool could_replay(const struct route *r, const char *why)
 	bool is_proven =
 	    cp->index != 0 && !r->check.is_unproven && route_reports_deletes(r);
 
-	if (!r->p.follow || !is_proven || delete_has_older(&r->env)) {
+	if (!r->p.follow || !is_proven) {
 		return false;
 	}
 	if (!cp->complete) {
 		return cp->replaces_replay && r->trouble.gap != GAP_OF_PAUSE;
 	}
-	return why == far_behind && r->trouble.gap == GAP_OF_OUTAGE;
+	return why == far_behind && r->trouble.gap == GAP_OF_OUTAGE &&
+	       !delete_has_older(&r->env);
 }
 
 /* Decides what the reconcile, if there is one, may overwrite and delete. */

@@ -8,6 +8,7 @@
 #include "agent/context/topic.h"
 #include "agent/process/agent_int.h"
 #include "agent/process/ha/catch_up.h"
+#include "agent/process/ha/fitness.h"
 #include "agent/route/fingerprint.h"
 #include "state/record/records.h"
 #include "store/base/log.h"
@@ -121,6 +122,14 @@ static void limit_fire(struct sched_timer *t)
 	maybe_give_up(l, true);
 }
 
+/* Has the source answered this process before its checks began to fail? */
+static bool has_lost_source(const struct agent_route *r)
+{
+	struct fitness fit = agent_fitness(r);
+
+	return fit.trouble.status != KV_OK && fit.source_identity[0] != '\0';
+}
+
 static void changed_cb(void *ctx)
 {
 	struct agent_lead *l = ctx;
@@ -154,6 +163,9 @@ static void changed_cb(void *ctx)
 		l->runs = true;
 		set_journaled(r, s.role == LEAD_LEADER);
 		catch_up_close(r);
+		if (has_lost_source(r)) {
+			route_note_outage(r->route);
+		}
 		if (r->pass.ended == NULL) {
 			r->agent->p.hooks->starting(r);
 		}

@@ -145,14 +145,19 @@ static void the_target_only_refuses_writes(void **state KV_UNUSED)
 	expect_recovery(1);
 }
 
-static void interrupt_comparison(const char *conf)
+static void have_two_outages(void)
 {
-	begin(conf);
 	have_long_outage();
 	AWAIT(count_keys(west, "/app/old", "") < 2 * OLD_KEYS / 3);
 	take_down(west);
 	pass_time(60 * SECONDS);
 	repair(west);
+}
+
+static void interrupt_comparison(const char *conf)
+{
+	begin(conf);
+	have_two_outages();
 }
 
 static void another_outage_interrupts_it(void **state KV_UNUSED)
@@ -174,6 +179,24 @@ static void the_leader_loses_its_lock_twice(void **state KV_UNUSED)
 	interrupt_comparison(HA APP_WITH(STRICT));
 	expect_recovery(1);
 	expect_routine_saves();
+}
+
+/* The interrupted comparison has emptied the quarantine, so the key's stale row
+ * looks like a delete from before the outage. */
+static void a_key_is_in_quarantine(void **state KV_UNUSED)
+{
+	char large[401] = {0};
+
+	west->kind.caps.max_value = sizeof large - 2;
+	memset(large, 'x', sizeof large - 1);
+	begin(HA APP_WITH(STRICT));
+	put(east, "/app/z", "1");
+	AWAIT(has(west, "/app/z", "1"));
+	put(east, "/app/z", large);
+	await_text(host_a, "quarantine 1", 60 * SECONDS);
+	have_two_outages();
+	AWAIT(count_keys(west, "/app/old", "") == 0);
+	assert_true(has(west, "/app/z", "1"));
 }
 
 /* Four routes compare at once. The next four get their turns during the second
@@ -230,6 +253,21 @@ static void a_standby_catches_up(void **state KV_UNUSED)
 	pass_time(TTL);
 	have_long_outage();
 	kill_agent(host_a);
+	AWAIT(count_keys(west, "/app/old", "") == 0);
+	expect_routine_saves();
+}
+
+/* As when the link between two sites is down, and each has an agent. */
+static void a_standby_leads_during_the_outage(void **state KV_UNUSED)
+{
+	begin(HA APP_WITH(STRICT));
+	start_agent(host_b);
+	pass_time(TTL);
+	take_down(east);
+	kill_agent(host_a);
+	pass_time(3 * TTL);
+	pass_night(east);
+	repair(east);
 	AWAIT(count_keys(west, "/app/old", "") == 0);
 	expect_routine_saves();
 }
@@ -386,6 +424,20 @@ static void a_compaction_ends_the_exception(void **state KV_UNUSED)
 	await_text(host_a, "ctl release", 120 * SECONDS);
 }
 
+static void a_compaction_during_the_scan_ends_it(void **state KV_UNUSED)
+{
+	begin(APP_WITH(STRICT));
+	have_long_outage();
+	east->kind.latency = 2 * SECONDS;
+	await_text(host_a, "RECONCILING", 120 * SECONDS);
+	take_down(east);
+	east->kind.latency = 2;
+	fake_compact(east, east->index);
+	pass_time(10 * SECONDS);
+	repair(east);
+	await_text(host_a, "ctl release", 120 * SECONDS);
+}
+
 static void a_pause_ends_the_exception(void **state KV_UNUSED)
 {
 	interrupt_comparison(APP_WITH(STRICT));
@@ -404,6 +456,18 @@ static void a_start_before_the_target_is_no_outage(void **state KV_UNUSED)
 	pass_time(20 * SECONDS);
 	repair(west);
 	expect_ordinary_comparison();
+}
+
+static void a_start_before_the_source_is_no_outage(void **state KV_UNUSED)
+{
+	stop_overnight(HA APP_WITH(STRICT));
+	take_down(east);
+	start_agent(host_b);
+	pass_time(3 * TTL);
+	kill_agent(host_a);
+	pass_time(3 * TTL);
+	repair(east);
+	await_text(host_b, "ctl release", 120 * SECONDS);
 }
 
 static void a_new_leader_keeps_a_hold(void **state KV_UNUSED)
@@ -490,10 +554,12 @@ int main(int argc, char **argv)
 	    STORY(another_outage_interrupts_it),
 	    STORY(a_kill_interrupts_it),
 	    STORY(the_leader_loses_its_lock_twice),
+	    STORY(a_key_is_in_quarantine),
 	    STORY(routes_give_up_their_turns),
 	    STORY(an_edit_at_the_target_stays),
 	    STORY(foreign_keys_stay),
 	    STORY(a_standby_catches_up),
+	    STORY(a_standby_leads_during_the_outage),
 	    STORY(a_new_agent_continues_it),
 	    STORY(in_a_pair),
 	    STORY(at_a_shared_target),
@@ -507,8 +573,10 @@ int main(int argc, char **argv)
 	    STORY(a_new_filter_is_no_outage),
 	    STORY(a_new_filter_ends_the_exception),
 	    STORY(a_compaction_ends_the_exception),
+	    STORY(a_compaction_during_the_scan_ends_it),
 	    STORY(a_pause_ends_the_exception),
 	    STORY(a_start_before_the_target_is_no_outage),
+	    STORY(a_start_before_the_source_is_no_outage),
 	    STORY(a_new_leader_keeps_a_hold),
 	    STORY(new_deletes_do_not_join_a_hold),
 	    STORY(the_watch_has_what_was_compacted),
