@@ -14,22 +14,32 @@ check "the znodes" zk_do z < <(
 	done
 )
 
-# interval_with DATA: a second pass audits the source.
+mkfifo commands
+exec {CLIENT}<>commands
+proc_start members bash -c "exec '$ZKHAND' $(zk_endpoints z) <commands"
+printf 'ephemeral /app/member%s up\n' {1..200} >&"$CLIENT"
+echo 'say made' >&"$CLIENT"
+await 30 grep -q made members.log
+
+# interval_with OPTION VALUE: a second pass audits the source.
 interval_with() {
-	local pass=("$KVMIRROR" sync "$(zk_uri z "/app?data=$1")" "sqlite:$1.db?attributes=drop" --state "$1.state")
+	local name=$2
+	local pass=("$KVMIRROR" sync "$(zk_uri z "/app?$1=$2")" "sqlite:$name.db?attributes=drop" --state "$name.state")
 
 	check "the first copy" "${pass[@]}"
-	proc_start "$1" "${pass[@]}" --follow --log-level debug
-	await 30 grep -q interval_s "$1.log"
-	proc_stop "$1" || fail "sync ended with $?"
-	INTERVAL=$(grep -m 1 interval_s "$1.log" | jq .interval_s)
+	proc_start "$name" "${pass[@]}" --follow --log-level debug
+	await 30 grep -q interval_s "$name.log"
+	proc_stop "$name" || fail "sync ended with $?"
+	INTERVAL=$(grep -m 1 interval_s "$name.log" | jq .interval_s)
 }
 
-interval_with all
+interval_with data all
 whole=$INTERVAL
 ((whole > 300)) || fail "the whole tree is audited every $whole s"
 for data in nonempty leaves; do
-	interval_with "$data"
+	interval_with data "$data"
 	equal "the interval with data=$data" "$whole" "$INTERVAL"
 done
+interval_with ephemerals skip
+equal "the interval with ephemerals=skip" "$whole" "$INTERVAL"
 echo PASS
