@@ -155,7 +155,7 @@ static void set_put(struct apply *a, struct batch_item *it,
 	set_write(a, it, out, in);
 }
 
-/* The verdict is HOLD: a conflict under `conflict: stop` stops the batch. */
+/* The verdict is STOP: a conflict under `conflict: stop` stops the batch. */
 static void stop_at_conflict(struct apply *a, struct batch_item *it)
 {
 	char key[SLICE_PRINT_MAX];
