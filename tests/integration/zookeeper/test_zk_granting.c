@@ -110,6 +110,59 @@ static void its_digests_were_hidden(void **state KV_UNUSED)
 	grant_at_every_turn("r");
 }
 
+/* Deletes the parent before turn number `first` of the loop, creates it again
+ * with narrow rights `gap` turns later, and grants all rights after as many
+ * more. False: the write has ended before the delete. */
+static bool write_below_new_parent(struct zw *w, struct store *st,
+				   unsigned first, unsigned gap)
+{
+	struct store_op op = {.kind = STORE_OP_PUT, .key = slice_str("/a/k")};
+	bool done = false;
+	struct store_write req = {
+	    .ops = &op, .n_ops = 1, .cb = ew_write_cb, .data = &done};
+	unsigned turn;
+
+	reset_znode(w, "/t/a", "r");
+	CHECK(store_write(st, &req) == KV_OK);
+	for (turn = 0; !done; turn++) {
+		await_event(&w->e.loop.uv);
+		if (turn == first) {
+			zk_hand_delete_all(w->hand, "/t/a");
+		} else if (turn == first + gap) {
+			reset_znode(w, "/t/a", "r");
+		} else if (turn == first + 2 * gap) {
+			zk_hand_allow(w->hand, "/t/a", mirror_id, "cdrwa");
+		}
+		test_loop_turns(&w->e.loop, 1);
+	}
+	if (req.err.status == KV_OK) {
+		CHECK(has_whole_acl(w, "/t/a/k"));
+	} else {
+		CHECK_STATUS(req.err, KV_DENIED);
+	}
+	return turn > first;
+}
+
+static void a_missing_parent_proves_no_right(void **state KV_UNUSED)
+{
+	struct zw w;
+	struct store *st;
+
+	zw_open(&w, server, "general");
+	reset_znode(&w, "/t", "r");
+	st = zw_store(&w, LOGIN);
+	for (unsigned gap = 1; gap < 5; gap++) {
+		unsigned first = 0;
+
+		while (write_below_new_parent(&w, st, first, gap)) {
+			first++;
+		}
+	}
+	ew_shut(&w.e, st);
+	zk_hand_open_up(w.hand, "/t");
+	zw_close(&w);
+}
+
 /* Every multi takes a zxid, even one that fails. */
 static int64_t next_zxid(struct zw *w)
 {
@@ -148,6 +201,7 @@ int main(void)
 	    cmocka_unit_test(narrow_rights_are_tried_only_once),
 	    cmocka_unit_test(the_acl_was_unreadable),
 	    cmocka_unit_test(its_digests_were_hidden),
+	    cmocka_unit_test(a_missing_parent_proves_no_right),
 	};
 	const char *missing = zk_server_missing(false);
 	int failed;

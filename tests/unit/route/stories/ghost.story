@@ -87,6 +87,15 @@ leased_keys; source put /new one; lose_answer later; settle
 crash; source put /new two^; start
 until /new = two^; expect target.has_late_writes = 0
 
+== it keeps its deadline if the key changes, and another key begins to wait
+leased_keys; set target_max_value 8
+source begin; source put /new1..2 one; source commit; lose_answer later; settle
+source put /new1 two^; source put /k two^; soon /k = two^
+source put /new1 much-too-long^; source put /k three^; soon /k = three^
+let scans = stores.scans; source put /new2 two^; source put /k four^
+soon /k = four^; wait 100; expect stores.scans = $scans
+until quarantine = 1
+
 == a leased put does not wait for a leased ghost
 leased_keys; source put /new one^; lose_answer later; soon /new = one^
 source put /new two^; soon /new = two^
