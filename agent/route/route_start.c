@@ -289,6 +289,10 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	if (why != NULL) {
 		LOG_STEP("reconcile", LOG_S("route", r->p.conf->name),
 			 LOG_S("why", why));
+		if (r->restart.why_class == COUNT_WHY_HISTORY_LOST) {
+			topic_say("%s: comparing both stores (%s).",
+				  r->p.conf->name, why);
+		}
 	} else {
 		LOG_STEP("resume", LOG_S("route", r->p.conf->name),
 			 LOG_U("index", r->env.pos.cp.index),
@@ -396,6 +400,15 @@ static bool has_missed_much(const struct route *r)
 	       is_far_behind(r, r->trouble.moved_at);
 }
 
+/* Does only a replay give the right result? With `delete: never`, a reconcile
+ * would miss the last value of a key that was changed and then deleted. Beside
+ * older deletes, the fuse would hold the new ones too. */
+static bool needs_replay(const struct route *r)
+{
+	return r->p.conf->delete_policy == CONF_DELETE_NEVER ||
+	       delete_has_older(&r->env);
+}
+
 /* After a long outage, a second check reads the source's past before the route
  * gives up its watch. If that past is compacted, the fuse could hold the
  * deletes of a reconcile, while the watch may have received them all. So the
@@ -452,9 +465,7 @@ void route_history_checked(struct history_check *check)
 	} else if (must_prove_history(r)) {
 		r->scan.has_begun_again |= may_have_stale_page(r);
 		route_stop(r); /* the stage CHECK leads to AUDIT */
-	} else if (has_missed_much(r) && !delete_has_older(&r->env)) {
-		/* Beside older deletes, the fuse would hold the new ones too.
-		 */
+	} else if (has_missed_much(r) && !needs_replay(r)) {
 		check_past(r);
 	} else if (!route_stop_at_new_mark(r)) {
 		resume(r);
