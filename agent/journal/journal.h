@@ -52,6 +52,10 @@ const struct kv_err *journal_error(const struct journal *j);
 
 /* The state may have changed: copies it when that is worth a segment. */
 void journal_touch(struct journal *j);
+/* The state file has the checkpoint `index`. A new leader can resume only from
+ * one that is at most `resume_max` behind the source; 0: from any. */
+void journal_note_position(struct journal *j, uint64_t index,
+			   uint64_t resume_max);
 /* Copies the state now. The journal is behind until that is done. */
 void journal_sync(struct journal *j);
 

@@ -323,6 +323,7 @@ static void begin_take(struct journal *j)
 	j->job.what = journal_what_to_take(j);
 	j->job.wall_ms = sched_wall(j->place->sched);
 	j->job.syncs = j->syncs;
+	j->job.position = j->pace.position;
 	/* The intents of these notes are saved, so the segment has them, or
 	 * their results. */
 	j->job.notes = j->notes;

@@ -58,6 +58,9 @@ struct journal {
 		uint64_t rows;	 /* see state_segment */
 		uint64_t credit; /* writes that have not paid for a segment */
 		uint64_t all_after_ms; /* from when any change is worth one */
+		/* The checkpoint in the state file, and in the last segment. */
+		uint64_t position, written_position;
+		uint64_t resume_max;
 		size_t piece_bytes; /* 0, or less than the target has refused */
 	} pace;
 	uint64_t syncs, synced; /* calls of journal_sync(); those done */
@@ -72,7 +75,7 @@ struct journal {
 		bool has_written;	 /* a segment of this term */
 		uint64_t written_serial; /* see state_segment */
 		enum state_take what;
-		uint64_t wall_ms, syncs, notes;
+		uint64_t wall_ms, syncs, notes, position;
 		struct state_segment segment;
 		struct kv_err err;
 	} job;

@@ -90,6 +90,24 @@ void journal_pace_segment(struct journal *j, const struct state_segment *s)
 		pace->credit -= KV_MIN(pace->credit, price_of_segment(j));
 	}
 	pace->rows = s->rows;
+	pace->written_position = j->job.position;
+}
+
+void journal_note_position(struct journal *j, uint64_t index,
+			   uint64_t resume_max)
+{
+	if (j != NULL) {
+		j->pace.position = index;
+		j->pace.resume_max = resume_max;
+	}
+}
+
+/* Other trees of a busy source move the position of a route that writes
+ * nothing. Would a new leader soon have to compare instead of resuming? */
+static bool is_position_outdated(const struct journal_pace *pace)
+{
+	return pace->resume_max > 0 &&
+	       pace->position > pace->written_position + pace->resume_max / 2;
 }
 
 /* Has the journal grown to twice of what a base would need? */
@@ -114,7 +132,8 @@ enum state_take journal_what_to_take(const struct journal *j)
 	if (is_overgrown(j)) {
 		return STATE_TAKE_BASE;
 	}
-	if (sched_now(j->place->sched) >= j->pace.all_after_ms) {
+	if (sched_now(j->place->sched) >= j->pace.all_after_ms ||
+	    is_position_outdated(&j->pace)) {
 		return STATE_TAKE_ALL;
 	}
 	if (j->pace.credit >= price_of_segment(j)) {

@@ -354,9 +354,17 @@ static void step_upkeep(struct route *r)
 	}
 }
 
+/* Only for `ha`. */
+static void touch_journal(const struct route_env *env)
+{
+	journal_note_position(env->journal, env->pos.saved,
+			      store_capabilities(env->source)->resume_max);
+	journal_touch(env->journal);
+}
+
 void route_step(struct route *r)
 {
-	journal_touch(r->env.journal); /* only for `ha` */
+	touch_journal(&r->env);
 
 	/* Act on what has happened since the last step. */
 	take_wants(r);

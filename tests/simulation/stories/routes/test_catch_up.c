@@ -515,6 +515,53 @@ static void a_history_gets_every_change(void **state KV_UNUSED)
 	expect_recovery(0);
 }
 
+static void kept_copies_get_their_last_values(void **state KV_UNUSED)
+{
+	begin(APP_WITH("delete: never"));
+	take_down(west);
+	put_many(east, "/app/new", 2000);
+	pass_time(30 * SECONDS);
+	put(east, "/app/a", "last");
+	pass_night(east);
+	erase(east, "/app/a");
+	repair(west);
+	run(host_a, "wait app", 0, "");
+	assert_true(has(west, "/app/a", "last"));
+	assert_int_equal(reconciles(), 1);
+}
+
+/* The leader loses its lock, and continues from the journal. */
+static void other_trees_were_busy_before_it(void **state KV_UNUSED)
+{
+	begin(HA APP);
+	for (int i = 0; i < 3; i++) {
+		pass_time(30 * SECONDS);
+		change_other_tree(east);
+		pass_time(30 * SECONDS);
+		take_down(west);
+		pass_time(2 * TTL);
+		repair(west);
+		await_text(host_a, LEADS, 60 * SECONDS);
+		run(host_a, "wait app", 0, "");
+	}
+	assert_int_equal(reconciles(), 1);
+}
+
+static void the_journal_rests_with_the_source(void **state KV_UNUSED)
+{
+	uint64_t index;
+
+	begin(HA APP);
+	change_other_tree(east);
+	pass_time(60 * SECONDS);
+	index = west->index;
+	for (unsigned i = 0; i < RESUME_MAX / 4; i++) {
+		put(east, "/other", "1");
+		pass_time(10 * SECONDS);
+	}
+	assert_int_equal(west->index, index);
+}
+
 static void only_other_trees_are_busy(void **state KV_UNUSED)
 {
 	begin(APP);
@@ -581,6 +628,9 @@ int main(int argc, char **argv)
 	    STORY(new_deletes_do_not_join_a_hold),
 	    STORY(the_watch_has_what_was_compacted),
 	    STORY(a_history_gets_every_change),
+	    STORY(kept_copies_get_their_last_values),
+	    STORY(other_trees_were_busy_before_it),
+	    STORY(the_journal_rests_with_the_source),
 	    STORY(only_other_trees_are_busy),
 	    STORY(a_slow_target_has_a_short_outage),
 	};
