@@ -2,10 +2,13 @@
  * when a person asks (`verify`). */
 #include "agent/upkeep/verify.h"
 
+#include <inttypes.h>
+
 #include "agent/context/topic.h"
 #include "agent/write/reread.h"
 #include "conf/suggest.h"
 #include "store/base/log.h"
+#include "store/base/text/shown.h"
 
 /* The most keys of a part. */
 #define PART_KEYS 1000
@@ -419,6 +422,8 @@ static void end_run(struct verifier *v, uint64_t retry_ms)
 static void log_result(const struct verifier *v)
 {
 	const struct state_verify *s = &v->saved;
+	uint64_t n =
+	    s->n[STATE_MISSING] + s->n[STATE_EXTRA] + s->n[STATE_CHANGED];
 
 	LOG_INFO("verified", LOG_S("route", v->u->env->conf->name),
 		 LOG_U("keys", s->ended_keys),
@@ -427,8 +432,12 @@ static void log_result(const struct verifier *v)
 		 LOG_U("changed", s->n[STATE_CHANGED]),
 		 LOG_U("foreign", v->u->env->lists.foreign),
 		 LOG_U("left_out", v->left_out->found.names));
-	topic_say("%s: verify has ended; see kvmirror status%s",
-		  v->u->env->conf->name, suggest_options());
+	if (n > 0) {
+		topic_say(
+		    "%s: verify found %" PRIu64 " %s; see kvmirror status%s",
+		    v->u->env->conf->name, n,
+		    plural(n, "difference", "differences"), suggest_options());
+	}
 }
 
 static void job_done(void *ctx)

@@ -175,7 +175,14 @@ agent_shows '^Listening on 127.0.0.1:' wait
 agent_shows '^Reloaded ' ctl reload
 agent_shows '^app: paused' ctl pause
 agent_shows '^app: resumed' ctl resume
-agent_shows '^app: verify has ended' ctl verify --wait
+check "verify of equal stores" "$KVMIRROR" ctl verify --wait -c "$T/calm.yaml"
+check "a client's edit" "$KVMIRROR" store put "sqlite:$T/calm.db" /1 edited
+agent_shows '^app: verify found 1 difference; see kvmirror status' ctl verify
+equal "sentences about verify" 1 "$(grep -c '^app: verify' "$T/screen")"
+press_ctrl_c
+rm "$T"/calm.db*
+follow_typed run -c "$T/calm.yaml"
+agent_shows '^app: comparing both stores (the target is a different store' wait
 equal "info lines" '' "$(grep level=info "$T/screen")"
 agent_shows 'msg="log level changed"' ctl log-level info
 echo 'log: {level: info}' >>"$T/calm.yaml"
