@@ -156,7 +156,9 @@ static bool can_copy_back(const struct agent_route *r)
 	       !agent_primary(r, &primary);
 }
 
-static json_t *copy_back_json(const struct agent_route *r)
+/* After a rehearsal, the target may also have the test's keys and values. So
+ * only the dry run is offered then. */
+static json_t *copy_back_json(const struct agent_route *r, bool was_rehearsed)
 {
 	char *arguments = copy_back_arguments(
 	    &r->conf, store_has_counters(r->source, r->source), true);
@@ -178,7 +180,13 @@ static json_t *copy_back_json(const struct agent_route *r)
 			 "Znodes come back without their own ACLs. Set those "
 			 "again.");
 	}
-	add_step(steps, "command", command);
+	if (was_rehearsed) {
+		add_step(steps, "text",
+			 "The target was used for a rehearsal. Also exclude "
+			 "what the test wrote, and then remove --dry-run.");
+	} else {
+		add_step(steps, "command", command);
+	}
 	add_step(steps, "text",
 		 "Keys that were created again keep their new values. `status "
 		 "--list replaced` shows where the old ones are.");
@@ -258,7 +266,7 @@ void mass_delete_advise(json_t *route, const struct agent_route *r,
 	}
 	/* A route that waits has better ways out, such as a refill. */
 	if (!json_is_object(advice) && can_copy_back(r)) {
-		add_way(route, copy_back_json(r));
+		add_way(route, copy_back_json(r, st->forgotten != 0));
 	}
 	backup = find_backup(r);
 	if (backup != NULL || is_etcd(r->conf.source)) {

@@ -420,8 +420,9 @@ static void finish_list(struct status *s)
 	if (s->out.terminal && s->has_entries &&
 	    strcmp(s->args->list, "replaced") == 0) {
 		out_text(&s->out,
-			 "To see the command that brings values back, "
-			 "use --verbose instead of --list replaced.\n");
+			 "To see the command that brings values back, use "
+			 "--verbose instead of --list replaced. A rehearsal's "
+			 "values have none.\n");
 	}
 }
 

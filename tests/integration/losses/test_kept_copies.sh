@@ -44,6 +44,24 @@ lose_and_copy_back from_etcd e "$(store_uri z /copy)"
 lose_and_copy_back from_zk z "$(store_uri e /copy)"
 lose_and_copy_back backup z 'sqlite:backup.db?history=30d'
 
+note "after a rehearsal, only the dry run is offered"
+store_fill e /rehearsed 1 20 real
+printf 'state: rehearsed.state\nroutes: [{name: app, source: "%s", target: "%s", delete: never}]\n' \
+	"$(store_uri e /rehearsed)" "$(store_uri z /rehearsed)" >app.yaml
+agent_start rehearsed run -c app.yaml
+command_for_app wait
+command_for_app failover --force
+store_put z /rehearsed/job test
+command_for_app failover --forget
+command_for_app wait
+seq -f "del /rehearsed/k%g" 20 | store_txn e || fail "delete"
+await 30 conf_shows app '.advice.reason == "mass_delete"'
+command_for_app status
+said "The target was used for a rehearsal"
+run_printed "the dry run" "$(sed -n '/copy the missing keys back/,/^  If /p' check.out | grep '^      ')"
+equal "the source" "" "$(store_dump e /rehearsed)"
+stop_cleanly rehearsed
+
 note "a quiet job warns once"
 echo "{state: job.state, routes: [{name: app, source: '$(store_uri e /job)', target: 'sqlite:job.db', delete: never}]}" >job.yaml
 store_fill e /job 1 20 real
