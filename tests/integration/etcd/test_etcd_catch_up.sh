@@ -38,9 +38,14 @@ lose_keys_in_a_restore() {
 	etcd_restart e
 }
 
-# The new keys fill the routes' batches, so they read none of the later changes.
+# Each transaction of new keys fills a batch. A route reads four of them, and then
+# none of the later changes. Only those count as missed, so it must get there first.
 write_all_night() {
-	put_many e /app/new 1000
+	local before
+
+	before=$(ectl e get /app -w json | jq .header.revision)
+	put_many e /app/new 1000 1000
+	await 30 conf_shows running ".seen >= $before + 4"
 	check "heartbeats" curl -fsS --noproxy '*' --parallel \
 		-d "{\"key\": \"$(printf /app/heartbeat | base64)\"}" \
 		"http://$(etcd_endpoints e)/v3/kv/put?[1-20100]"
