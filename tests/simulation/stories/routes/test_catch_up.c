@@ -535,9 +535,11 @@ static void other_trees_were_busy_before_it(void **state KV_UNUSED)
 {
 	begin(HA APP);
 	for (int i = 0; i < 3; i++) {
-		pass_time(30 * SECONDS);
-		change_other_tree(east);
-		pass_time(30 * SECONDS);
+		/* The first move of a term gets a segment in any case. */
+		for (int burst = 0; burst < 3; burst++) {
+			change_other_tree(east);
+			pass_time(30 * SECONDS);
+		}
 		take_down(west);
 		pass_time(2 * TTL);
 		repair(west);
