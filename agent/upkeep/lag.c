@@ -69,6 +69,33 @@ static bool has_gone_back(const struct lag *l, uint64_t index,
 	       index < KV_MIN(f->position, l->u->env->pos.cp.source_index);
 }
 
+/* To reach a wanted index, the watch of an older etcd may skip a key that was
+ * created and deleted again. A history needs that key, so its route waits for
+ * the next confirmation instead. */
+static bool may_hurry_watch(const struct route_env *env)
+{
+	return !store_keeps_history(env->target) ||
+	       !store_capabilities(env->source)->told_deletes;
+}
+
+/* An older etcd only confirms that a watch is silent, and leaves its position
+ * where it was. If other trees are busy, the next start would then compare both
+ * stores instead of resuming. */
+static void maybe_move_position(struct upkeep *u)
+{
+	uint64_t most = store_capabilities(u->env->source)->resume_max;
+	uint64_t reached;
+
+	if (most == 0 || !upkeep_streams(u) || !may_hurry_watch(u->env)) {
+		return;
+	}
+	reached = follow_reached(u->stream);
+	if (reached > u->stream->position + most / 2 &&
+	    reached > KV_MAX(u->stream->want, u->wants.index)) {
+		upkeep_want(u)->index = reached;
+	}
+}
+
 void lag_asked(struct lag *l, uint64_t index, uint64_t asked_ms)
 {
 	lag_update(l);
@@ -82,15 +109,7 @@ void lag_asked(struct lag *l, uint64_t index, uint64_t asked_ms)
 	}
 	l->moments[l->n++] =
 	    (struct lag_moment){.index = index, .asked_ms = asked_ms};
-}
-
-/* To reach a wanted index, the watch of an older etcd may skip a key that was
- * created and deleted again. A history needs that key, so its route waits for
- * the next confirmation instead. */
-static bool may_hurry_watch(const struct route_env *env)
-{
-	return !store_keeps_history(env->target) ||
-	       !store_capabilities(env->source)->told_deletes;
+	maybe_move_position(l->u);
 }
 
 static void index_cb(struct store_scan *scan)

@@ -74,6 +74,10 @@ follow_app stopped target
 stop_cleanly stopped
 put_many target /running/foreign 10
 put_many target /ha/foreign 10
+put_many e /quiet 1
+echo "{state: quiet.db, routes: [{name: app, source: '$(etcd_uri e /quiet)', target: 'sqlite:copy.db'}]}" >quiet.yaml
+agent_start quiet run -c quiet.yaml
+check "the first copy" "$KVMIRROR" wait app -c quiet.yaml
 
 proc_kill target
 write_all_night
@@ -81,6 +85,9 @@ await 30 conf_shows ha '.ha.role != "leader"'
 etcd_restart target
 etcd_restart second
 agent_start stopped run -c stopped.yaml
+
+note "the checkpoint of a quiet tree keeps up, although this etcd reports no progress"
+await 30 conf_shows quiet '.saved > 10000'
 
 has_caught_up_alone running
 has_caught_up_alone ha
