@@ -12,15 +12,25 @@
 static const char far_behind[] =
     "a full scan is faster than working through the backlog";
 
-/* Would a replay of the changes after `index` cost the source more than a scan?
- * A target with a history needs it anyway, for the last values of deleted keys.
- */
+/* Must the target get the last values of deleted keys, which a scan would miss?
+ * A history always needs them. `delete: never` gets them after an outage. */
+static bool needs_last_values(const struct route *r)
+{
+	if (store_keeps_history(r->env.target)) {
+		return true;
+	}
+	return r->p.conf->delete_policy == CONF_DELETE_NEVER &&
+	       r->trouble.gap == GAP_OF_OUTAGE;
+}
+
+/* Should a scan replace the replay of the changes after `index`, because that
+ * costs the source less? */
 static bool is_far_behind(const struct route *r, uint64_t index)
 {
 	uint64_t most = store_capabilities(r->env.source)->resume_max;
 
 	return most > 0 && r->check.source.index > index + most &&
-	       !store_keeps_history(r->env.target);
+	       !needs_last_values(r);
 }
 
 /* Does a source that reports deletes lack the past in which the check would
@@ -400,15 +410,6 @@ static bool has_missed_much(const struct route *r)
 	       is_far_behind(r, r->trouble.moved_at);
 }
 
-/* Does only a replay give the right result? With `delete: never`, a reconcile
- * would miss the last value of a key that was changed and then deleted. Beside
- * older deletes, the fuse would hold the new ones too. */
-static bool needs_replay(const struct route *r)
-{
-	return r->p.conf->delete_policy == CONF_DELETE_NEVER ||
-	       delete_has_older(&r->env);
-}
-
 /* After a long outage, a second check reads the source's past before the route
  * gives up its watch. If that past is compacted, the fuse could hold the
  * deletes of a reconcile, while the watch may have received them all. So the
@@ -465,7 +466,9 @@ void route_history_checked(struct history_check *check)
 	} else if (must_prove_history(r)) {
 		r->scan.has_begun_again |= may_have_stale_page(r);
 		route_stop(r); /* the stage CHECK leads to AUDIT */
-	} else if (has_missed_much(r) && !needs_replay(r)) {
+	} else if (has_missed_much(r) && !delete_has_older(&r->env)) {
+		/* Beside older deletes, the fuse would hold the new ones too.
+		 */
 		check_past(r);
 	} else if (!route_stop_at_new_mark(r)) {
 		resume(r);

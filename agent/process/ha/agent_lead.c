@@ -122,14 +122,6 @@ static void limit_fire(struct sched_timer *t)
 	maybe_give_up(l, true);
 }
 
-/* Has the source answered this process before its checks began to fail? */
-static bool has_lost_source(const struct agent_route *r)
-{
-	struct fitness fit = agent_fitness(r);
-
-	return fit.trouble.status != KV_OK && fit.source_identity[0] != '\0';
-}
-
 static void changed_cb(void *ctx)
 {
 	struct agent_lead *l = ctx;
@@ -163,7 +155,7 @@ static void changed_cb(void *ctx)
 		l->runs = true;
 		set_journaled(r, s.role == LEAD_LEADER);
 		catch_up_close(r);
-		if (has_lost_source(r)) {
+		if (agent_fitness(r).has_lost_source) {
 			route_note_outage(r->route);
 		}
 		if (r->pass.ended == NULL) {

@@ -84,6 +84,7 @@ struct fitness agent_fitness(const struct agent_route *r)
 	add_finding(&out, source);
 	add_finding(&out, disk);
 	add_stores(&out, r);
+	out.has_lost_source = fitness_tree_is_lost(r->fitness_tree);
 	(void)snprintf(out.source_identity, sizeof out.source_identity, "%s",
 		       fitness_tree_identity(r->fitness_tree));
 	return out;

@@ -28,6 +28,9 @@ struct fitness {
 	/* For how long a silent source had not answered by then. Less than a
 	 * TTL. */
 	uint64_t unnoticed_ms;
+	/* The source has answered this process before, but now fails its check,
+	 * or is overdue. */
+	bool has_lost_source;
 	/* UNKNOWN until the journal has been read and judged. SAME at a leader,
 	 * and if there is no journal or it names no stores yet. OTHER: the
 	 * agent cannot show that they are the same. */

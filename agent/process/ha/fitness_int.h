@@ -23,6 +23,8 @@ bool finding_set(struct finding *f, const struct kv_err *err, struct sched *s);
 /* The check of the route's open source, which other routes may share. */
 struct fitness_tree *fitness_tree_get(struct agent_route *r) KV_MUSTCHECK;
 void fitness_tree_put(struct fitness_tree *t);
+/* See fitness.has_lost_source. It needs a source that reports an identity. */
+bool fitness_tree_is_lost(const struct fitness_tree *t);
 const struct finding *fitness_tree_finding(const struct fitness_tree *t);
 const char *fitness_tree_identity(const struct fitness_tree *t);
 

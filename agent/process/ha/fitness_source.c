@@ -372,6 +372,15 @@ const struct finding *fitness_tree_finding(const struct fitness_tree *t)
 	return is_reachable(t->login) ? &t->finding : &t->login->finding;
 }
 
+bool fitness_tree_is_lost(const struct fitness_tree *t)
+{
+	if (t->identity[0] == '\0') {
+		return false;
+	}
+	return fitness_tree_finding(t)->trouble.status != KV_OK ||
+	       silence_ms(t->login) > 0;
+}
+
 const char *fitness_tree_identity(const struct fitness_tree *t)
 {
 	return t->identity;

@@ -272,6 +272,22 @@ static void a_standby_leads_during_the_outage(void **state KV_UNUSED)
 	expect_routine_saves();
 }
 
+/* The lock expires before the standby's checks have given up on the source. */
+static void the_source_falls_silent(void **state KV_UNUSED)
+{
+	begin(HA APP_WITH(STRICT));
+	start_agent(host_b);
+	pass_time(TTL);
+	kill_agent(host_a);
+	pass_time(TTL / 4);
+	stall(east, FAKE_READS, "/");
+	await_text(host_b, LEADS, 3 * TTL);
+	take_down(east);
+	pass_night(east);
+	repair(east);
+	AWAIT(count_keys(west, "/app/old", "") == 0);
+}
+
 static void a_new_agent_continues_it(void **state KV_UNUSED)
 {
 	interrupt_comparison(HA APP_WITH(STRICT));
@@ -515,9 +531,9 @@ static void a_history_gets_every_change(void **state KV_UNUSED)
 	expect_recovery(0);
 }
 
-static void kept_copies_get_their_last_values(void **state KV_UNUSED)
+static void expect_last_values(const char *conf)
 {
-	begin(APP_WITH("delete: never"));
+	begin(conf);
 	take_down(west);
 	put_many(east, "/app/new", 2000);
 	pass_time(30 * SECONDS);
@@ -525,9 +541,19 @@ static void kept_copies_get_their_last_values(void **state KV_UNUSED)
 	pass_night(east);
 	erase(east, "/app/a");
 	repair(west);
+	AWAIT(has(west, "/app/a", "last"));
 	run(host_a, "wait app", 0, "");
-	assert_true(has(west, "/app/a", "last"));
 	assert_int_equal(reconciles(), 1);
+}
+
+static void kept_copies_get_their_last_values(void **state KV_UNUSED)
+{
+	expect_last_values(APP_WITH("delete: never"));
+}
+
+static void they_also_do_with_ha(void **state KV_UNUSED)
+{
+	expect_last_values(HA APP_WITH("delete: never"));
 }
 
 /* The leader loses its lock, and continues from the journal. */
@@ -609,6 +635,7 @@ int main(int argc, char **argv)
 	    STORY(foreign_keys_stay),
 	    STORY(a_standby_catches_up),
 	    STORY(a_standby_leads_during_the_outage),
+	    STORY(the_source_falls_silent),
 	    STORY(a_new_agent_continues_it),
 	    STORY(in_a_pair),
 	    STORY(at_a_shared_target),
@@ -631,6 +658,7 @@ int main(int argc, char **argv)
 	    STORY(the_watch_has_what_was_compacted),
 	    STORY(a_history_gets_every_change),
 	    STORY(kept_copies_get_their_last_values),
+	    STORY(they_also_do_with_ha),
 	    STORY(other_trees_were_busy_before_it),
 	    STORY(the_journal_rests_with_the_source),
 	    STORY(only_other_trees_are_busy),
