@@ -47,10 +47,10 @@ static bool write_with_grants(struct zw *w, struct store *st, unsigned first,
 				  .n_ops = KV_COUNT(ops),
 				  .cb = ew_write_cb,
 				  .data = &done};
-	unsigned turn;
+	unsigned turn = 0;
 
 	CHECK(store_write(st, &req) == KV_OK);
-	for (turn = 0; !done; turn++) {
+	while (!done) {
 		await_event(&w->e.loop.uv);
 		if (turn == first) {
 			zk_hand_allow(w->hand, "/t/a", mirror_id, "cdrwa");
@@ -59,6 +59,7 @@ static bool write_with_grants(struct zw *w, struct store *st, unsigned first,
 			zk_hand_allow(w->hand, "/t/b", mirror_id, "cdrwa");
 		}
 		test_loop_turns(&w->e.loop, 1);
+		turn++;
 	}
 	if (req.err.status == KV_OK) {
 		CHECK(has_whole_acl(w, "/t/a/k"));
@@ -120,11 +121,11 @@ static bool write_below_new_parent(struct zw *w, struct store *st,
 	bool done = false;
 	struct store_write req = {
 	    .ops = &op, .n_ops = 1, .cb = ew_write_cb, .data = &done};
-	unsigned turn;
+	unsigned turn = 0;
 
 	reset_znode(w, "/t/a", "r");
 	CHECK(store_write(st, &req) == KV_OK);
-	for (turn = 0; !done; turn++) {
+	while (!done) {
 		await_event(&w->e.loop.uv);
 		if (turn == first) {
 			zk_hand_delete_all(w->hand, "/t/a");
@@ -134,6 +135,7 @@ static bool write_below_new_parent(struct zw *w, struct store *st,
 			zk_hand_allow(w->hand, "/t/a", mirror_id, "cdrwa");
 		}
 		test_loop_turns(&w->e.loop, 1);
+		turn++;
 	}
 	if (req.err.status == KV_OK) {
 		CHECK(has_whole_acl(w, "/t/a/k"));
