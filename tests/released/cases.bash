@@ -22,7 +22,7 @@ released_unpack() {
 		gzip -dc "$file" >"$(basename "$file" .gz)" || fail "$file"
 	done
 	cp "$1"/*.yaml .
-	for file in run.db sync.db steered.db guarded.db lost.db; do
+	for file in run.db sync.db steered.db guarded.db lost.db strict.db; do
 		[ ! -e "$file" ] || check "rehome" "$REHOME" "$PWD" "$file"
 	done
 	[ ! -e new.db ] || rehome_marks /released "$PWD"

@@ -10,6 +10,7 @@
 #include "tests/released/30940098/headers.inc"
 #include "tests/released/397507f1/headers.inc"
 #include "tests/released/79a29900/headers.inc"
+#include "tests/released/b3b757bc/headers.inc"
 #include "tests/released/cb7039bf/headers.inc"
 #include "tests/released/d5fd5efc/headers.inc"
 

@@ -27,6 +27,8 @@
 #   lost.yaml, lost.db, wiped.db, standby.db, *-lost-replaced.sqlite
 #                         since 397507f1: a route that holds the deletes of a wiped
 #                         source, and has replaced one of the lost values
+#   strict.yaml, strict.db, first.db, filled.db
+#                         since b3b757bc: a route that doubts its first copy
 #   interfaces.txt        since 30940098: see make_interfaces.sh
 #   codes, answers.json   what the commands of cases.bash said
 . "$(dirname "$0")/../fixtures/lib.sh"
@@ -222,21 +224,37 @@ agent_start agent run -c lost.yaml
 await 30 conf_shows lost '.advice.reason == "deletes_held" and .hold_saved == 1'
 stop_agent
 
+# ---- a first copy into a target that has other values --------------------------
+cat >strict.yaml <<-'YAML'
+	state: strict.db
+	routes:
+	  - name: strict
+	    source: sqlite:first.db
+	    target: sqlite:filled.db
+	    rollback: strict
+YAML
+put_key sqlite:first.db /a older
+put_key sqlite:first.db /b 1
+put_key sqlite:filled.db /a newer
+agent_start agent run -c strict.yaml
+await 30 conf_shows strict '.phase == "HELD" and .doubt.target_lacks == 1'
+stop_agent
+
 # ---- keeping it --------------------------------------------------------------
 file_sql run.db 'PRAGMA wal_checkpoint(TRUNCATE)' >/dev/null
 # The folder of the stores is another one wherever they are tried.
-check "rehome" "$REHOME" /released run.db sync.db steered.db guarded.db lost.db
+check "rehome" "$REHOME" /released run.db sync.db steered.db guarded.db lost.db strict.db
 rehome_marks "$T" /released
 mkdir -p "$FOLDER"
 for file in source target run sync old new steered history flags guarded older mirror \
-	lost wiped standby; do
+	lost wiped standby strict first filled; do
 	[ ! -e "$file.db-wal" ] || fail "$file.db is still open"
 	gzip -9n <"$file.db" >"$FOLDER/$file.db.gz"
 done
 for file in *-replaced.sqlite; do
 	gzip -9n <"$file" >"$FOLDER/$file.gz"
 done
-cp run.yaml steered.yaml guarded.yaml lost.yaml "$FOLDER/"
+cp run.yaml steered.yaml guarded.yaml lost.yaml strict.yaml "$FOLDER/"
 
 released_unpack "$FOLDER" "$T/cases"
 cases_run "$FOLDER/codes" "$FOLDER/answers.json"

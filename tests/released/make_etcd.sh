@@ -9,6 +9,7 @@
 #   cards.json                  since d5fd5efc: that leader's card, which is on a lease
 #
 # Since 397507f1, both files have a route whose failover was undone with --forget.
+# Since b3b757bc, the mark and the notice of the route `outer` exclude a subtree.
 . "$(dirname "$0")/etcd.bash"
 need sqlite3
 
@@ -55,8 +56,14 @@ rehearse_released() {
 # ---- marks -------------------------------------------------------------------
 ROUTES=(moved returned finished failed rehearsed one two "$ODD" pending)
 configure_released switched "${ROUTES[@]}"
-start_released switched '' "${ROUTES[@]}"
-for name in moved returned finished; do
+cat >>switched.yaml <<-YAML
+	  - {name: outer, source: "$(etcd_uri old /outer)", target: "$(etcd_uri new /outer)", exclude: [/in, /in/**]}
+	  - {name: inner, source: "$(etcd_uri old /outer/in)", target: "$(etcd_uri new /outer/in)"}
+YAML
+put_at_server old /outer/in/1 1
+put_at_server old /outer/out/1 1
+start_released switched '' "${ROUTES[@]}" outer inner
+for name in moved returned finished outer; do
 	check "cutover" kv_with switched cutover $name --quiet 0.1
 done
 check "back" kv_with switched cutover returned --back --quiet 0.1
@@ -73,6 +80,8 @@ await 30 proc_ended agent
 proc_kill agent
 proc_kill cutover
 equal "pending marks" 1 "$(ectl new get --prefix /.kvmirror/primary | grep -c '"way_back":"pending"')"
+equal "marks with excludes" 1 "$(ectl new get --prefix /.kvmirror/primary | grep -c '"exclude":')"
+equal "notices with excludes" 1 "$(ectl old get --prefix /.kvmirror/notices | grep -c '"exclude":')"
 put_at_server old /failed/1 'only at the old store'
 
 # ---- journals ----------------------------------------------------------------

@@ -29,6 +29,28 @@ restore_released() {
 # key_revisions PREFIX: the keys at the new store, with the revisions that wrote them.
 key_revisions() { ectl new get --prefix "$1" -w json | jq -c '[.kvs[] | [.key, .mod_revision]]'; }
 
+# Releases before 0.9 wrote no excludes into their marks.
+release_has_excludes() { grep -q exclude switched.yaml; }
+
+# The switch of /outer covers all of its subtrees except the excluded one.
+excludes_are_spared() {
+	release_has_excludes || return 0
+	refuse "sync of a switched subtree" 2 "$KVMIRROR" sync "$(etcd_uri old /outer/out)" "$(etcd_uri new /outer/out)"
+	put_at_server old /outer/in/2 'not switched'
+	check "sync of the excluded subtree" "$KVMIRROR" sync "$(etcd_uri old /outer/in)" "$(etcd_uri new /outer/in)" \
+		--state "$(mktemp -d -p "$T")/state.db"
+	check "its key" server_has new /outer/in/2 'not switched'
+}
+
+# The agent copies the excluded subtree in the old direction, and the rest back.
+excludes_steer() {
+	release_has_excludes || return 0
+	put_at_server old /outer/in/1 'not switched'
+	put_at_server new /outer/out/1 'after the switch'
+	await 30 server_has new /outer/in/1 'not switched'
+	await 30 server_has old /outer/out/1 'after the switch'
+}
+
 # A single copy in the old direction is refused.
 marks_protect() {
 	local name
@@ -37,6 +59,7 @@ marks_protect() {
 		refuse "sync of $name" 2 "$KVMIRROR" sync "$(etcd_uri old /$name)" "$(etcd_uri new /$name)"
 		grep -q "has been primary since" check.out || fail "no mark in: $(cat check.out)"
 	done
+	excludes_are_spared
 }
 
 # forget_lasts CONF ROUTE: after a release's --forget, the route mirrors its source,
@@ -85,6 +108,7 @@ marks_steer() {
 	check "a group switches back" kv_with switched cutover one two --back --quiet 0.1
 	put_at_server old /two/3 'after the return'
 	await 30 server_has new /two/3 'after the return'
+	excludes_steer
 	forget_lasts switched rehearsed
 	stop_agent
 }
@@ -124,6 +148,18 @@ notices_protect() {
 	refuse "sync without a mark" 2 "$KVMIRROR" sync "$(etcd_uri old /moved)" "$(etcd_uri new /moved)"
 }
 
+outer_has_mark() { ectl new get --prefix /.kvmirror/primary/ | grep -F '"/outer/"'; }
+
+# After notices_protect, an agent restores the mark with the notice's excludes.
+notices_keep_excludes() {
+	release_has_excludes || return 0
+	agent_start agent run -c switched.yaml
+	await 30 outer_has_mark
+	excludes_steer
+	stop_agent
+	excludes_are_spared
+}
+
 # cards_are_read FILE: an agent stands by if that card has its route under another name.
 cards_are_read() {
 	local key value
@@ -149,6 +185,7 @@ for folder in "$HERE"/*/etcd; do
 		note "$folder, with only its notices"
 		restore_released "$folder"
 		notices_protect
+		notices_keep_excludes
 	fi
 
 	note "$folder, without them"

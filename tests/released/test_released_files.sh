@@ -216,6 +216,20 @@ guards_hold() {
 	stop_agent
 }
 
+# So does the doubt of a first copy.
+first_copy_waits() {
+	local hold
+
+	check "the stored doubt" conf_shows strict '.doubt.target_lacks == 1'
+	hold=$(conf_shows strict .hold | jq -r .)
+	agent_start agent run -c strict.yaml
+	await 30 conf_shows strict '.phase == "HELD"'
+	check "the target's value" released_key_is sqlite:filled.db /a newer
+	check "release, by the old ID" "$KVMIRROR" ctl release strict --hold "$hold" -c strict.yaml
+	await 30 released_key_is sqlite:filled.db /a older
+	stop_agent
+}
+
 # Version 0.4 copied excluded files. After guards_hold, those copies are unchanged,
 # whether or not the files still exist.
 excluded_copies_stay() {
@@ -272,6 +286,7 @@ for folder in "$HERE"/*/; do
 	fi
 	[[ $folder != */d5fd5efc/ ]] || excluded_copies_stay
 	[ ! -e lost.db ] || lost_values_return
+	[ ! -e strict.db ] || first_copy_waits
 	history_begins
 	[ ! -e history.db ] || history_goes_on
 done
