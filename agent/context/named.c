@@ -132,18 +132,29 @@ const struct store_pair *named_find(const struct named *n, struct slice key)
 		       compare_with_pair);
 }
 
+static const struct store_node *find_node(const struct named *n,
+					  struct slice key)
+{
+	const struct store_node *node = NULL;
+
+	for (size_t i = 0; node == NULL && i < n->n_scans; i++) {
+		node = store_page_find_node(n->scans[i].page, key);
+	}
+	return node;
+}
+
 /* All zeros if no page lists the key. */
 static struct store_node node_of(const struct named *n, struct slice key)
 {
-	for (size_t i = 0; i < n->n_scans; i++) {
-		const struct store_node *node =
-		    store_page_find_node(n->scans[i].page, key);
+	const struct store_node *node = find_node(n, key);
 
-		if (node != NULL) {
-			return *node;
-		}
-	}
-	return (struct store_node){0};
+	return node != NULL ? *node : (struct store_node){0};
+}
+
+const struct store_node *named_directory(const struct named *n,
+					 const struct store_pair *pair)
+{
+	return pair != NULL && pair->directory ? find_node(n, pair->key) : NULL;
 }
 
 bool named_is_released(const struct named *n, struct slice key)

@@ -152,6 +152,7 @@ static void judge(struct old_store *w, size_t i)
 	struct reconcile_in in;
 	const char *kind;
 
+	read.target_node = named_directory(&c->read, read.target);
 	decide_input(w->env, &read, &in);
 	in.target.released = named_is_released(&c->read, key);
 	kind = client_change_kind(w->env, &in.target, in.row);

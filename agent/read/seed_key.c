@@ -72,7 +72,9 @@ static void fill_input(const struct seed *s, const struct merge_item *item,
 {
 	struct decide_read read = {.source = item->source,
 				   .source_at = item->source_at,
+				   .source_node = item->source_node,
 				   .target = item->target,
+				   .target_node = item->target_node,
 				   .row = item->row};
 
 	decide_input(s->env, &read, in);

@@ -11,6 +11,7 @@
 #include "agent/write/reverse.h"
 #include "agent/write/shared.h"
 #include "store/base/log.h"
+#include "store/internal/source.h"
 
 /* ---- the end ---- */
 
@@ -334,6 +335,11 @@ int route_open(const struct route_params *p, struct route **out,
 		kv_free(r);
 		return rv;
 	}
+	store_take_acls_from(
+	    p->target, (struct store_original){
+			   .store = p->source,
+			   .parents = &r->files.restore.file.parents,
+			   .is_restore = r->files.restore.result.has_file});
 	r->p = *p;
 	route_fingerprint(p->conf, p->source, p->target, &r->load.stores,
 			  &r->load.filters);

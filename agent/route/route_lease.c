@@ -73,7 +73,9 @@ int leases_open_flags(const struct store_registry *registry,
 	}
 	/* Between ZooKeepers, a znode stays a key when it gains a child.
 	 * Otherwise the child would look like a delete of its parent. */
-	if (both == STORE_ATTRS && !source.some_data && !target.some_data) {
+	if (both == STORE_ATTRS && (source.some_data || target.some_data)) {
+		both |= STORE_SOME_DATA;
+	} else if (both == STORE_ATTRS) {
 		both |= STORE_DIRECTORIES;
 	}
 	both |= conf_keeps(conf) ? STORE_LEASES : 0;

@@ -2,6 +2,8 @@
  * keeps beside it, and whether the key is leased. */
 #include "agent/rules/content.h"
 
+#include "store/internal/znode_acl.h"
+
 bool content_eq(struct content a, struct content b)
 {
 	return !a.unreadable && !b.unreadable && slice_eq(a.value, b.value) &&
@@ -36,24 +38,32 @@ bool content_may_stand_in(const struct store *target,
 			  const struct store_pair *pair,
 			  const struct kv_hash *written)
 {
-	struct slice null_attrs;
-	struct kv_hash null;
+	struct arena arena = {0};
+	struct store_pair null;
+	struct kv_hash hash;
+	bool is_null_already;
 
-	if (pair == NULL || pair->bare ||
-	    !content_eq(content_of_pair(pair), content_none())) {
+	if (pair == NULL || pair->bare || pair->value.n > 0 || pair->leased ||
+	    store_capabilities(target)->null_attrs.n == 0) {
 		return false;
 	}
-	null_attrs = store_capabilities(target)->null_attrs;
-	null = content_hash(content_of(pair->value, null_attrs));
-	return null_attrs.n > 0 && kv_hash_eq(written, &null);
+	null = content_as_null(target, pair, &arena);
+	is_null_already = slice_eq(null.attrs, pair->attrs);
+	hash = content_hash(content_of_pair(&null));
+	arena_free(&arena);
+	return !is_null_already && kv_hash_eq(written, &hash);
 }
 
 struct store_pair content_as_null(const struct store *target,
-				  const struct store_pair *pair)
+				  const struct store_pair *pair,
+				  struct arena *arena)
 {
 	struct store_pair null = *pair;
 
 	null.attrs = store_capabilities(target)->null_attrs;
+	if (znode_acl_is_set(pair->attrs)) {
+		null.attrs = znode_acl_replace(arena, null.attrs, pair->attrs);
+	}
 	return null;
 }
 

@@ -60,9 +60,10 @@ struct kv_hash content_hash(struct content c);
 bool content_may_stand_in(const struct store *target,
 			  const struct store_pair *pair,
 			  const struct kv_hash *written);
-/* The stand-in with the content that it stands for. */
+/* The stand-in with the content that it stands for. It keeps its ACL. */
 struct store_pair content_as_null(const struct store *target,
-				  const struct store_pair *pair);
+				  const struct store_pair *pair,
+				  struct arena *arena);
 
 /* Copies the content into the arena. */
 struct content content_dup(struct arena *a, struct content c) KV_MUSTCHECK;

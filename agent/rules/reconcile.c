@@ -892,7 +892,9 @@ static bool is_left_behind(const struct reconcile_in *in)
 static bool is_one_sided(const struct reconcile_in *in)
 {
 	if (in->source.present) {
-		return in->obstacle == OBSTACLE_UNFIT || fills_directory(in);
+		/* A remnant's ACL is that of a key which has been deleted. */
+		return in->obstacle == OBSTACLE_UNFIT ||
+		       (fills_directory(in) && !in->source.is_remnant);
 	}
 	return in->target.unreadable || is_targets_own(in);
 }

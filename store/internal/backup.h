@@ -59,6 +59,9 @@ bool store_keeps_backups(const struct store *st);
 /* Did the file keep a history at its last scan or write? */
 bool store_keeps_history(const struct store *st);
 
+/* Who may use a znode. One that hides its ACL is protected. */
+enum store_access { STORE_NO_ZNODE, STORE_OPEN_TO_ALL, STORE_PROTECTED };
+
 /* A znode that has or had children. */
 struct store_parent {
 	struct slice key;   /* "/" is the prefix */
@@ -73,6 +76,7 @@ struct store_parent {
 	bool is_needed;
 	bool is_lost; /* in a file: see store_backup.doubts_source */
 	bool is_gone; /* store_peek(): it was deleted after that moment */
+	enum store_access access; /* set by STORE_CHECK_PARENTS */
 };
 
 /* In ascending order of their keys. A zero-filled list is empty. */
@@ -144,8 +148,11 @@ enum store_backup_action {
 	STORE_LIST_PARENTS,
 	/* ZooKeeper: creates the directories that are missing. */
 	STORE_CREATE_PARENTS,
-	/* ZooKeeper: gives their ACL to the parents that have the open one. */
+	/* ZooKeeper: gives their ACL to the parents that have the open one, and
+	 * to those that a write has created with it and with our login. */
 	STORE_PROTECT_PARENTS,
+	/* ZooKeeper: sets `access` of each parent. They need not be sorted. */
+	STORE_CHECK_PARENTS,
 	/* A file: saves `manifest`, and `parents` unless that is NULL. */
 	STORE_SAVE_MANIFEST
 };

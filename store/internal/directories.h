@@ -3,10 +3,15 @@
 #ifndef KV_STORE_DIRECTORIES_H
 #define KV_STORE_DIRECTORIES_H
 
+#include "store/internal/page_nodes.h"
 #include "store/store_ops.h"
 
-/* A flag of store_open; backup.h has the bits after it. */
+/* Flags of store_open; backup.h has the bits after them. */
 enum {
+	/* In place of STORE_DIRECTORIES, if either end has data=leaves or
+	 * data=nonempty. No directory is a key then, whatever its ACL: it may
+	 * stand for a znode with a value that the other end has left out. */
+	STORE_SOME_DATA = 1 << 12,
 	/* store_op.purge_from deletes only parents that kvmirror has made. */
 	STORE_PURGES_OWN_PARENTS = 1 << 15
 };
@@ -32,23 +37,24 @@ static inline bool store_is_remnant(const struct store *st,
 	       STORE_REMNANT_VERSION;
 }
 
-/* Is it a key that has nothing to copy: no data, and no ACL? */
+/* Is it a key that only holds children: it has no data, and no ACL that a
+ * client has given it? `node` is what the pair's page lists for it, or NULL. */
 static inline bool store_is_plain_directory(const struct store *st,
-					    const struct store_pair *pair)
+					    const struct store_pair *pair,
+					    const struct store_node *node)
 {
 	if (pair == NULL || !pair->directory || !store_has_directory_keys(st)) {
 		return false;
 	}
-	return slice_eq(pair->attrs, st->caps.null_attrs);
+	return slice_eq(pair->attrs, st->caps.null_attrs) ||
+	       (node != NULL && node->has_own_acl);
 }
 
 /* Has kvmirror created this plain directory, and nobody written it since? */
-static inline bool store_is_own_directory(const struct store *st,
-					  const struct store_pair *pair)
+static inline bool store_is_own_directory(const struct store_pair *pair)
 {
 	/* It was set in the transaction that created it. */
-	return store_is_plain_directory(st, pair) && pair->version.a > 1 &&
-	       pair->index == pair->version.b;
+	return pair->version.a > 1 && pair->index == pair->version.b;
 }
 
 #endif /* KV_STORE_DIRECTORIES_H */

@@ -1,4 +1,4 @@
-/* source.c: returns what a backend has declared about a read-only store. */
+/* source.c: passes the calls of source.h on to the backend. */
 #include "store/internal/source.h"
 
 #include "store/store_ops.h"
@@ -44,4 +44,11 @@ char *store_find_full_name(const struct store *st, bool *has_others)
 		return NULL;
 	}
 	return st->source->find_full_name(st, has_others);
+}
+
+void store_take_acls_from(struct store *copy, struct store_original original)
+{
+	if (copy->source != NULL && copy->source->take_acls_from != NULL) {
+		copy->source->take_acls_from(copy, original);
+	}
 }

@@ -1,5 +1,6 @@
-/* source.h: stores that can only be read. These calls also work on an object
- * from store_name(). */
+/* source.h: what only some sources need: stores that can only be read, and
+ * those whose parents have ACLs. Except for store_take_acls_from(), these calls
+ * also work on an object from store_name(). */
 #ifndef KV_SOURCE_H
 #define KV_SOURCE_H
 
@@ -28,10 +29,27 @@ bool store_is_loading(const struct store *st, unsigned *percent);
 char *store_find_full_name(const struct store *st,
 			   bool *has_others) KV_MUSTCHECK;
 
-/* The backend's side of these two. Either may be NULL. */
+/* Where the keys come from that are written to a store. */
+struct store_original {
+	const struct store *store;
+	/* If that is a backup: the parents that it has saved (backup.h). */
+	const struct store_parents *parents;
+	/* STORE_PROTECT_PARENTS follows the writes. */
+	bool is_restore;
+};
+
+/* If `copy` copies ACLs, each parent that its writes have to create gets the
+ * ACL that it has in the original. That includes the prefix. The original's
+ * store and parents must outlive those writes. If its store does not answer, a
+ * write does nothing, and fails with that error and KV_TAG_SOURCE. */
+void store_take_acls_from(struct store *copy, struct store_original original);
+
+/* The backend's side of the last three. Each may be NULL. */
 struct store_source {
 	bool (*is_loading)(const struct store *st, unsigned *percent);
 	char *(*find_full_name)(const struct store *st, bool *has_others);
+	void (*take_acls_from)(struct store *copy,
+			       struct store_original original);
 };
 
 #endif /* KV_SOURCE_H */

@@ -6,6 +6,11 @@
 #define HAS_NULL 1U
 #define ALL_RIGHTS 31U
 
+bool znode_acl_is_set(struct slice attrs)
+{
+	return attrs.n > FLAGS_SIZE;
+}
+
 static unsigned rights_of_everybody(struct slice attrs)
 {
 	/* Scheme and ID with their lengths. The rights come just before. */
@@ -13,7 +18,7 @@ static unsigned rights_of_everybody(struct slice attrs)
 	const size_t size = sizeof world - 1;
 	unsigned rights = 0;
 
-	if (attrs.n <= FLAGS_SIZE) {
+	if (!znode_acl_is_set(attrs)) {
 		return ALL_RIGHTS;
 	}
 	for (size_t i = FLAGS_SIZE; i + size <= attrs.n; i++) {

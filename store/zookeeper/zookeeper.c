@@ -1,6 +1,7 @@
 /* zookeeper.c: the backend's table, its options, opening and closing. */
 #include "store/zookeeper/zookeeper.h"
 
+#include "store/internal/directories.h"
 #include "store/internal/packing.h"
 #include "store/zookeeper/tree/zk_impl.h"
 
@@ -215,7 +216,8 @@ static void read_attr_options(struct opener *o)
 	zk->inherits_acls = !zk->copy_acls && (zk->always_inherits || protects);
 	zk->needs_whole_acls = (o->st->flags & STORE_INHERITS_WHOLE_ACLS) != 0;
 	zk->keeps_dirs = way_back && !peer_is_zk;
-	zk->dir_keys = peer_is_zk && copy && zk->uri_data == ZK_DATA_ALL;
+	zk->dir_keys = peer_is_zk && copy && zk->uri_data == ZK_DATA_ALL &&
+		       (o->st->flags & STORE_SOME_DATA) == 0;
 }
 
 static void read_options(struct opener *o)
@@ -289,6 +291,18 @@ static void set_root(struct opener *o)
 		return;
 	}
 }
+
+static void take_acls_from(struct store *copy, struct store_original original)
+{
+	struct zk *zk = zk_of(copy);
+
+	if (zk->copy_acls) {
+		zk->original = original;
+	}
+}
+
+static const struct store_source source_calls = {.take_acls_from =
+						     take_acls_from};
 
 static void set_caps(struct store *st, const struct zk *zk)
 {
@@ -399,6 +413,7 @@ static int zk_open(struct store *st, struct kv_err *err)
 	zk->root_znode.path = slice_str(zk->root);
 	zk_root_add(zk->session, &zk->root_znode);
 	set_caps(st, zk);
+	st->source = &source_calls;
 	zk_walks_init(zk);
 	list_init(&zk->watched_dirs);
 	zk_locks_init(zk);

@@ -126,6 +126,22 @@ static void fill_source_key(struct merge *m, struct merge_item *item)
 	}
 }
 
+/* What the side's page lists for its head, if that is a directory. */
+static const struct store_node *directory_node(struct side *s)
+{
+	const struct store_pair *pair = merge_side_pair(s);
+
+	if (!pair->directory) {
+		return NULL;
+	}
+	while (s->cursor != NULL && slice_cmp(s->cursor->key, pair->key) < 0) {
+		s->cursor = s->cursor->next;
+	}
+	return s->cursor != NULL && slice_eq(s->cursor->key, pair->key)
+		   ? s->cursor
+		   : NULL;
+}
+
 /* Fills in what the source has of the key. */
 static void fill_source(struct merge *m, struct merge_item *item)
 {
@@ -137,6 +153,7 @@ static void fill_source(struct merge *m, struct merge_item *item)
 		return;
 	}
 	item->source = pair;
+	item->source_node = directory_node(&m->source);
 	item->source_created = store_pair_created(pair, &m->source.cursor);
 	item->source_is_bare = m->source.page_is_bare || pair->bare;
 	item->refused = m->source.head.refused;
@@ -175,6 +192,7 @@ static bool report_next_key(struct merge *m)
 	}
 	if (m->target.has_head && slice_eq(m->target.head.key, item.key)) {
 		item.target = merge_side_pair(&m->target);
+		item.target_node = directory_node(&m->target);
 		item.target_is_bare =
 		    m->target.page_is_bare || item.target->bare;
 	}
@@ -182,7 +200,8 @@ static bool report_next_key(struct merge *m)
 		item.row = row;
 	}
 	if (is_stand_in(m, &item)) {
-		null = content_as_null(m->p.target, item.target);
+		null = content_as_null(m->p.target, item.target,
+				       &m->target.page->arena);
 		item.target = &null;
 	}
 	item.may_exist = merge_is_hidden(m, item.key) && item.source == NULL &&

@@ -3,7 +3,8 @@
  *
  *   create missing directories --> raise counters --> set the parents' ACLs
  *
- * The ACLs come last, as they may forbid the other two. */
+ * The ACLs come last, as they may forbid the other two. Until then, the parents
+ * of keys also have an entry for our login: see store_take_acls_from(). */
 #ifndef KV_UPKEEP_RESTORE_H
 #define KV_UPKEEP_RESTORE_H
 
@@ -37,8 +38,9 @@ struct restore {
 	struct scope_work asking;
 };
 
-/* Reads the file, if the route is a restore. After an error, there is nothing
- * to clear. KV_BAD_ARGUMENT, and the errors of store_peek(). */
+/* Reads the file, if the route is a restore or copies ACLs from it. After an
+ * error, there is nothing to clear. KV_BAD_ARGUMENT, and the errors of
+ * store_peek(). */
 int restore_open(struct restore *r, const struct conf_route *conf,
 		 const struct store *source, const struct store *target,
 		 struct kv_err *err) KV_MUSTCHECK;

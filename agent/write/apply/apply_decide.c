@@ -548,6 +548,8 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	struct reconcile_in in;
 	struct state_row row;
 
+	read.source_node = named_directory(&a->read[APPLY_SOURCE], source);
+	read.target_node = named_directory(&a->read[APPLY_TARGET], target);
 	unchecked_recall(env, a->batch, it, read.source != NULL);
 	decide_input(env, &read, &in);
 	in.target.released = named_is_released(&a->read[APPLY_TARGET], it->key);
@@ -630,7 +632,8 @@ void apply_decide(struct apply *a)
 		struct store_pair null;
 
 		if (is_stand_in(target, it)) {
-			null = content_as_null(target->store, copy);
+			null =
+			    content_as_null(target->store, copy, &a->scratch);
 			copy = &null;
 		}
 		decide_item(a, it, named_find(source, it->source_key), copy);

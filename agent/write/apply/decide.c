@@ -110,9 +110,10 @@ static void undo_rehearsal(struct reconcile_in *in)
 }
 
 static void note_directory(struct reconcile_side *side, const struct store *st,
-			   const struct store_pair *pair)
+			   const struct store_pair *pair,
+			   const struct store_node *node)
 {
-	side->is_plain_directory = store_is_plain_directory(st, pair);
+	side->is_plain_directory = store_is_plain_directory(st, pair, node);
 	side->is_remnant = store_is_remnant(st, pair);
 	if (pair != NULL && !pair->bare && store_has_directory_keys(st)) {
 		side->is_blank = pair->value.n == 0 && pair->attrs.n == 0 &&
@@ -130,7 +131,7 @@ static bool is_extra_directory(const struct route_env *env,
 	bool is_left_out;
 
 	if (in->source.present || in->delete_policy != CONF_DELETE_ALL ||
-	    !store_is_own_directory(env->target, target)) {
+	    !in->target.is_plain_directory || !store_is_own_directory(target)) {
 		return false;
 	}
 	if (in->direction != RUNS_FORWARD || env->pair.active ||
@@ -169,8 +170,10 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 	if (env->pos.cp.doubt.released == STATE_RELEASED_FORGET) {
 		undo_rehearsal(in);
 	}
-	note_directory(&in->source, env->source, read->source);
-	note_directory(&in->target, env->target, read->target);
+	note_directory(&in->source, env->source, read->source,
+		       read->source_node);
+	note_directory(&in->target, env->target, read->target,
+		       read->target_node);
 	if (is_extra_directory(env, in, read->target)) {
 		in->target.directory = false; /* it is deleted like any key */
 	}

@@ -49,6 +49,16 @@ bool zk_acl_bytes_are_custom(struct slice acl)
 	return own;
 }
 
+bool zk_acl_has(const struct zk_attrs *acl, const struct zk_acl *entry)
+{
+	for (size_t i = 0; i < acl->n; i++) {
+		if (compare(&acl->acls[i], entry) == 0) {
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Sorts the entries and removes duplicates. The open ACL becomes an empty one.
  */
 static void make_canonical(struct zk_attrs *attrs)

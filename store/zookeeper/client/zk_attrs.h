@@ -23,6 +23,8 @@ struct zk_attrs {
 bool zk_acl_is_custom(const struct zk_acl *acls, size_t n);
 /* The same for the vector in a reply of GET_ACL. */
 bool zk_acl_bytes_are_custom(struct slice acl);
+/* Has the ACL exactly this entry? */
+bool zk_acl_has(const struct zk_attrs *acl, const struct zk_acl *entry);
 
 /* Encodes attrs into the arena; out->n == 0 when all of them are the default.
  * Sorts attrs->acls in place. Returns KV_OK or KV_NO_MEMORY. */

@@ -20,6 +20,12 @@ static bool needs_no_login(const struct zk_acl *entry)
 	       !slice_eq(entry->scheme, slice_str("sasl"));
 }
 
+void zk_acl_add_login(struct zk_attrs *acl)
+{
+	acl->acls[acl->n++] =
+	    (struct zk_acl){ZK_PERM_ALL, slice_str("auth"), slice_str("")};
+}
+
 int zk_acl_inherit(struct arena *a, const struct zk_attrs *parent,
 		   struct zk_heir heir, struct zk_attrs *out, bool *is_whole)
 {
@@ -53,8 +59,7 @@ int zk_acl_inherit(struct arena *a, const struct zk_attrs *parent,
 		out->acls[out->n++] = entry;
 	}
 	if (heir.has_login && (needs_access || !*is_whole)) {
-		out->acls[out->n++] = (struct zk_acl){
-		    ZK_PERM_ALL, slice_str("auth"), slice_str("")};
+		zk_acl_add_login(out);
 	}
 	return KV_OK;
 }

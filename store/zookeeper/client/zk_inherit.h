@@ -21,6 +21,9 @@ struct zk_heir {
 int zk_acl_inherit(struct arena *a, const struct zk_attrs *parent,
 		   struct zk_heir heir, struct zk_attrs *out,
 		   bool *is_whole) KV_MUSTCHECK;
+/* Grants our login all permissions. An ACL that was made for an heir without
+ * `has_login` has room for this entry. */
+void zk_acl_add_login(struct zk_attrs *acl);
 /* Logs that a part of this znode's ACL is hidden, unless *told is set. */
 void zk_acl_warn_hidden(struct slice parent, bool *told);
 /* The error for STORE_INHERITS_WHOLE_ACLS. */

@@ -102,6 +102,13 @@ static inline bool zk_is_made_here(const struct zk_stat *s)
 	return s->version == 1 && s->mzxid == s->czxid;
 }
 
+/* For null data: it has a tag, and the ACL that it was created with. */
+static inline bool zk_is_own_parent(const struct zk_stat *s)
+{
+	return (zk_is_made_here(s) || zk_is_left_for_children(s)) &&
+	       s->aversion == 0;
+}
+
 struct zk_data {
 	struct slice data; /* points into the reply */
 	bool null;	   /* the znode has null instead of data */

@@ -4,6 +4,7 @@
 #define KV_ZK_IMPL_H
 
 #include "store/internal/backup.h"
+#include "store/internal/source.h"
 #include "store/store_ops.h"
 #include "store/zookeeper/client/zk_attrs.h"
 #include "store/zookeeper/client/zk_session.h"
@@ -63,6 +64,8 @@ struct zk {
 				   or close */
 	void (*leases_closed)(void *ctx); /* set while closing */
 	void *leases_ctx;
+	/* See store_take_acls_from(). Without a store, no ACLs are taken. */
+	struct store_original original;
 	char *root;		  /* path of the prefix, or "/" */
 	struct zk_walks walks;	  /* kept for the next pages of scans */
 	struct list watched_dirs; /* see zk_revalidate.c */
@@ -92,6 +95,9 @@ struct slice zk_key(const struct store *st, struct slice path);
 /* Errors of our client name a znode by its path. Makes one below the prefix a
  * key: "znode /app/x: ..." becomes "zookeeper: key /x: ...". */
 void zk_name_key(const struct store *st, struct kv_err *err);
+/* The server denies access to the prefix, or to a znode above it. Adds advice
+ * to the error if a route with another login may have created that znode. */
+void zk_advise_on_prefix(const struct zk *zk, struct kv_err *err);
 /* Is the znode a key, by the options data and ephemerals? With zk->dir_keys,
  * d->custom_acl must be valid for null data. */
 bool zk_is_key(const struct zk *zk, const struct zk_data *d);

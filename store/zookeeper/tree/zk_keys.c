@@ -56,6 +56,17 @@ void zk_name_key(const struct store *st, struct kv_err *err)
 	}
 }
 
+void zk_advise_on_prefix(const struct zk *zk, struct kv_err *err)
+{
+	if (zk->original.store != NULL) {
+		kv_append(err, "; grant this URI's login cdrwa there. With "
+			       "acls=copy, a new prefix gets the source's ACL, "
+			       "so create shared prefixes first, with an ACL "
+			       "for all their logins");
+		err->tags |= KV_TAG_REMEDY;
+	}
+}
+
 static bool is_key_with_children(const struct zk *zk, const struct zk_data *d)
 {
 	return !d->null || zk->all_dirs || (zk->dir_keys && d->custom_acl);

@@ -362,6 +362,11 @@ static int add_unreadable(struct scan *s, const struct zk_walk_node *n,
 	return KV_OK;
 }
 
+static bool has_own_acl(const struct zk_data *d)
+{
+	return d->null && d->custom_acl && zk_is_own_parent(&d->stat);
+}
+
 /* See page_nodes.h. */
 static bool wants_node(const struct scan *s, const struct zk_data *d)
 {
@@ -369,6 +374,9 @@ static bool wants_node(const struct scan *s, const struct zk_data *d)
 	    !d->null && d->stat.data_length == 0 && d->stat.num_children > 0;
 
 	if (s->req->acls == STORE_ACLS_ALL || s->req->keys != NULL) {
+		return true;
+	}
+	if (s->zk->all_dirs && has_own_acl(d)) {
 		return true;
 	}
 	return is_empty_parent && s->zk->attrs &&
@@ -389,6 +397,7 @@ static bool add_node(struct scan *s, const struct zk_walk_node *n)
 	    (struct store_node){.key = zk_key(s->zk->st, n->path),
 				.counter = zk_counter(&n->data.stat),
 				.children = (uint64_t)n->data.stat.num_children,
+				.has_own_acl = has_own_acl(&n->data),
 				.is_hidden = !is_prefix && !is_directory &&
 					     !zk_is_key(s->zk, &n->data)};
 	if (n->data.null || node.children == 0) {
@@ -499,6 +508,10 @@ static void fill(struct scan *s)
 	if (zk_walk_err(w)->status != KV_OK && !is_full(s)) {
 		err = *zk_walk_err(w);
 		zk_name_key(s->zk->st, &err);
+		if (kv_err_has(&err, KV_TAG_RIGHTS) &&
+		    !kv_err_has(&err, KV_TAG_NAMES_KEY)) {
+			zk_advise_on_prefix(s->zk, &err);
+		}
 		walk_failed(s, &err);
 	} else if (is_full(s) || zk_walk_is_done(w)) {
 		complete_page(s);

@@ -250,6 +250,7 @@ void zk_writing_end_failed(struct zk_writing *x)
 	zk_set_ops(x->req, KV_CANCELED);
 	if (status == KV_DENIED && x->failed != ZK_NO_NODE &&
 	    is_of_store(x, &x->plan.steps[x->failed])) {
+		zk_advise_on_prefix(x->w->zk, &x->req->err);
 		op = NULL;
 	}
 	if (op != NULL && (status == KV_DENIED || status == KV_INVALID_KEY ||
@@ -383,15 +384,25 @@ static void acl_got(struct zk_lib *c)
 	}
 }
 
-/* Must the ACL be set after the multi? Yes for a znode that existed and got new
- * data, and, with dir_keys, for one that is no key any more: the directory that
- * remains is open to all. */
-static bool gets_acl(const struct zk *zk, const struct zk_node *node)
+/* The znode's key is deleted, and children remain. Would it still be a key if
+ * it kept an ACL? */
+static bool acl_makes_key(const struct zk_plan *p, const struct zk_node *node)
 {
-	bool may_open = (zk->st->flags & STORE_OPENS_NO_DIRECTORY) == 0;
+	bool is_own_parent = p->ignores_own_acls && node->stat.aversion == 0;
 
-	return node->fate == ZK_CHANGED ||
-	       (node->fate == ZK_EMPTIED && zk->dir_keys && may_open);
+	return p->dir_keys && node->below && !is_own_parent;
+}
+
+/* Must the ACL be set after the multi? Yes for a znode that existed and got new
+ * data, and for one that only the open ACL stops from being a key. */
+static bool gets_acl(const struct zk_writing *x, const struct zk_node *node)
+{
+	bool may_open = (x->w->zk->st->flags & STORE_OPENS_NO_DIRECTORY) == 0;
+
+	if (node->fate == ZK_EMPTIED) {
+		return may_open && acl_makes_key(&x->plan, node);
+	}
+	return node->fate == ZK_CHANGED;
 }
 
 /* A multi cannot set ACLs of existing znodes, so this follows it. When it
@@ -404,8 +415,8 @@ void zk_writing_set_acls(struct zk_writing *x)
 	for (i = 0; x->w->zk->copy_acls && i < x->plan.n_steps; i++) {
 		struct zk_node *node = x->plan.steps[i].node;
 
-		if (gets_acl(x->w->zk, node) &&
-		    !zk_plan_sets_again(&x->plan, i) && zk_writing_is_up(x) &&
+		if (gets_acl(x, node) && !zk_plan_sets_again(&x->plan, i) &&
+		    zk_writing_is_up(x) &&
 		    !zk_writing_start(x, ZK_LIB_GET_ACL, node->path, acl_got,
 				      node)) {
 			note_acl(node, ZSYSTEMERROR);

@@ -1,10 +1,11 @@
-/* zk_parents_restore.c: STORE_CREATE_PARENTS and STORE_PROTECT_PARENTS (see
+/* zk_parents_restore.c: creates, protects or checks a list of parents (see
  * backup.h). Several lanes work at once, each on one parent:
  *
  *   create    getACL, upwards until a znode exists --> create, downwards
- *   protect   getACL --> setACL, if the znode is open
+ *   protect   getACL --> setACL, if the znode is open or new
+ *   check     getACL
  *
- * Both may be repeated. A refusal concerns one parent; any other error ends the
+ * Each may be repeated. A refusal concerns one parent; any other error ends the
  * request.
  */
 #include "store/zookeeper/client/zk_inherit.h"
@@ -14,7 +15,7 @@
 
 struct lane {
 	struct restoring *r;
-	const struct store_parent *parent;
+	struct store_parent *parent;
 	struct arena arena;
 	struct slice path;   /* of the parent */
 	struct slice at;     /* of the query: that path, or one above it */
@@ -129,24 +130,56 @@ static void create_if_missing(struct lane *l, const struct zk_reply *reply)
 	create_next(l);
 }
 
-static void protect_if_open(struct lane *l, const struct zk_reply *reply)
+/* Has a write created the znode with l->acl, and perhaps added our login? */
+static bool was_created_with_acl(struct lane *l, const struct zk_reply *reply)
+{
+	struct kv_err *err = &l->r->req->err;
+	struct zk_attrs now;
+	struct slice bytes;
+
+	if (!zk_is_made_here(&reply->data.stat) ||
+	    reply->data.stat.aversion != 0 ||
+	    zk_attrs_of(&l->arena, false, reply->raw, &bytes, err) != KV_OK ||
+	    zk_attrs_decode(&l->arena, bytes, &now, err) != KV_OK) {
+		return false;
+	}
+	for (size_t i = 0; i < l->acl.n; i++) {
+		if (!zk_acl_has(&now, &l->acl.acls[i])) {
+			return false;
+		}
+	}
+	return true;
+}
+
+static void maybe_protect(struct lane *l, const struct zk_reply *reply)
 {
 	const struct zk_stat *stat = &reply->data.stat;
-	bool is_open =
-	    reply->error == ZK_OK && !zk_acl_bytes_are_custom(reply->raw);
 
-	if (!is_open || stat->ephemeral_owner != 0) {
+	if (reply->error != ZK_OK || stat->ephemeral_owner != 0) {
 		return;
 	}
 	if (l->parent->is_optional && !zk_is_made_here(stat)) {
 		return;
 	}
 	if (zk_attrs_decode(&l->arena, l->parent->attrs, &l->acl,
-			    &l->r->req->err) == KV_OK) {
+			    &l->r->req->err) != KV_OK) {
+		return;
+	}
+	if (!zk_acl_bytes_are_custom(reply->raw) ||
+	    was_created_with_acl(l, reply)) {
 		zk_put_set_acl(begin_query(l, ZK_OP_SET_ACL), l->path,
 			       l->acl.acls, l->acl.n, stat->aversion);
 		send_query(l);
 	}
+}
+
+static enum store_access access_of(const struct zk_reply *reply)
+{
+	if (reply->error == ZK_OK) {
+		return zk_acl_bytes_are_custom(reply->raw) ? STORE_PROTECTED
+							   : STORE_OPEN_TO_ALL;
+	}
+	return reply->error == ZK_NO_AUTH ? STORE_PROTECTED : STORE_NO_ZNODE;
 }
 
 static void take_acl(struct lane *l)
@@ -159,8 +192,10 @@ static void take_acl(struct lane *l)
 			      "zookeeper: an ACL was not understood");
 	} else if (req->action == STORE_CREATE_PARENTS) {
 		create_if_missing(l, &reply);
+	} else if (req->action == STORE_PROTECT_PARENTS) {
+		maybe_protect(l, &reply);
 	} else {
-		protect_if_open(l, &reply);
+		l->parent->access = access_of(&reply);
 	}
 }
 
@@ -184,10 +219,10 @@ static bool concerns(const struct store_backup *req,
 	if (req->action == STORE_CREATE_PARENTS) {
 		return parent->is_directory && !parent->is_optional;
 	}
-	return parent->attrs.n > 0;
+	return req->action == STORE_CHECK_PARENTS || parent->attrs.n > 0;
 }
 
-static void begin_parent(struct lane *l, const struct store_parent *parent)
+static void begin_parent(struct lane *l, struct store_parent *parent)
 {
 	struct zk *zk = l->r->zk;
 
@@ -261,7 +296,7 @@ int zk_parents_restore(struct store *st, struct store_backup *req)
 {
 	struct restoring *r = kv_calloc(1, sizeof *r);
 
-	PRE(st->fence == NULL);
+	PRE(st->fence == NULL || req->action == STORE_CHECK_PARENTS);
 	if (r == NULL) {
 		return no_memory(req);
 	}

@@ -314,6 +314,10 @@ static bool decide_parent(const struct zk_plan *p, struct zk_node *node)
 	if (!zk_plan_is_tagged(p, node) && !is_purged(p, node)) {
 		return false;
 	}
+	if (p->ignores_own_acls && zk_is_own_parent(&node->stat)) {
+		node->fate = ZK_DELETED;
+		return false;
+	}
 	if (lacks_acl(p, node) || (!is_purged(p, node) && !node->acl_known &&
 				   !surely_has_our_acl(node))) {
 		node->need_acl = true;
@@ -388,6 +392,11 @@ static bool decide_acls(struct zk_plan *p)
 		bool inherits = p->inherits || leads_to_note(p, node);
 
 		if (!is_new(node)) {
+			continue;
+		}
+		if (node->copied_acl != NULL) {
+			node->acl = *node->copied_acl;
+			node->partial_parent = NULL;
 			continue;
 		}
 		if (inherits && !up->acl_known && !is_new(up)) {

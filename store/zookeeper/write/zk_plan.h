@@ -14,7 +14,8 @@
  *
  * Rules:
  *   - A put creates its znode or sets its data. Missing znodes above it are
- *     created with null data, in the same multi.
+ *     created with null data, in the same multi. When ACLs are copied, the
+ *     caller supplies theirs (zk_parent_acl.c).
  *   - With `inherits`, a created znode gets the ACL of the nearest znode above
  *     it that exists.
  *   - A znode that is no key (it has null data and children) counts as
@@ -35,6 +36,9 @@
  *     key, whatever is below it. It is written as it is, and stays when its
  *     last child is deleted. When the key is deleted and children remain, the
  *     znode gets the open ACL again (zk_outcome.c).
+ *   - With `ignores_own_acls`, the ACL that a tagged znode was created with
+ *     counts like the open one. So it is not opened, and is still deleted with
+ *     its last child. An ACL that was set later may be a client's.
  *   - Whether a znode is ephemeral, and whose, is decided when it is created.
  *     To put a leased key where there is a plain one, or the reverse, or one
  *     of another session, the znode is deleted and created again. An
@@ -55,8 +59,8 @@
  *     is set repeatedly, until the data version is ZK_TAG modulo ZK_TAG_MOD.
  *     A tagged znode that must be set to null again gets this tag, too.
  * A client that writes the znode removes the tag, and one that gives it an ACL
- * overrides it. A client's znode is mistaken for a tagged one only if it is
- * open to all, and the client has set it to null in one of these two ways.
+ * overrides it. A client's znode is mistaken for a tagged one only if the
+ * client has set it to null in one of these two ways.
  *
  * The version of a created znode contains the zxid of the multi, which the
  * result of a create does not. All changes of a multi share one zxid, and the
@@ -108,6 +112,9 @@ struct zk_node {
 	 * plan creates: the ACL that it is created with. */
 	struct zk_attrs acl;
 	bool acl_is_partial; /* with acl_known: the server hides a part */
+	/* For a parent that no op puts: NULL, or the ACL to create it with. The
+	 * caller sets it, and makes the plan again. */
+	const struct zk_attrs *copied_acl;
 	/* For a node that the plan creates: its existing parent, if it inherits
 	 * a partial ACL from that; otherwise NULL. */
 	struct zk_node *partial_parent;
@@ -180,13 +187,15 @@ enum zk_plan_next {
 /* Zero-fill it, set the first part, and call zk_plan_build. */
 struct zk_plan {
 	struct arena *arena;
-	struct slice root; /* path of the prefix; "/": no prefix */
-	size_t packet;	   /* largest request, in bytes */
-	bool dir_keys;	   /* null data with an ACL of its own is a key */
-	bool all_dirs;	   /* any null data is a key (STORE_DIRECTORIES) */
-	bool purges_own;   /* STORE_PURGES_OWN_PARENTS */
-	bool keeps_dirs;   /* so is null data without a tag (STORE_WAY_BACK) */
-	bool inherits;	   /* new znodes get the ACL of their parent */
+	struct slice root;  /* path of the prefix; "/": no prefix */
+	size_t packet;	    /* largest request, in bytes */
+	bool dir_keys;	    /* null data with an ACL of its own is a key */
+	bool all_dirs;	    /* any null data is a key (STORE_DIRECTORIES) */
+	bool purges_own;    /* STORE_PURGES_OWN_PARENTS */
+	bool keeps_dirs;    /* so is null data without a tag (STORE_WAY_BACK) */
+	bool inherits;	    /* new znodes get the ACL of their parent */
+	bool hides_parents; /* STORE_SOME_DATA */
+	bool ignores_own_acls; /* parents get the ACLs of their originals */
 	/* NULL, or one more put, whose key is a path. Its znode is assumed to
 	 * be missing, and its parent to exist. It inherits its ACL. */
 	struct store_op *note;

@@ -150,6 +150,16 @@ static void add_fence(struct zk_plan *p)
 	}
 }
 
+/* Is it null data that may come to be a mere parent? */
+static bool is_tagged_when_made(const struct zk_plan *p,
+				const struct zk_node *node)
+{
+	if (carries_value(node) || is_leased(node)) {
+		return false;
+	}
+	return node->attrs.n == 0 || p->hides_parents;
+}
+
 static void add_creates(struct zk_plan *p)
 {
 	struct zk_node *twice = choose_twice(p);
@@ -166,9 +176,7 @@ static void add_creates(struct zk_plan *p)
 		}
 		s = add(p, ZK_STEP_CREATE, node, -1);
 		s->ephemeral = is_leased(node);
-		/* The second condition tags it as made here. */
-		if (node == twice || (!carries_value(node) && !s->ephemeral &&
-				      node->attrs.n == 0)) {
+		if (node == twice || is_tagged_when_made(p, node)) {
 			p->learn = p->n_steps;
 			s = add(p, ZK_STEP_SET, node, 0);
 		}

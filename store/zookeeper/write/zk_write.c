@@ -4,6 +4,7 @@
  *           --> plan --READ-> READING --answers--> plan
  *                |                `-- connection lost: CONNECTING
  *                |-- REFUSE, NOTHING: end
+ *                |-- SEND with new parents: see zk_parent_acl.c
  *                |-- SEND with a partial ACL: see zk_write_acl.c
  *                `-- SEND --> SENT --done--> (ACLS) --> end
  *                               |-- the lock is lost: end
@@ -402,7 +403,8 @@ static void step(struct zk_writing *x)
 	case ZK_PLAN_SEND:
 		if (x->plan.bytes > x->plan.packet) {
 			zk_writing_end_large(x);
-		} else if (zk_writing_settle_acls(x) &&
+		} else if (zk_writing_has_parent_acls(x) &&
+			   zk_writing_settle_acls(x) &&
 			   zk_writing_has_turn(x, true)) {
 			send_multi(x);
 		}

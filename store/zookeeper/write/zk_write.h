@@ -4,6 +4,7 @@
  *     zk_writer.c:  which writes run, when, and until when; cancel, close
  *     zk_write.c:   one write: read, plan, multi
  *     zk_outcome.c: how a write ends, also when no answer came
+ *     zk_parent_acl.c: the ACLs that it copies for missing parents
  *     zk_fence.c:   the lock that a write relies on
  *     zk_behind.c:  the write that has to be done before it
  *
@@ -92,6 +93,9 @@ struct zk_writing {
 	struct zk_step trial[2];
 	const struct zk_node *tried_parent; /* it has allowed a create */
 
+	/* zk_parent_acl.c: reads at the original that are under way */
+	struct list acl_reads;
+
 	struct list calls; /* under way, by zk_lib.mine */
 	unsigned pending;
 	unsigned tries;
@@ -119,6 +123,13 @@ void zk_writing_recall_note_acl(struct zk_writing *x);
 /* The plan has a multi. True: it may be sent with the ACLs that it has. False:
  * the write checks its rights first, or has ended. */
 bool zk_writing_settle_acls(struct zk_writing *x) KV_MUSTCHECK;
+
+/* ---- zk_parent_acl.c ---- */
+
+/* The plan has a multi. True: the parents that it creates have their ACLs.
+ * False: the write finds those first and is planned again, or has ended. */
+bool zk_writing_has_parent_acls(struct zk_writing *x) KV_MUSTCHECK;
+void zk_writing_cancel_acl_reads(struct zk_writing *x);
 
 /* ---- zk_outcome.c ---- */
 
@@ -207,6 +218,8 @@ void zk_writing_step(struct zk_writing *x);
 /* Call this when a call of the write has ended. Answers of a server put off the
  * deadlines of all writes. */
 void zk_writing_note_answer(struct zk_writing *x, int rc);
+/* Gives the servers their whole timeout, from now on. */
+void zk_writing_start_deadline(struct zk_writing *x);
 /* Removes the write from the writer, frees it, and calls the caller back. PRE:
  * req->err and the operations are set. */
 void zk_writing_end(struct zk_writing *x);

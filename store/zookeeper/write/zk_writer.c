@@ -75,6 +75,7 @@ void zk_writer_wake(struct zk *zk)
 static void free_writing(struct zk_writing *x)
 {
 	zk_writing_forget_calls(x);
+	zk_writing_cancel_acl_reads(x);
 	if (x->checking_access) {
 		zk_query_cancel(&x->access_query);
 	}
@@ -296,6 +297,14 @@ static void deadline_fire(struct sched_timer *t)
 	} else {
 		zk_writing_expire(x);
 	}
+}
+
+void zk_writing_start_deadline(struct zk_writing *x)
+{
+	const struct zk *zk = x->w->zk;
+
+	sched_timer_start(zk->st->sched, &x->deadline,
+			  zk->session->servers.timeout_ms);
 }
 
 /* ---- the handle ---------------------------------------------------------- */
@@ -541,11 +550,13 @@ static int build_plan(struct zk_writing *x)
 	}
 	x->plan.arena = &x->arena;
 	x->plan.root = slice_str(x->w->zk->root);
+	x->plan.ignores_own_acls = x->w->zk->original.store != NULL;
 	x->plan.dir_keys = x->w->zk->dir_keys;
 	x->plan.all_dirs = x->w->zk->all_dirs;
 	x->plan.keeps_dirs = x->w->zk->keeps_dirs;
 	x->plan.purges_own =
 	    (x->w->zk->st->flags & STORE_PURGES_OWN_PARENTS) != 0;
+	x->plan.hides_parents = (st->flags & STORE_SOME_DATA) != 0;
 	x->plan.inherits = x->w->zk->inherits_acls;
 	x->plan.seen = &x->w->seen;
 	x->plan.stand_ins = x->w->stand_ins;
@@ -615,6 +626,7 @@ int zk_write(struct store *st, struct store_write *req)
 	x->req = req;
 	list_init(&x->link);
 	list_init(&x->calls);
+	list_init(&x->acl_reads);
 	x->deadline.fire = deadline_fire;
 	rv = build_plan(x);
 	if (rv != KV_OK) {
@@ -623,8 +635,7 @@ int zk_write(struct store *st, struct store_write *req)
 	}
 	req->req.impl = x;
 	list_push_back(&x->w->queue, &x->link);
-	sched_timer_start(st->sched, &x->deadline,
-			  zk->session->servers.timeout_ms);
+	zk_writing_start_deadline(x);
 	if (!zk->session->up) {
 		check_access(x);
 	}

@@ -36,6 +36,7 @@ struct world {
 	int64_t owner;	   /* of leased keys */
 	bool dir_keys;
 	bool all_dirs;
+	int aversion; /* of all znodes */
 	const struct znode *tree;
 	size_t n_tree;
 	unsigned asked; /* znodes, in all rounds */
@@ -125,6 +126,7 @@ static void answer(struct world *w, struct zk_node *node)
 	node->known = ZK_THERE;
 	node->stat =
 	    (struct zk_stat){.version = z->version,
+			     .aversion = w->aversion,
 			     .czxid = z->czxid,
 			     .mzxid = z->data == NULL_MADE ? z->czxid : 900,
 			     .ephemeral_owner = z->owner,
@@ -174,6 +176,7 @@ static enum zk_plan_next plan(struct world *w, const char *root,
 	w->plan.stand_ins = w->stand_ins;
 	w->plan.fence.path = slice_str(w->fence);
 	w->plan.owner = w->owner;
+	w->plan.ignores_own_acls = w->dir_keys;
 	w->plan.dir_keys = w->dir_keys;
 	w->plan.all_dirs = w->all_dirs;
 	assert_int_equal(zk_plan_build(&w->plan, w->ops, w->paths, w->n, &err),
@@ -686,6 +689,21 @@ static void a_directory_with_an_acl_stays_without_children(void **state)
 	SENDS(w, "/", tree, "-/b/x -/b@13 -/a/x -/a");
 }
 
+static void only_an_acl_that_was_set_later_keeps_a_tagged_parent(void **state)
+{
+	static const struct znode tree[] = {{"/a", NULL_CLOSED, 1, 13, 5, 0},
+					    {"/a/x", 1, 0, 0, 6, 0}};
+	struct world *w = *state;
+
+	del(w, "/a/x");
+	SENDS(w, "/", tree,
+	      "-/a/x"); /* no ACL is copied, so it is a client's */
+	w->dir_keys = true;
+	SENDS(w, "/", tree, "-/a/x -/a@13");
+	w->aversion = 1;
+	SENDS(w, "/", tree, "-/a/x");
+}
+
 /* ---- sizes --------------------------------------------------------------- */
 
 static void parents_that_do_not_fit_go_before(void **state)
@@ -1004,6 +1022,7 @@ int main(void)
 	    plan_test(an_acl_makes_a_key_of_a_directory),
 	    plan_test(a_directory_with_an_acl_is_put_as_it_is),
 	    plan_test(a_directory_with_an_acl_stays_without_children),
+	    plan_test(only_an_acl_that_was_set_later_keeps_a_tagged_parent),
 	    plan_test(parents_that_do_not_fit_go_before),
 	    plan_test(a_fence_is_checked_first),
 	    plan_test(a_fence_alone_is_checked_too),

@@ -1,0 +1,327 @@
+/* zk_parent_acl.c: the ACLs of the parents that a write has to create although
+ * no op puts them; see store_take_acls_from().
+ *
+ *   the original                     the new parent gets
+ *   shows the parent's ACL           that ACL
+ *   hides or denies it               the entries that are shown, if any
+ *   does not have the parent         the ACL of a key that is put below it
+ *   does not answer                  nothing: the write fails
+ *
+ * Our login is added, unless the ACL is known to grant it everything. Without a
+ * login, the key's ACL replaces one that might lock us out.
+ */
+#include <openssl/evp.h>
+#include <zookeeper/zookeeper.h>
+
+#include "store/base/log.h"
+#include "store/base/text/base64.h"
+#include "store/zookeeper/client/zk_inherit.h"
+#include "store/zookeeper/write/zk_nodes.h"
+#include "store/zookeeper/write/zk_write.h"
+
+/* One parent. It is in the write's arena. */
+struct new_parent {
+	struct list link; /* in zk_writing.acl_reads */
+	struct zk_writing *x;
+	struct zk_node *node;
+	const struct zk_attrs *key_acl;
+	struct zk_attrs acl; /* the result, and node->copied_acl */
+	struct slice original_path;
+	struct zk_query query;
+};
+
+/* ---- who has which rights ------------------------------------------------ */
+
+static bool is_for_everybody(const struct zk_acl *entry)
+{
+	return slice_eq(entry->scheme, slice_str("world"));
+}
+
+/* The ID of "USER:PASSWORD" is "USER:" and the hash of that whole text. */
+static bool is_digest_of(struct slice id, const char *login)
+{
+	size_t user_n = strcspn(login, ":") + 1;
+	uint8_t hash[EVP_MAX_MD_SIZE];
+	char text[BASE64_LENGTH(sizeof hash)];
+	unsigned hash_n;
+	size_t text_n;
+
+	if (!slice_starts(id, slice_of(login, user_n)) ||
+	    EVP_Digest(login, strlen(login), hash, &hash_n, EVP_sha1(), NULL) !=
+		1) {
+		return false;
+	}
+	text_n = base64_encode(slice_of(hash, hash_n), BASE64_STANDARD, text);
+	return slice_eq(slice_of(id.p + user_n, id.n - user_n),
+			slice_of(text, text_n));
+}
+
+/* False if only the server can tell, as for Kerberos or an address. */
+static bool is_for_login(const struct zk_session *s, const struct zk_acl *entry)
+{
+	if (slice_eq(entry->scheme, slice_str("digest"))) {
+		return s->digest.text != NULL &&
+		       is_digest_of(entry->id, s->digest.text);
+	}
+	return slice_eq(entry->scheme, slice_str("sasl")) &&
+	       s->sasl.user.text != NULL &&
+	       slice_eq(entry->id, slice_str(s->sasl.user.text));
+}
+
+static bool surely_grants_us_all(const struct zk_session *s,
+				 const struct zk_attrs *acl)
+{
+	int32_t perms = 0;
+
+	for (size_t i = 0; i < acl->n; i++) {
+		if (is_for_everybody(&acl->acls[i]) ||
+		    is_for_login(s, &acl->acls[i])) {
+			perms |= acl->acls[i].perms;
+		}
+	}
+	return acl->n == 0 || perms == ZK_PERM_ALL;
+}
+
+/* A key's ACL has to grant us everything, for example by our address. So does
+ * an ACL that has each of its entries with all permissions. */
+static bool has_owners_of(const struct zk_attrs *acl,
+			  const struct zk_attrs *key_acl)
+{
+	for (size_t i = 0; i < key_acl->n; i++) {
+		if (key_acl->acls[i].perms == ZK_PERM_ALL &&
+		    !zk_acl_has(acl, &key_acl->acls[i])) {
+			return false;
+		}
+	}
+	return key_acl->n > 0;
+}
+
+/* ---- the choice ---------------------------------------------------------- */
+
+static void note_no_memory(struct zk_writing *x)
+{
+	(void)kv_fail(&x->err, KV_NO_MEMORY, "zookeeper: no memory for an ACL");
+}
+
+static void warn_of_hidden(const struct new_parent *parent)
+{
+	struct zk *zk = parent->x->w->zk;
+
+	if (!zk->told_hidden_acl) {
+		LOG_WARN(
+		    "zookeeper: the source hides the ACL of a parent, so "
+		    "its copy may lock other users out; grant kvmirror "
+		    "cdrwa at the source, and correct the copy with setAcl",
+		    LOG_B("parent", parent->node->path));
+	}
+	zk->told_hidden_acl = true;
+}
+
+/* Sets parent->acl. `wanted` is NULL if the original denies its ACL. */
+static void choose_acl(struct new_parent *parent, const struct zk_attrs *wanted)
+{
+	struct zk_writing *x = parent->x;
+	const struct zk *zk = x->w->zk;
+	struct zk_attrs *acl = &parent->acl;
+	bool is_whole;
+
+	if (zk_acl_inherit(&x->arena, wanted, (struct zk_heir){0}, acl,
+			   &is_whole) != KV_OK) {
+		note_no_memory(x);
+		return;
+	}
+	if (!is_whole) {
+		warn_of_hidden(parent);
+	} else if (surely_grants_us_all(zk->session, acl)) {
+		return;
+	}
+	if (zk_has_login(zk)) {
+		zk_acl_add_login(acl);
+	} else if (zk->original.is_restore) {
+		acl->n = 0; /* the restore closes it when all is written */
+	} else if (!is_whole || !has_owners_of(acl, parent->key_acl)) {
+		*acl = *parent->key_acl;
+	}
+}
+
+static void choose_from_attrs(struct new_parent *parent, struct slice attrs)
+{
+	struct zk_writing *x = parent->x;
+	struct zk_attrs wanted;
+
+	if (zk_attrs_decode(&x->arena, attrs, &wanted, &x->err) == KV_OK) {
+		choose_acl(parent, &wanted);
+	}
+}
+
+/* ---- the original -------------------------------------------------------- */
+
+/* The parent's path below the prefix. It is empty for the prefix itself. */
+static struct slice key_of(const struct new_parent *parent)
+{
+	struct slice path = parent->node->path;
+	size_t prefix_n = parent->x->w->zk->st->uri->prefix_n;
+
+	return slice_of(path.p + prefix_n, path.n - prefix_n);
+}
+
+/* A restore lists every parent of its tree, so others are above that tree. */
+static void take_from_backup(struct new_parent *parent)
+{
+	const struct store_original *original = &parent->x->w->zk->original;
+	struct slice key = key_of(parent);
+	const struct store_parent *saved = store_parents_find(
+	    original->parents, key.n == 0 ? slice_str("/") : key);
+
+	if (saved != NULL) {
+		choose_from_attrs(parent, saved->attrs);
+	} else if (!original->is_restore) {
+		choose_acl(parent, parent->key_acl);
+	}
+}
+
+static void take_answer(struct new_parent *parent)
+{
+	struct zk_writing *x = parent->x;
+	struct zk_call *call = &parent->query.call;
+	bool is_answered = call->err.status == KV_OK;
+	struct zk_reply reply = {0};
+	struct slice attrs;
+
+	if (is_answered && call->error == ZNONODE) {
+		choose_acl(parent, parent->key_acl);
+	} else if (is_answered && call->error == ZNOAUTH) {
+		choose_acl(parent, NULL);
+	} else if (zk_call_status(call, parent->original_path, &x->err) !=
+		   KV_OK) {
+		(void)kv_wrap(&x->err, "source: cannot read a parent's ACL");
+		x->err.tags |= KV_TAG_SOURCE;
+	} else if (!zk_get_reply(&call->body, ZK_OP_GET_ACL, false, &reply)) {
+		(void)kv_fail(&x->err, KV_BROKEN,
+			      "zookeeper: an ACL was not understood");
+	} else if (zk_attrs_of(&x->arena, false, reply.raw, &attrs, &x->err) ==
+		   KV_OK) {
+		choose_from_attrs(parent, attrs);
+	}
+}
+
+static void maybe_plan_again(struct zk_writing *x)
+{
+	if (list_empty(&x->acl_reads) || x->err.status != KV_OK) {
+		zk_writing_start_deadline(x);
+		zk_writing_reads_done(x);
+	}
+}
+
+static void answered_cb(struct zk_query *q)
+{
+	struct new_parent *parent =
+	    kv_container_of(q, struct new_parent, query);
+
+	list_remove(&parent->link);
+	take_answer(parent);
+	maybe_plan_again(parent->x);
+}
+
+/* This needs no sync: the original's session has read the key below the parent,
+ * and never sees an older state than that. */
+static void ask_original(struct new_parent *parent)
+{
+	struct zk_writing *x = parent->x;
+	const struct store *original = x->w->zk->original.store;
+
+	PRE(original->ops == x->w->zk->st->ops);
+	parent->original_path = zk_path(original, &x->arena, key_of(parent));
+	if (parent->original_path.p == NULL) {
+		note_no_memory(x);
+		return;
+	}
+	parent->query.done = answered_cb;
+	zk_call_begin(&parent->query.call, ZK_OP_GET_ACL);
+	zk_put_path(&parent->query.call.frame, parent->original_path);
+	list_init(&parent->link);
+	list_push_back(&x->acl_reads, &parent->link);
+	zk_query_start(zk_of(original)->session, &parent->query);
+}
+
+static void find_acl(struct zk_writing *x, struct zk_node *node,
+		     const struct zk_attrs *key_acl)
+{
+	struct new_parent *parent = arena_alloc(&x->arena, sizeof *parent);
+
+	if (parent == NULL) {
+		note_no_memory(x);
+		return;
+	}
+	*parent = (struct new_parent){.x = x, .node = node, .key_acl = key_acl};
+	node->copied_acl = &parent->acl;
+	if (store_keeps_backups(x->w->zk->original.store)) {
+		take_from_backup(parent);
+	} else {
+		ask_original(parent);
+	}
+}
+
+/* ---- which parents ------------------------------------------------------- */
+
+/* For a node above a key. Those above the prefix have no original. */
+static bool lacks_acl(const struct zk_plan *p, const struct zk_node *node)
+{
+	return node->fate == ZK_CREATED && !is_put(node) &&
+	       node->copied_acl == NULL && node->path.n >= p->root.n;
+}
+
+/* Finds the ACLs above the new keys that are protected, or above the open ones.
+ * Returns for how many parents. */
+static size_t find_above_keys(struct zk_writing *x, bool are_protected)
+{
+	const struct zk_plan *p = &x->plan;
+	size_t n = 0;
+
+	for (size_t i = 0; i < p->n_nodes; i++) {
+		const struct zk_node *key = &p->nodes[i];
+
+		if (!is_put(key) || key->op == p->note ||
+		    (key->attrs.n > 0) != are_protected) {
+			continue;
+		}
+		for (struct zk_node *up = parent_of(p, key); up != NULL;
+		     up = parent_of(p, up)) {
+			if (lacks_acl(p, up)) {
+				find_acl(x, up, &key->attrs);
+				n++;
+			}
+		}
+	}
+	return n;
+}
+
+bool zk_writing_has_parent_acls(struct zk_writing *x)
+{
+	size_t n;
+
+	if (x->w->zk->original.store == NULL) {
+		return true;
+	}
+	/* If a parent has to take a key's ACL, a protected key is preferred. */
+	n = find_above_keys(x, true);
+	n += find_above_keys(x, false);
+	if (n == 0) {
+		return true;
+	}
+	/* The original has a timeout of its own, and an error that names it. */
+	sched_timer_stop(&x->deadline);
+	x->phase = ZK_WRITE_READING;
+	maybe_plan_again(x);
+	return false;
+}
+
+void zk_writing_cancel_acl_reads(struct zk_writing *x)
+{
+	struct list *l;
+
+	while ((l = list_pop_front(&x->acl_reads)) != NULL) {
+		zk_query_cancel(
+		    &kv_container_of(l, struct new_parent, link)->query);
+	}
+}
