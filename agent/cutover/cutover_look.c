@@ -379,6 +379,37 @@ enum cutover_result cutover_check_left_out(struct cutover *c)
 	return CUTOVER_PROCEED;
 }
 
+/* ---- open parents ---- */
+
+static void parents_cb(void *ctx, const struct kv_err *err)
+{
+	if (err->status != KV_OK) {
+		cutover_fail(ctx, err);
+	}
+}
+
+void cutover_begin_parents(struct cutover *c)
+{
+	const struct route_env *env = route_env_of(c->live->route);
+
+	if (open_parents_are_possible(env)) {
+		open_parents_find(&c->acls.parents, env, COUNT_TARGET,
+				  &c->scope, parents_cb, c);
+	}
+}
+
+enum cutover_result cutover_check_parents(struct cutover *c)
+{
+	const struct open_parents_result *found = &c->acls.parents.found;
+
+	if (found->n > 0) {
+		finding_add_key(&c->st.found[FINDING_ACLS],
+				slice_str(found->paths[0]));
+		cutover_find(c, FINDING_ACLS, found->n, "%s", found->warning);
+	}
+	return CUTOVER_PROCEED;
+}
+
 /* ---- leases ---- */
 
 void cutover_read_leases(struct cutover *c, const struct cutover_keys *k)

@@ -22,6 +22,7 @@ static const struct cutover_stage cutover_stages[] = {
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
     {CUTOVER_LOOK,   QUEUES, cutover_begin_look,     cutover_check_look},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_left_out, cutover_check_left_out},
+    {CUTOVER_LOOK,   AWAITS, cutover_begin_parents,  cutover_check_parents},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_leases,   cutover_check_leases},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_former,   cutover_check_job},
     {CUTOVER_LOOK,   POLLS,  NULL,                   cutover_check_counters},

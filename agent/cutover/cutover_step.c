@@ -212,6 +212,8 @@ static void close_stores(struct cutover *c)
 		c->source = NULL;
 	}
 	prefix_acl_close(&c->acls.prefix, c->agent);
+	prefix_acl_close(&c->acls.original, c->agent);
+	open_parents_clear(&c->acls.parents);
 	unfit_clear(&c->former.unfit);
 	c->adopt->rescue = NULL;
 	rescue_close(c->rescue);

@@ -18,6 +18,8 @@ static void scan_cb(struct store_scan *scan)
 	struct prefix_acl *p = kv_container_of(scan, struct prefix_acl, scan);
 
 	p->is_protected = scan->page != NULL && scan->page->dropped != NULL;
+	p->is_missing =
+	    scan->page != NULL && scan->page->origin.identity[0] == '\0';
 	store_page_free(scan->page);
 	scope_timer_stop(&p->patience);
 	(void)scope_end(&p->reading);
@@ -44,6 +46,12 @@ void prefix_acl_read(struct prefix_acl *p, struct agent *a, struct scope *scope,
 		scope_timer_start(scope, &p->patience, PATIENCE_MS,
 				  upkeep_cancel_request, &p->scan.req);
 	}
+}
+
+bool prefix_acl_ends_protected(const struct prefix_acl *p,
+			       const struct prefix_acl *original)
+{
+	return p->is_missing ? original->is_protected : p->is_protected;
 }
 
 void prefix_acl_close(struct prefix_acl *p, struct agent *a)

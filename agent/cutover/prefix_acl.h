@@ -1,5 +1,6 @@
-/* prefix_acl.h: is the znode of a ZooKeeper's prefix protected? No route copies
- * its ACL, so a failover, a rejoin and a refill warn if it is open. */
+/* prefix_acl.h: is the znode of a ZooKeeper's prefix protected? It gets the
+ * original's ACL only when kvmirror creates it, so a failover, a rejoin and a
+ * refill warn if it is open. */
 #ifndef KV_PREFIX_ACL_H
 #define KV_PREFIX_ACL_H
 
@@ -18,13 +19,18 @@ struct prefix_acl {
 	/* The result: the prefix exists, and its ACL is not the open one. An
 	 * ACL that cannot be read counts as open. */
 	bool is_protected;
+	bool is_missing;
 };
 
-/* Does this end of a route have its ACLs copied, except that of the prefix? */
+/* Does this end of a route have its ACLs copied, except to an existing prefix?
+ */
 bool prefix_acl_is_left_out(const struct store *st);
 /* The result is known when the scope is empty. */
 void prefix_acl_read(struct prefix_acl *p, struct agent *a, struct scope *scope,
 		     const char *uri);
+/* Is the prefix protected once keys from `original` are written below it? */
+bool prefix_acl_ends_protected(const struct prefix_acl *p,
+			       const struct prefix_acl *original);
 void prefix_acl_close(struct prefix_acl *p, struct agent *a);
 /* The warning, as a new string. `label` names the store. `is_early`: the user
  * can still create the prefix before kvmirror does. */

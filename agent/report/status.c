@@ -153,6 +153,24 @@ const char *report_difference_kind(enum state_difference_kind kind)
 	return names[kind];
 }
 
+static void add_open_parents(json_t *verify,
+			     const struct open_parents_result *found)
+{
+	json_t *part, *paths;
+
+	if (found->n == 0) {
+		json_add_text(verify, "open_parents", NULL);
+		return;
+	}
+	part = json_add_object(verify, "open_parents");
+	add_number(part, "count", found->n);
+	paths = json_add_array(part, "paths");
+	for (size_t i = 0; i < found->n_paths; i++) {
+		json_array_append_new(paths, json_string(found->paths[i]));
+	}
+	json_add_text(part, "warning", found->warning);
+}
+
 /* What comparisons beside the stream have found. null: there was none. */
 static void add_verify(json_t *object, const struct verify_status *v)
 {
@@ -180,6 +198,7 @@ static void add_verify(json_t *object, const struct verify_status *v)
 		json_array_append_new(list, entry);
 	}
 	json_add_bool(part, "outdated", v->is_outdated);
+	add_open_parents(part, &v->open_parents);
 	if (v->began_ms == 0) {
 		json_add_text(part, "running", NULL);
 		return;

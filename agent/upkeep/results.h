@@ -32,6 +32,15 @@ struct copy_result {
 	uint64_t ended_ms; /* sched_now() of then */
 };
 
+/* The parents that only the source protects; see rights/open_parents.h. */
+struct open_parents_result {
+	uint64_t n;
+	char **paths; /* of the first of them, where they are open */
+	size_t n_paths;
+	char *warning; /* what that means, and what to do; NULL if n is 0 */
+};
+#define OPEN_PARENTS_NAMED 100
+
 /* What comparisons beside the stream have found (`verify`). */
 struct verify_status {
 	uint64_t began_ms; /* of the one under way; 0: there is none */
@@ -45,6 +54,7 @@ struct verify_status {
 	uint64_t n[STATE_DIFFERENCES]; /* keys that differ, by kind */
 	const struct state_difference *first; /* some of them */
 	size_t n_first;
+	struct open_parents_result open_parents; /* not in the state file */
 };
 #define VERIFY_FIRST 3
 

@@ -286,6 +286,35 @@ static void take_part(struct verifier *v, const struct verify_part *part)
 }
 
 static void end_run(struct verifier *v, uint64_t retry_ms);
+static void failed_cb(void *ctx, const struct kv_err *err);
+
+static void parents_cb(void *ctx, const struct kv_err *err)
+{
+	struct verifier *v = ctx;
+
+	if (err->status != KV_OK) {
+		failed_cb(v, err);
+	} else if (v->parents.side == COUNT_SOURCE && v->parents.found.n == 0) {
+		open_parents_find(&v->parents, v->u->env, COUNT_TARGET,
+				  v->u->run, parents_cb, v);
+	} else {
+		verifier_step(v);
+	}
+}
+
+/* After a switch, kvmirror may have created parents in either store. Those of
+ * the primary matter most, so a reverse route begins with its source. */
+static void maybe_check_parents(struct verifier *v)
+{
+	const struct route_env *env = v->u->env;
+	enum count_side side =
+	    env->conf->way_back ? COUNT_SOURCE : COUNT_TARGET;
+
+	if (v->parents.search == NULL && open_parents_are_possible(env)) {
+		open_parents_find(&v->parents, env, side, v->u->run, parents_cb,
+				  v);
+	}
+}
 
 static void part_cb(void *ctx, const struct verify_part *part)
 {
@@ -303,6 +332,9 @@ static void part_cb(void *ctx, const struct verify_part *part)
 	v->last = part->upto.n == 0;
 	take_part(v, part);
 	v->at = VERIFY_HAS_PART;
+	if (v->last) {
+		maybe_check_parents(v);
+	}
 	/* On a turn of its own: this is called from within the comparison. */
 	step_after(v, 0);
 }
@@ -432,6 +464,10 @@ static void log_result(const struct verifier *v)
 		 LOG_U("changed", s->n[STATE_CHANGED]),
 		 LOG_U("foreign", v->u->env->lists.foreign),
 		 LOG_U("left_out", v->left_out->found.names));
+	if (v->parents.found.n > 0) {
+		LOG_WARN("open parents", LOG_S("route", v->u->env->conf->name),
+			 LOG_S("reason", v->parents.found.warning));
+	}
 	if (n > 0) {
 		topic_say(
 		    "%s: verify found %" PRIu64 " %s; see kvmirror status%s",
@@ -476,6 +512,9 @@ static void save_part(struct verifier *v)
 {
 	uint64_t now = sched_wall(v->u->env->sched);
 
+	if (v->last && v->parents.search != NULL) {
+		return; /* parents_cb continues */
+	}
 	if (!v->last && v->part.n == 0 && !verify_turn_is_wanted(&v->slot) &&
 	    sched_now(v->u->env->sched) - v->saved_ms < SAVE_MS) {
 		v->at = VERIFY_WAITS;
@@ -604,6 +643,7 @@ void verifier_init(struct verifier *v, struct verify_turns *turns)
 void verifier_clear(struct verifier *v)
 {
 	verify_turn_give_back(&v->slot);
+	open_parents_clear(&v->parents);
 	for (size_t i = 0; i < 2; i++) {
 		arena_free(&v->keys[i]);
 		arena_free(&v->names[i]);
@@ -661,6 +701,7 @@ void verifier_status(const struct verifier *v, struct verify_status *out)
 	}
 	out->began_ms = v->saved.began_ms;
 	out->keys = v->run == NULL ? v->saved.keys : v->next.keys;
+	out->keys += v->parents.checked;
 	out->total = m.total == 0 ? 0 : v->keys_before + m.total;
 	out->awaits_turn =
 	    verify_turn_is_awaited(&v->slot) && may_run(v) && !is_struggling(v);
@@ -671,4 +712,5 @@ void verifier_status(const struct verifier *v, struct verify_status *out)
 	memcpy(out->n, v->saved.n, sizeof out->n);
 	out->first = v->first[v->turn];
 	out->n_first = v->n_first[v->turn];
+	out->open_parents = v->parents.found;
 }

@@ -167,6 +167,21 @@ static void print_first_foreign(struct out *o, const json_t *route)
 	}
 }
 
+static void print_open_parents(struct out *o, const json_t *route)
+{
+	const json_t *found =
+	    json_object_get(json_object_get(route, "verify"), "open_parents");
+	const json_t *paths = json_object_get(found, "paths");
+
+	if (json_is_object(found)) {
+		out_text(o, "  warning: %s\n", word(found, "warning"));
+	}
+	for (size_t i = 0; i < json_array_size(paths); i++) {
+		out_text(o, "    open %s\n",
+			 json_string_value(json_array_get(paths, i)));
+	}
+}
+
 int verify_result_show(struct admin_client *c, json_t *route, bool json,
 		       struct out *o)
 {
@@ -186,5 +201,6 @@ int verify_result_show(struct admin_client *c, json_t *route, bool json,
 	}
 	print_totals(o, route);
 	print_first_foreign(o, route);
+	print_open_parents(o, route);
 	return code;
 }

@@ -1,6 +1,6 @@
 /* rejoin_acls.c: warns if a rejoin leaves protected znodes open. The primary
- * has their ACLs only with acls=copy, as of the last reconcile, and never that
- * of the prefix. Likewise for Consul keys that are created without Flags. */
+ * has their ACLs only with acls=copy, as of the last reconcile.
+ * Likewise for Consul keys that are created without Flags. */
 #include <inttypes.h>
 
 #include "agent/context/command_text.h"
@@ -35,6 +35,12 @@ void rejoin_begin_acls(struct cutover *c)
 	if (c->acls.are_lost) {
 		prefix_acl_read(&c->acls.prefix, c->agent, &c->scope,
 				store_uri(c->source)->text);
+	}
+	if (c->acls.are_lost && prefix_acl_is_left_out(c->source)) {
+		const struct conf_route *conf = &c->live->conf;
+
+		prefix_acl_read(&c->acls.original, c->agent, &c->scope,
+				c->st.order.back ? conf->source : conf->target);
 	}
 }
 
@@ -85,7 +91,11 @@ static void warn_of_created(struct cutover *c)
 	bool are_copied = prefix_acl_is_left_out(c->source);
 	uint64_t n = found->at_source - found->at_both;
 
-	if (!c->acls.are_lost || (are_copied && c->acls.prefix.is_protected)) {
+	if (!c->acls.are_lost) {
+		return;
+	}
+	if (are_copied &&
+	    prefix_acl_ends_protected(&c->acls.prefix, &c->acls.original)) {
 		return;
 	}
 	if (are_copied) {

@@ -109,7 +109,7 @@ struct refill {
 	struct key_table emptied;
 	struct refill_known known;
 	struct restore restore;
-	struct prefix_acl prefix;
+	struct prefix_acl prefix, target_prefix;
 	struct refill_scan scan;
 	struct refill_writer writer;
 	struct refill_follow follow;

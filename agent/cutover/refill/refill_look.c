@@ -9,6 +9,7 @@
 #include "agent/rules/switch/doubt.h"
 #include "state/commit.h"
 #include "state/saved_files.h"
+#include "store/internal/source.h"
 
 /* ---- the stores ---- */
 
@@ -56,6 +57,14 @@ int refill_open_stores(struct refill *f, struct kv_err *err)
 		status = store_open(registry, sched, f->conf.target,
 				    flags.target, &f->target, err);
 	}
+	if (status == KV_OK) {
+		store_take_acls_from(
+		    f->source,
+		    (struct store_original){
+			.store = f->target,
+			.parents = &f->restore.file.parents,
+			.is_restore = store_keeps_backups(f->target)});
+	}
 	if (status == KV_OK && f->st.saved_file != NULL) {
 		status = saving_open(registry, sched, f->st.saved_file,
 				     &f->file, err);
@@ -74,6 +83,7 @@ void refill_close_stores(struct refill *f)
 		}
 	}
 	prefix_acl_close(&f->prefix, f->agent);
+	prefix_acl_close(&f->target_prefix, f->agent);
 }
 
 static bool continues(const struct store_origin *before,
@@ -126,6 +136,8 @@ void refill_read_prefix(struct refill *f)
 	    store_uri(f->source)->prefix_n > 0) {
 		prefix_acl_read(&f->prefix, f->agent, &f->scope,
 				f->conf.source);
+		prefix_acl_read(&f->target_prefix, f->agent, &f->scope,
+				f->conf.target);
 	}
 }
 
@@ -136,7 +148,8 @@ void refill_judge_prefix(struct refill *f)
 
 	kv_free(st->open_prefix);
 	st->open_prefix = NULL;
-	if (f->prefix.store != NULL && !f->prefix.is_protected) {
+	if (f->prefix.store != NULL &&
+	    !prefix_acl_ends_protected(&f->prefix, &f->target_prefix)) {
 		st->open_prefix =
 		    prefix_acl_warning(f->source, st->labels[AGENT_SOURCE],
 				       st->order.dry_run && is_wiped);

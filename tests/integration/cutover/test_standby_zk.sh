@@ -62,7 +62,16 @@ kv refill app
 said "Deleted again: 1 key (/user/bob)"
 equal "its ACL" digest:31 "$(acl_at old /app/user/bob)"
 
-note "a refill warns of the prefix that it creates"
+note "a refill gives the standby's ACL to the prefix that it creates"
+restore_old_store empty
+kv refill app --dry-run
+not_said "/app itself"
+kv refill app
+not_said "/app itself"
+equal "the ACL of the prefix" digest:31 "$(acl_at old /app)"
+
+note "it warns if the standby's prefix is open"
+at new "openup /app"
 restore_old_store empty
 kv refill app --dry-run
 said_like "ACL of /app itself is not copied.*first create it"

@@ -1,0 +1,353 @@
+/* open_parents.c: finds parents that only the source protects. */
+#include "agent/upkeep/rights/open_parents.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "agent/context/command_text.h"
+#include "agent/context/key_table.h"
+#include "conf/glob.h"
+#include "store/base/text/shown.h"
+#include "store/internal/backup.h"
+
+#define PAGE_ROWS 5000
+/* So many paths are named in the warning's text. */
+#define WARNING_PATHS 3
+
+struct parent_search {
+	struct open_parents *owner;
+	const struct route_env *env;
+	struct scope *scope;
+	void (*done)(void *ctx, const struct kv_err *err);
+	void *ctx;
+	/* Where parents may be open, and where they may be protected */
+	enum count_side copy, original;
+
+	/* The job may outlive `env`, so it has its own copy of these two. */
+	struct state *state;
+	int64_t ledger;
+	struct scope_job job;
+	struct kv_err err;
+	struct slice after; /* the last key of the ledger so far; in `place` */
+	struct arena place;
+	bool is_last_page;
+
+	struct store_parents parents; /* of the present page */
+	struct store_backup req;
+	struct scope_work asking;
+	struct key_table counted;
+	struct open_parents_result found;
+};
+
+static bool copies_acls(const struct store *st)
+{
+	return strcmp(store_backend(st), "zookeeper") == 0 &&
+	       command_option_is(store_uri(st), "acls", "copy");
+}
+
+bool open_parents_are_possible(const struct route_env *env)
+{
+	return copies_acls(env->source) && copies_acls(env->target);
+}
+
+static struct store *store_at(const struct route_env *env, enum count_side side)
+{
+	return side == COUNT_SOURCE ? env->source : env->target;
+}
+
+static const char *name_of(const struct route_env *env, enum count_side side)
+{
+	if (env->conf->way_back) {
+		return side == COUNT_SOURCE ? "primary" : "old store";
+	}
+	return side == COUNT_SOURCE ? "source" : "target";
+}
+
+/* ---- the result ---- */
+
+static void clear_result(struct open_parents_result *found)
+{
+	for (size_t i = 0; i < found->n_paths; i++) {
+		kv_free(found->paths[i]);
+	}
+	kv_free(found->paths);
+	kv_free(found->warning);
+	*found = (struct open_parents_result){0};
+}
+
+void open_parents_clear(struct open_parents *p)
+{
+	PRE(p->search == NULL);
+	clear_result(&p->found);
+}
+
+static void count_parent(struct parent_search *s, struct slice key)
+{
+	const struct uri *uri = store_uri(store_at(s->env, s->copy));
+	struct open_parents_result *found = &s->found;
+
+	if (key_table_has(&s->counted, key)) {
+		return;
+	}
+	(void)key_table_add(&s->counted, key);
+	if (found->n++ == 0) {
+		found->paths =
+		    kv_calloc(OPEN_PARENTS_NAMED, sizeof *found->paths);
+	}
+	if (found->n_paths < OPEN_PARENTS_NAMED) {
+		found->paths[found->n_paths++] = kv_asprintf(
+		    "%.*s%.*s", (int)uri->prefix_n, uri->prefix,
+		    key.n == 1 ? 0 : (int)key.n, (const char *)key.p);
+	}
+}
+
+static char *warning_of(const struct parent_search *s)
+{
+	const struct open_parents_result *found = &s->found;
+	const char *original = name_of(s->env, s->original);
+	const char *copy = name_of(s->env, s->copy);
+	char names[WARNING_PATHS * (SLICE_PRINT_MAX + 2)];
+	char path[SLICE_PRINT_MAX];
+	size_t used = 0;
+
+	PRE(found->n_paths > 0);
+	for (size_t i = 0; i < found->n_paths && i < WARNING_PATHS; i++) {
+		used += (size_t)snprintf(
+		    names + used, sizeof names - used, "%s%s",
+		    i == 0 ? "" : ", ",
+		    slice_print(slice_str(found->paths[i]), path, sizeof path));
+	}
+	return kv_asprintf(
+	    "%" PRIu64 " %s protected at the %s but open at the %s "
+	    "(%s%s), so everybody can delete and replace %s children: in "
+	    "zkCli.sh, read the %s's ACL with getAcl, and set it at the "
+	    "%s with setAcl, including cdrwa for kvmirror",
+	    found->n, plural(found->n, "parent is", "parents are"), original,
+	    copy, names,
+	    found->n > WARNING_PATHS ? ", ...; `ctl verify --wait` lists more"
+				     : "",
+	    plural(found->n, "its", "their"), original, copy);
+}
+
+static void end_search(struct parent_search *s)
+{
+	struct open_parents *p = s->owner;
+
+	p->search = NULL;
+	p->checked = 0;
+	if (s->err.status == KV_OK && !s->scope->canceled) {
+		clear_result(&p->found);
+		p->found = s->found;
+		p->found.warning = p->found.n > 0 ? warning_of(s) : NULL;
+	} else {
+		clear_result(&s->found);
+	}
+	if (!s->scope->canceled) {
+		s->done(s->ctx, &s->err);
+	}
+	key_table_clear(&s->counted);
+	store_parents_free(&s->parents);
+	arena_free(&s->place);
+	kv_free(s);
+}
+
+/* ---- which parents ---- */
+
+static void add_parent(struct parent_search *s, struct slice key)
+{
+	(void)!store_parents_add(&s->parents,
+				 (struct store_parent){.key = key});
+}
+
+/* Adds the parents of the key that the key before it does not have. */
+static void add_parents_of(struct parent_search *s, struct slice key,
+			   struct slice before)
+{
+	for (size_t n = 2; n < key.n; n++) {
+		if (key.p[n] == '/' &&
+		    !slice_starts(before, slice_of(key.p, n + 1))) {
+			add_parent(s, slice_of(key.p, n));
+		}
+	}
+}
+
+/* The ledger has no key below the parent of a queue that has long been empty.
+ * So this adds the parents that come before a pattern's first wildcard. */
+static void add_parents_of_pattern(struct parent_search *s, const char *glob)
+{
+	uint8_t *bytes = kv_malloc(strlen(glob) + 1);
+	struct glob_token token;
+	size_t n = 0;
+
+	for (glob = glob_token(glob, &token); token.kind == GLOB_BYTE;
+	     glob = glob_token(glob, &token)) {
+		bytes[n++] = token.byte;
+	}
+	add_parents_of(s, slice_of(bytes, n), slice_str(""));
+	kv_free(bytes);
+}
+
+/* The ACL of a mirrored key is compared with its value. */
+static int drop_mirrored(struct parent_search *s, struct arena *arena)
+{
+	struct store_parents *list = &s->parents;
+	size_t n = list->n;
+	struct slice *keys = arena_alloc(arena, n * sizeof *keys);
+	struct state_row *rows = arena_alloc(arena, n * sizeof *rows);
+	int status;
+
+	for (size_t i = 0; i < n; i++) {
+		keys[i] = list->items[i].key;
+	}
+	status = state_ledger_get(s->state, s->ledger, keys, n, rows, &s->err);
+	list->n = 0;
+	for (size_t i = 0; status == KV_OK && i < n; i++) {
+		if (rows[i].kind != STATE_ROW_OWNED) {
+			list->items[list->n++] = list->items[i];
+		}
+	}
+	return status;
+}
+
+static void page_work(void *ctx)
+{
+	struct parent_search *s = ctx;
+	struct arena arena = {0};
+	struct state_row *rows;
+	size_t n;
+	int status = state_ledger_page(s->state, s->ledger, s->after, PAGE_ROWS,
+				       &arena, &rows, &n, &s->err);
+
+	for (size_t i = 0; status == KV_OK && i < n; i++) {
+		add_parents_of(s, rows[i].key,
+			       i == 0 ? s->after : rows[i - 1].key);
+	}
+	s->is_last_page = n < PAGE_ROWS;
+	if (status == KV_OK && !s->is_last_page) {
+		arena_reset(&s->place);
+		s->after = slice_dup(&s->place, rows[n - 1].key);
+	}
+	if (status == KV_OK && s->parents.n > 0) {
+		status = drop_mirrored(s, &arena);
+	}
+	s->err.status = status;
+	arena_free(&arena);
+}
+
+/* ---- the stores ---- */
+
+static void read_page(struct parent_search *s);
+
+static void ask(struct parent_search *s, enum count_side side,
+		void (*cb)(struct store_backup *req))
+{
+	s->req = (struct store_backup){.action = STORE_CHECK_PARENTS,
+				       .parents = &s->parents,
+				       .cb = cb,
+				       .data = s};
+	if (store_backup(store_at(s->env, side), &s->req) == KV_OK) {
+		scope_begin(s->scope, &s->asking, upkeep_cancel_request,
+			    &s->req.req);
+	} else {
+		s->err = s->req.err;
+		end_search(s);
+	}
+}
+
+/* Ends a request, and keeps the parents that have this access. False: the
+ * search has ended too. */
+static bool keep_parents(struct parent_search *s, enum count_side side,
+			 enum store_access access)
+{
+	struct store_parents *list = &s->parents;
+	size_t n = 0;
+
+	s->err = s->req.err;
+	blame_store(&s->err, side);
+	if (!scope_end(&s->asking) || s->err.status != KV_OK) {
+		end_search(s);
+		return false;
+	}
+	for (size_t i = 0; i < list->n; i++) {
+		if (list->items[i].access == access) {
+			list->items[n++] = list->items[i];
+		}
+	}
+	list->n = n;
+	return true;
+}
+
+static void original_cb(struct store_backup *req)
+{
+	struct parent_search *s = req->data;
+
+	if (!keep_parents(s, s->original, STORE_PROTECTED)) {
+		return;
+	}
+	for (size_t i = 0; i < s->parents.n; i++) {
+		count_parent(s, s->parents.items[i].key);
+	}
+	store_parents_free(&s->parents);
+	if (s->is_last_page) {
+		end_search(s);
+	} else {
+		read_page(s);
+	}
+}
+
+static void copy_cb(struct store_backup *req)
+{
+	struct parent_search *s = req->data;
+
+	s->owner->checked += s->parents.n;
+	if (keep_parents(s, s->copy, STORE_OPEN_TO_ALL)) {
+		ask(s, s->original, original_cb);
+	}
+}
+
+static void page_done(void *ctx)
+{
+	struct parent_search *s = ctx;
+
+	if (s->scope->canceled || s->err.status != KV_OK) {
+		end_search(s);
+	} else {
+		ask(s, s->copy, copy_cb);
+	}
+}
+
+static void read_page(struct parent_search *s)
+{
+	scope_submit(s->scope, &s->job, s->env->worker, page_work, page_done,
+		     s);
+}
+
+void open_parents_find(struct open_parents *p, const struct route_env *env,
+		       enum count_side side, struct scope *scope,
+		       void (*done)(void *ctx, const struct kv_err *err),
+		       void *ctx)
+{
+	struct parent_search *s = kv_malloc(sizeof *s);
+
+	PRE(p->search == NULL && open_parents_are_possible(env));
+	*s = (struct parent_search){.owner = p,
+				    .env = env,
+				    .scope = scope,
+				    .done = done,
+				    .ctx = ctx,
+				    .state = env->state,
+				    .ledger = env->route,
+				    .after = slice_str("")};
+	s->copy = side;
+	s->original = side == COUNT_TARGET ? COUNT_SOURCE : COUNT_TARGET;
+	p->search = s;
+	p->side = side;
+	/* The server's root is not the route's to protect. */
+	if (store_uri(store_at(env, side))->prefix_n > 0) {
+		add_parent(s, slice_str("/"));
+	}
+	for (size_t i = 0; i < env->conf->n_include; i++) {
+		add_parents_of_pattern(s, env->conf->include[i]);
+	}
+	read_page(s);
+}
