@@ -71,6 +71,7 @@ integration_needs() {
 	[[ $text != *place.h* ]] || text+=' etcd zk consul'
 	servers_named <<<"${text,,}"
 	[[ $text != *python3* ]] || apt python3-yaml
+	[[ $text != *kazoo* ]] || apt python3-kazoo
 	[[ $text != *'git init'* ]] || apt git
 	[[ $text != *get-kubernetes* ]] || echo get:kubernetes
 	[[ $text != *get-traefik* ]] || echo get:traefik
