@@ -23,17 +23,17 @@
 #include "agent/write/history.h"
 #include "agent/write/snapshot_day.h"
 #include "store/base/log.h"
-#include "store/internal/creation.h"
 #include "store/internal/unreadable.h"
+#include "store/traits.h"
 
 /* Fewer keys may well all be deleted during a gap. */
 #define WIPED_KEYS_MIN 10
 
-/* A watch that cannot resume (Consul's) does all this when it is opened, if
- * the ledger has every key. ZooKeeper's only asks for newer changes. */
+/* Consul's watch does all this when it is opened, if the ledger has every
+ * key. ZooKeeper's only asks for newer changes. */
 static bool watch_audits(const struct route *r)
 {
-	return !store_capabilities(r->env.source)->resumable &&
+	return store_has_trait(r->env.source, STORE_WATCH_FINDS_RESTORE) &&
 	       known_has_all_keys(&r->known);
 }
 
@@ -48,7 +48,8 @@ static bool suspects_wipe(const struct route *r)
 			       conf->max_delete.n >= 100;
 	/* Had the prefix been recreated, it would have another identity. */
 	bool has_its_prefix =
-	    caps->hierarchical && r->check.source.identity[0] != '\0';
+	    store_has_trait(r->env.source, STORE_IDENTIFIES_PREFIX) &&
+	    r->check.source.identity[0] != '\0';
 
 	if (conf->delete_policy != CONF_DELETE_NEVER ||
 	    !conf_holds_rollback(conf) || allows_any_loss) {
@@ -67,7 +68,7 @@ static bool may_have_lost_keys(const struct route *r)
 	bool has_unseen_changes =
 	    !r->p.follow && r->check.source.index > r->env.pos.cp.index;
 
-	if (store_records_creation(r->env.source) ||
+	if (store_has_trait(r->env.source, STORE_RECORDS_CREATION) ||
 	    !delete_can_hold_partial_loss(&r->env)) {
 		return false;
 	}

@@ -9,6 +9,7 @@
 #include "agent/write/apply/open_writes.h"
 #include "agent/write/marks/marks.h"
 #include "agent/write/snapshot_day.h"
+#include "store/traits.h"
 
 static void set_identity(char *to, const char *identity)
 {
@@ -158,7 +159,8 @@ bool history_outlasts_identity(const struct route_env *env, enum mark_side side,
 	uint64_t epoch =
 	    is_source ? env->history.source_epoch : env->history.target_epoch;
 
-	return store_capabilities(st)->hierarchical && o->epoch == epoch;
+	return store_has_trait(st, STORE_IDENTIFIES_PREFIX) &&
+	       o->epoch == epoch;
 }
 
 static void update_identity(struct route_env *env, enum mark_side side,

@@ -6,6 +6,7 @@
 #include "store/consul/watch/consul_watch.h"
 #include "store/consul/write/consul_write.h"
 #include "store/internal/backup.h"
+#include "store/traits.h"
 
 #define DEFAULT_PORT "8500"
 #define DEFAULT_PORT_TLS "8501"
@@ -169,6 +170,7 @@ static void set_caps(struct store *st, struct consul *c)
 
 	c->max_read = c->max_request / 2;
 	st->revalidate = consul_revalidate;
+	st->flags |= STORE_RECORDS_CREATION | STORE_WATCH_FINDS_RESTORE;
 	caps->atomic = true;
 	caps->sorted_keys = true;
 	caps->utf8_keys = true;

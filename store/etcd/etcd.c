@@ -5,6 +5,7 @@
 #include "store/internal/member.h"
 #include "store/internal/packing.h"
 #include "store/internal/source.h"
+#include "store/traits.h"
 
 #define DEFAULT_PORT "2379"
 
@@ -93,7 +94,10 @@ static void set_caps(struct store *st, const struct etcd *e)
 	struct store_caps *caps = &st->caps;
 
 	st->revalidate = e->at == 0 ? etcd_revalidate : NULL;
-	st->flags |= STORE_RETAINS_WRITES;
+	st->flags |= STORE_RETAINS_WRITES | STORE_LISTS_ALL_OR_FAILS;
+	if (e->at == 0) {
+		st->flags |= STORE_RECORDS_CREATION;
+	}
 	caps->atomic = true;
 	caps->resumable = true;
 	caps->told_deletes = true;

@@ -6,7 +6,7 @@
  *   Consul     likewise, if values are read   see STORE_MARKS_RECREATED
  *   ZooKeeper  the czxid in the version       the czxid in the version
  *
- * The other stores do not record it.
+ * These backends have the trait STORE_RECORDS_CREATION.
  */
 #ifndef KV_STORE_CREATION_H
 #define KV_STORE_CREATION_H
@@ -20,12 +20,6 @@ enum {
 	 * ZooKeeper's, see store_has_only_parents(). */
 	STORE_MARKS_RECREATED = 1 << 23
 };
-
-/* The three servers are also the only stores that grant leases. */
-static inline bool store_records_creation(const struct store *st)
-{
-	return store_capabilities(st)->leases;
-}
 
 /* The index at which the pair's key was created; 0: not known. `*cursor` begins
  * as the `nodes` of the pair's page. Ask for the pairs in the page's order. */

@@ -12,14 +12,13 @@
 #ifndef KV_STORE_RIGHTS_H
 #define KV_STORE_RIGHTS_H
 
-#include "store/store.h"
+#include "store/traits.h"
 
 /* May a key exist although a listing lacks it? */
 static inline bool store_listings_hide_keys(const struct store *st)
 {
-	const struct store_caps *caps = store_capabilities(st);
-
-	return caps->denies_keys && !caps->told_deletes;
+	return store_capabilities(st)->denies_keys &&
+	       !store_has_trait(st, STORE_LISTS_ALL_OR_FAILS);
 }
 
 /* May a watch pass the index of a change without reporting it? */

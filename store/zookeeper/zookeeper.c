@@ -3,6 +3,7 @@
 
 #include "store/internal/directories.h"
 #include "store/internal/packing.h"
+#include "store/traits.h"
 #include "store/zookeeper/tree/zk_impl.h"
 
 #define DEFAULT_PORT "2181"
@@ -311,7 +312,8 @@ static void set_caps(struct store *st, const struct zk *zk)
 	size_t other = OVERHEAD + KV_MIN(2 * st->uri->prefix_n, packet / 2);
 
 	st->revalidate = zk_revalidate;
-	st->flags |= STORE_RETAINS_WRITES;
+	st->flags |= STORE_RETAINS_WRITES | STORE_RECORDS_CREATION |
+		     STORE_IDENTIFIES_PREFIX;
 	caps->atomic = true;
 	caps->resumable = true;
 	caps->hierarchical = true;

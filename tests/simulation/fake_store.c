@@ -7,6 +7,7 @@
 
 #include "store/internal/creation.h"
 #include "store/internal/packing.h"
+#include "store/traits.h"
 
 static struct fake_store *store_of(const struct store *st)
 {
@@ -587,7 +588,8 @@ static void add_pair(const struct fake_store *fs, struct store_page *page,
 	if (meta) {
 		return;
 	}
-	if (!fs->w->kind.czxid && store_records_creation(fs->st)) {
+	if (!fs->w->kind.czxid &&
+	    store_has_trait(fs->st, STORE_RECORDS_CREATION)) {
 		set = store_page_add_node(
 		    page,
 		    (struct store_node){.key = p->key, .created = r->created});
@@ -783,6 +785,18 @@ static void scan_arrive(struct fake_req *fr)
 
 /* ---- open and close ------------------------------------------------------ */
 
+/* The traits of the real servers that have these capabilities. */
+static unsigned traits_of(const struct store_caps *caps)
+{
+	unsigned traits = 0;
+
+	traits |= caps->told_deletes ? STORE_LISTS_ALL_OR_FAILS : 0U;
+	traits |= caps->resumable ? 0U : STORE_WATCH_FINDS_RESTORE;
+	traits |= caps->hierarchical ? STORE_IDENTIFIES_PREFIX : 0U;
+	traits |= caps->leases ? STORE_RECORDS_CREATION : 0U;
+	return traits;
+}
+
 static int op_open(struct store *st, struct kv_err *err)
 {
 	struct fake_store *fs = store_of(st);
@@ -820,6 +834,9 @@ static int op_open(struct store *st, struct kv_err *err)
 	st->caps = fs->w->kind.caps;
 	st->keeps_history = fs->w->kind.keeps_history;
 	st->session_limit = fs->w->kind.session_limit;
+	if (!fs->w->kind.lacks_traits) {
+		st->flags |= traits_of(&st->caps);
+	}
 	if (fs->w->kind.packed_bytes > 0) {
 		st->flags |= STORE_RETAINS_WRITES;
 	}

@@ -11,6 +11,7 @@
 
 #include "fake_impl.h"
 #include "store/internal/creation.h"
+#include "store/traits.h"
 
 #define BATCH_MAX 6
 #define HEARTBEAT_MS 20000
@@ -491,7 +492,7 @@ static bool marks_as_recreated(const struct fake_watch *fw,
 	const struct fake_kind *kind = &fw->fs->w->kind;
 
 	if ((fw->fs->st->flags & STORE_MARKS_RECREATED) == 0 || kind->czxid ||
-	    !store_records_creation(fw->fs->st)) {
+	    !store_has_trait(fw->fs->st, STORE_RECORDS_CREATION)) {
 		return false;
 	}
 	return known != NULL && r->created > known->index;
@@ -548,7 +549,7 @@ static bool proves_deletes(const struct fake_watch *fw)
 static void queue_deletes(struct fake_watch *fw, size_t *cap)
 {
 	struct fake_world *w = fw->fs->w;
-	bool inferred = !proves_deletes(fw);
+	bool is_proven = proves_deletes(fw);
 
 	fw->queue_deletes = 0;
 	fw->queue_known = fw->known == NULL ? 0 : fw->known->n;
@@ -566,9 +567,9 @@ static void queue_deletes(struct fake_watch *fw, size_t *cap)
 				    slice_str(""));
 		PRE(c != NULL);
 		c->action = STORE_DELETE;
-		c->inferred = inferred;
+		c->inferred = !is_proven || fw->known->pairs[i].index == 0;
 		c->index = w->index;
-		fw->queue_deletes += inferred;
+		fw->queue_deletes += c->inferred;
 	}
 	w->counts->inferred_deletes += fw->queue_deletes;
 }
@@ -691,6 +692,9 @@ static bool finds_other_history(const struct fake_watch *fw)
 {
 	const struct fake_world *w = fw->fs->w;
 
+	if (w->kind.lacks_traits) {
+		return false;
+	}
 	for (size_t i = 0; i < w->n_keys; i++) {
 		const struct fake_key *k = w->keys[i];
 

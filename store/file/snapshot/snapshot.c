@@ -9,6 +9,7 @@
 #include "store/base/worker.h"
 #include "store/file/snapshot/contents.h"
 #include "store/internal/source.h"
+#include "store/traits.h"
 
 #define NAMED_KEYS_MAX 1024
 
@@ -211,6 +212,7 @@ int snapshot_open(struct store *st, struct kv_err *err)
 		return err->status;
 	}
 	st->source = &source_calls;
+	st->flags |= STORE_LISTS_ALL_OR_FAILS;
 	st->caps = (struct store_caps){.max_ops = NAMED_KEYS_MAX,
 				       .read_only = true,
 				       .resumable = true,

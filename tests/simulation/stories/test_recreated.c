@@ -36,6 +36,15 @@ static int like_sqlite(void **state)
 	return status;
 }
 
+/* The template for new backends has leases, but no creation indexes. */
+static int like_template(void **state)
+{
+	int status = story_open(state);
+
+	east->kind.lacks_traits = true;
+	return status;
+}
+
 #define FROM(kind, f)                                           \
 	{                                                       \
 #f "_" #kind, f, like_##kind, story_close, NULL \
@@ -229,16 +238,32 @@ static void a_job_finds_one_key(void **state KV_UNUSED)
 	expect_only_the_lost_value();
 }
 
-/* The scan comes to /app/a before it knows how many keys are missing. */
-static void a_job_offers_it_back_with_a_hold(void **state KV_UNUSED)
+static void lose_most_keys(void)
 {
 	char key[32];
 
-	begin_job();
 	for (int i = 0; i < 70; i++) {
 		(void)snprintf(key, sizeof key, "/app/k%05d", i);
 		erase(east, key);
 	}
+}
+
+/* Without creation indexes, only the loss around it shows what happened. */
+static void a_job_saves_it_after_a_loss(void **state KV_UNUSED)
+{
+	begin_job();
+	lose_most_keys();
+	recreate("/app/a", "default");
+	run_job(1, "");
+	assert_true(has(west, "/app/a", "default"));
+	assert_int_equal(count_keys(disk, ".sqlite/a", "1"), 1);
+}
+
+/* The scan comes to /app/a before it knows how many keys are missing. */
+static void a_job_offers_it_back_with_a_hold(void **state KV_UNUSED)
+{
+	begin_job();
+	lose_most_keys();
 	lose_one_and_edit_one();
 	put(east, "/app/k00000", "locked^");
 	run_job(1, "");
@@ -327,6 +352,8 @@ int main(int argc, char **argv)
 	    FROM(etcd, an_edit_overtakes_the_comparison),
 	    FROM(etcd, it_returns_behind_the_comparison),
 	    FROM_SERVERS(a_job_finds_one_key),
+	    FROM(sqlite, a_job_saves_it_after_a_loss),
+	    FROM(template, a_job_saves_it_after_a_loss),
 	    FROM_SERVERS(a_job_offers_it_back_with_a_hold),
 	    FROM(etcd, a_job_lists_a_changed_source_once),
 	    FROM(consul, its_next_delete_is_copied_soon),

@@ -111,6 +111,15 @@ static void zookeeper_is_listed_after_a_restart(void **state KV_UNUSED)
 	holds();
 }
 
+/* Like Consul's, its watch cannot resume. But it looks only for newer keys. */
+static void an_unknown_backend_is_listed_too(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	east->kind.only_newer = east->kind.lacks_traits = true;
+	restore(mirror_beyond_backup(HOLDS));
+	holds();
+}
+
 static void consul_is_restored_without_a_gap(void **state KV_UNUSED)
 {
 	infer_deletes(east);
@@ -503,6 +512,7 @@ int main(int argc, char **argv)
 	    STORY(etcd_shows_a_lost_key_in_its_past),
 	    STORY(a_compacted_etcd_is_listed_first),
 	    STORY(zookeeper_is_listed_after_a_restart),
+	    STORY(an_unknown_backend_is_listed_too),
 	    STORY(consul_is_restored_without_a_gap),
 	    STORY(the_verdict_outlasts_its_witness),
 	    STORY(a_route_that_follows_saves_and_copies),
