@@ -253,6 +253,45 @@ static void count_delete(struct seed *s, const struct merge_item *mi)
 	}
 }
 
+/* Returns the row of a key that is not decided now. It will be saved with the
+ * caller's changes. */
+static struct state_row *edit_row(struct seed *s, const struct merge_item *mi)
+{
+	struct batch_item *it = new_row(s, mi);
+
+	it->relevance = ITEM_REPEATED;
+	it->has_row = true;
+	return &it->row;
+}
+
+/* Nothing can be decided below an unreadable key. But an index of an ended
+ * history would hide the key's next changes, and let its loss pass for a
+ * client's delete. An old version would prove the target's restore again. */
+static void skip_hidden(struct seed *s, const struct merge_item *mi)
+{
+	bool has_old_index = env_doubts_source(s->env) && mi->row != NULL &&
+			     mi->row->source_index != 0;
+	bool has_old_version =
+	    env_has_new_target(s->env) && state_row_is_ours(mi->row);
+	struct state_row *row;
+
+	log_key(s, mi, DECIDED_SKIP,
+		"the source may have the key below an unreadable one");
+	if (s->dry || (!has_old_index && !has_old_version)) {
+		return;
+	}
+	row = edit_row(s, mi);
+	if (has_old_index) {
+		state_row_set_index(row, 0);
+	}
+	if (has_old_version) {
+		/* Either kind makes an audit copy the key once it is listed. */
+		state_row_set_base_kind(
+		    row, mi->target != NULL ? STATE_ROW_STALE : STATE_ROW_NONE);
+		state_row_forget_version(row);
+	}
+}
+
 static void add_delete(struct seed *s, const struct merge_item *mi,
 		       const struct reconcile_in *in)
 {
@@ -272,11 +311,7 @@ static void add_delete(struct seed *s, const struct merge_item *mi,
 	if (env_doubts_source(s->env) && mi->row != NULL) {
 		/* The key is deleted later, from the backlog. Until then its
 		 * row must not keep an index of the source's old history. */
-		struct batch_item *it = new_row(s, mi);
-
-		it->relevance = ITEM_REPEATED;
-		it->has_row = true;
-		state_row_set_index(&it->row, 0);
+		state_row_set_index(edit_row(s, mi), 0);
 	}
 }
 
@@ -622,6 +657,18 @@ static bool is_waiting(const struct seed *s, const struct merge_item *item)
 	       (s->env->pair.active && merge_has_row(item, STATE_ROW_REVIVED));
 }
 
+/* False: the merge has to pause. */
+static bool end_item(struct seed *s)
+{
+	seed_seal_late(s);
+	if (!s->stopped && seed_has_room(s)) {
+		return true;
+	}
+	s->merge_state = SEED_MERGE_PAUSED;
+	seed_step_later(s);
+	return false;
+}
+
 bool seed_item(void *ctx, const struct merge_item *item)
 {
 	struct seed *s = ctx;
@@ -640,9 +687,8 @@ bool seed_item(void *ctx, const struct merge_item *item)
 		s->writes->in_gap = false;
 	}
 	if (item->may_exist && !item->outside) {
-		log_key(s, item, DECIDED_SKIP,
-			"the source may have the key below an unreadable one");
-		return true;
+		skip_hidden(s, item);
+		return end_item(s);
 	}
 	if (revived && s->dry) {
 		row = revived_take(s->env, item->key, item->target);
@@ -687,11 +733,5 @@ bool seed_item(void *ctx, const struct merge_item *item)
 			apply_verdict(s, item, &in, &out);
 		}
 	}
-	seed_seal_late(s);
-	if (!s->stopped && seed_has_room(s)) {
-		return true;
-	}
-	s->merge_state = SEED_MERGE_PAUSED;
-	seed_step_later(s);
-	return false;
+	return end_item(s);
 }

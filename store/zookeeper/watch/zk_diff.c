@@ -224,7 +224,10 @@ static bool push_path(struct zk_resume *r, struct zk_chunk *c,
 	if (known == NULL) {
 		ok = push(r, c, path, ZK_FOUND_OTHER, NULL);
 	} else {
-		ok = push(r, c, path, ZK_FOUND_KNOWN, known) &&
+		unsigned kinds =
+		    ZK_FOUND_KNOWN | (known->index != 0 ? ZK_FOUND_INDEX : 0U);
+
+		ok = push(r, c, path, kinds, known) &&
 		     (r->walks || push_dirs(r, c, path));
 	}
 	if (!ok) {

@@ -373,7 +373,8 @@ static void report_gone(struct zk_watch *zw, struct zk_todo *todo,
 			struct slice key, uint64_t index)
 {
 	if (index > zw->base && !todo->reported_gone) {
-		todo->reported_gone = zk_watch_delete(zw, key, index, false);
+		todo->reported_gone =
+		    zk_watch_delete(zw, key, index, ZK_CHANGE_DELETE);
 	}
 }
 

@@ -159,16 +159,22 @@ bool zk_gather_unreadable(struct zk_gather *g, struct slice key, uint64_t index)
 	return true;
 }
 
+static bool is_inferred(const struct zk_change *change)
+{
+	return change->kind == ZK_CHANGE_INFERRED ||
+	       change->kind == ZK_CHANGE_UNPROVABLE;
+}
+
 bool zk_gather_delete(struct zk_gather *g, struct slice key, uint64_t index,
-		      bool inferred)
+		      enum zk_change_kind kind)
 {
 	struct zk_change *change = heap_add(g, key, index);
 
 	if (change == NULL) {
 		return false;
 	}
-	change->kind = inferred ? ZK_CHANGE_INFERRED : ZK_CHANGE_DELETE;
-	g->inferred += inferred;
+	change->kind = kind;
+	g->inferred += is_inferred(change);
 	return true;
 }
 
@@ -180,9 +186,9 @@ void zk_gather_confirm_deletes(struct zk_gather *g, bool unwitnessed)
 		if (g->heap[i]->kind == ZK_CHANGE_INFERRED) {
 			g->heap[i]->kind = ZK_CHANGE_DELETE;
 			g->heap[i]->unwitnessed = unwitnessed;
+			g->inferred--;
 		}
 	}
-	g->inferred = 0;
 }
 
 bool zk_gather_is_full(const struct zk_gather *g)
@@ -301,7 +307,7 @@ static int add_to_batch(struct store_batch *b, size_t *cap,
 			? STORE_SET
 			: STORE_DELETE;
 	c->unreadable = change->kind == ZK_CHANGE_UNREADABLE;
-	c->inferred = change->kind == ZK_CHANGE_INFERRED;
+	c->inferred = is_inferred(change);
 	c->unwitnessed = change->unwitnessed;
 	c->leased = change->leased;
 	c->any_lease = change->is_ephemeral;
@@ -313,8 +319,7 @@ static int add_to_batch(struct store_batch *b, size_t *cap,
 static bool must_announce(const struct zk_gather *g,
 			  const struct zk_change *change)
 {
-	return change->kind == ZK_CHANGE_INFERRED && !g->announced &&
-	       !change->skip;
+	return is_inferred(change) && !g->announced && !change->skip;
 }
 
 /* Adds staged changes to the batch; *n: how many were used up. It stops in

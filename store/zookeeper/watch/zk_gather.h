@@ -21,6 +21,9 @@ enum zk_change_kind {
 	ZK_CHANGE_UNREADABLE, /* a put of a key that may not be read */
 	ZK_CHANGE_DELETE,
 	ZK_CHANGE_INFERRED, /* a delete, inferred from a missing znode */
+	/* The same for a key whose index is unknown. The server's present
+	 * history may never have had it, so nothing can confirm its delete. */
+	ZK_CHANGE_UNPROVABLE,
 };
 
 /* A change. Its key and its value stand in memory that it owns. */
@@ -77,11 +80,11 @@ struct zk_change *zk_gather_put(struct zk_gather *g, struct slice key,
 bool zk_gather_unreadable(struct zk_gather *g, struct slice key,
 			  uint64_t index) KV_MUSTCHECK;
 bool zk_gather_delete(struct zk_gather *g, struct slice key, uint64_t index,
-		      bool inferred) KV_MUSTCHECK;
+		      enum zk_change_kind kind) KV_MUSTCHECK;
 
-/* Turns all inferred deletes into real ones. Call this when it is known that
- * clients deleted the missing znodes (zk_run.h). `unwitnessed`: no known key is
- * left. */
+/* Turns each ZK_CHANGE_INFERRED into a real delete. Call this when it is known
+ * that clients deleted the missing znodes (zk_run.h). `unwitnessed`: no known
+ * key is left. */
 void zk_gather_confirm_deletes(struct zk_gather *g, bool unwitnessed);
 
 /* True when the changes take more memory than a resume may use. */

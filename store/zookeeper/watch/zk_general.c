@@ -160,12 +160,19 @@ static void report_gone(struct zk_watch *zw, const struct zk_node *n,
 			struct slice key, uint64_t index)
 {
 	bool resuming = zw->phase == ZK_WATCH_RESUMING;
+	enum zk_change_kind kind = ZK_CHANGE_DELETE;
 
-	if (resuming && n->index <= zw->base) {
+	/* With nothing to resume, the watch is live at once. A key that was
+	 * missing by then must still not look like a later delete. */
+	if (n->index <= zw->base && (resuming || (n->unread && n->was_gone))) {
 		index = zw->base;
 	}
+	if (resuming && n->unread) {
+		kind =
+		    n->index != 0 ? ZK_CHANGE_INFERRED : ZK_CHANGE_UNPROVABLE;
+	}
 	if (index > reported_to(zw)) {
-		(void)zk_watch_delete(zw, key, index, resuming && n->unread);
+		(void)zk_watch_delete(zw, key, index, kind);
 	}
 }
 
@@ -560,6 +567,7 @@ static void event(struct zk_watch *zw, enum zk_event_type type,
 		todo->deleted = true;
 		if (n != NULL) {
 			zk_table_arm(n, false);
+			n->was_gone = zw->phase == ZK_WATCH_ARMING;
 		}
 		break;
 	case ZK_EVENT_CHANGED:

@@ -17,15 +17,23 @@ struct reread {
 	struct zk_fetch fetch;
 	struct list link;
 	struct zk_resume *r;
-	bool known; /* it is the path of a known key */
+	unsigned kinds; /* see struct zk_found */
 	uint8_t path[];
 };
 
 /* ---- changes ------------------------------------------------------------- */
 
-static void report_missing(struct zk_resume *r, struct slice key)
+/* The path is no key. That is a change only if the caller knows it as one. */
+static void report_missing(struct zk_resume *r, struct slice key,
+			   unsigned kinds)
 {
-	(void)zk_watch_delete(r->zw, key, r->zw->base, true);
+	enum zk_change_kind kind = (kinds & ZK_FOUND_INDEX) != 0
+				       ? ZK_CHANGE_INFERRED
+				       : ZK_CHANGE_UNPROVABLE;
+
+	if ((kinds & ZK_FOUND_KNOWN) != 0) {
+		(void)zk_watch_delete(r->zw, key, r->zw->base, kind);
+	}
 }
 
 /* Is this a change for the resume? Later ones come as events. */
@@ -34,17 +42,15 @@ static bool is_due(const struct zk_resume *r, uint64_t index)
 	return index > r->zw->w->after && index <= r->zw->base;
 }
 
-static void handle_data(struct zk_resume *r, struct slice key, bool known,
+static void handle_data(struct zk_resume *r, struct slice key, unsigned kinds,
 			const struct zk_data *d)
 {
 	uint64_t index = zk_index(r->zw->zk, d);
 
 	if (!zk_is_key(r->zw->zk, d)) {
-		if (known) {
-			report_missing(r, key);
-		}
+		report_missing(r, key, kinds);
 	} else if (is_due(r, index)) {
-		if (known) {
+		if ((kinds & ZK_FOUND_KNOWN) != 0) {
 			zk_watch_note_known(r->zw, d);
 		}
 		(void)zk_watch_put(r->zw, key, d, index);
@@ -87,7 +93,7 @@ static void reread_cb(struct zk_fetch *f, const struct zk_reply *fetched)
 
 /* Reads a znode. False: no memory, and the watch has ended. */
 static bool start_reread(struct zk_resume *r, enum zk_op op, struct slice path,
-			 bool known)
+			 unsigned kinds)
 {
 	struct reread *reread = kv_calloc(1, sizeof *reread + path.n);
 
@@ -96,7 +102,7 @@ static bool start_reread(struct zk_resume *r, enum zk_op op, struct slice path,
 		return false;
 	}
 	reread->r = r;
-	reread->known = known;
+	reread->kinds = kinds;
 	memcpy(reread->path, path.p, path.n);
 	reread->fetch.path = slice_of(reread->path, path.n);
 	reread->fetch.op = op;
@@ -110,7 +116,7 @@ static bool start_reread(struct zk_resume *r, enum zk_op op, struct slice path,
 
 bool zk_resume_list(struct zk_resume *r, struct slice dir)
 {
-	return start_reread(r, ZK_OP_GET_CHILDREN, dir, false);
+	return start_reread(r, ZK_OP_GET_CHILDREN, dir, 0);
 }
 
 static void handle_key(struct zk_resume *r, const struct reread *reread,
@@ -119,17 +125,15 @@ static void handle_key(struct zk_resume *r, const struct reread *reread,
 	bool by_stat = reread->fetch.op == ZK_OP_EXISTS;
 
 	if (f->error == ZK_NO_NODE) {
-		if (reread->known) {
-			report_missing(r, key);
-		}
+		report_missing(r, key, reread->kinds);
 	} else if (by_stat) {
 		report_unreadable(r, key,
 				  f->error == ZK_OK ? &f->data.stat : NULL);
 	} else if (f->error == ZK_NO_AUTH) {
 		(void)start_reread(r, ZK_OP_EXISTS, reread->fetch.path,
-				   reread->known);
+				   reread->kinds);
 	} else {
-		handle_data(r, key, reread->known, &f->data);
+		handle_data(r, key, reread->kinds, &f->data);
 	}
 }
 
@@ -162,8 +166,7 @@ static bool reread_found(struct zk_resume *r)
 	while (r->n_rereads < REREADS_MOST && r->found_pos < r->n_found) {
 		const struct zk_found *f = &r->found[r->found_pos++];
 
-		if (!start_reread(r, ZK_OP_GET_DATA, f->path,
-				  (f->kinds & ZK_FOUND_KNOWN) != 0)) {
+		if (!start_reread(r, ZK_OP_GET_DATA, f->path, f->kinds)) {
 			return false;
 		}
 	}

@@ -27,7 +27,8 @@ enum {
 	ZK_FOUND_KNOWN = 1,    /* it is the path of a known key */
 	ZK_FOUND_CHILDREN = 2, /* children were created or deleted */
 	ZK_FOUND_PARENT = 4,   /* it is the root, or above a known key */
-	ZK_FOUND_OTHER = 8     /* it is from a listing, or from the walk */
+	ZK_FOUND_OTHER = 8,    /* it is from a listing, or from the walk */
+	ZK_FOUND_INDEX = 16 /* with ZK_FOUND_KNOWN: the key's index is known */
 };
 
 struct zk_found {

@@ -205,7 +205,7 @@ void zk_table_forget(struct zk_table *t, struct zk_node *n)
 {
 	n->index = 0;
 	zk_table_arm(n, false);
-	n->is_key = n->is_null = n->unreadable = false;
+	n->is_key = n->is_null = n->was_gone = n->unreadable = false;
 	n->unread = true;
 	while (n != NULL && n->below == 0 && !n->is_key && !n->armed) {
 		struct zk_node *parent = n->parent;

@@ -28,6 +28,7 @@ struct zk_node {
 	bool is_key;	 /* the reader of the watch has it as a key */
 	bool is_null;	 /* its data was null when it was last read */
 	bool unread;	 /* it has not been read yet */
+	bool was_gone;	 /* it was missing when the watches were set */
 	bool unreadable; /* it may not be read, and the server sends no events
 			    for it */
 	bool armed; /* there are watches on its data and on its children, or one

@@ -202,7 +202,7 @@ bool zk_watch_put(struct zk_watch *zw, struct slice key,
 		  const struct zk_data *d, uint64_t index);
 bool zk_watch_unreadable(struct zk_watch *zw, struct slice key, uint64_t index);
 bool zk_watch_delete(struct zk_watch *zw, struct slice key, uint64_t index,
-		     bool inferred);
+		     enum zk_change_kind kind);
 
 /* Call this once for each known key that a resume finds changed. */
 void zk_watch_note_known(struct zk_watch *zw, const struct zk_data *d);

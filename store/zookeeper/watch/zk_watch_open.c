@@ -137,11 +137,11 @@ bool zk_watch_unreadable(struct zk_watch *zw, struct slice key, uint64_t index)
 }
 
 bool zk_watch_delete(struct zk_watch *zw, struct slice key, uint64_t index,
-		     bool inferred)
+		     enum zk_change_kind kind)
 {
 	(void)is_unreported(zw, key, 0);
-	return change_added(
-	    zw, zk_gather_delete(&zw->gather, key, index, inferred));
+	return change_added(zw,
+			    zk_gather_delete(&zw->gather, key, index, kind));
 }
 
 bool zk_watch_knows_all(const struct zk_watch *zw)
@@ -181,7 +181,8 @@ static bool resume_single(struct zk_watch *zw, const struct zk_data *d)
 	uint64_t index = d == NULL ? zw->base : zk_index(zw->zk, d);
 
 	if (d == NULL) {
-		if (!zk_watch_delete(zw, zw->w->key, index, true)) {
+		if (!zk_watch_delete(zw, zw->w->key, index,
+				     ZK_CHANGE_INFERRED)) {
 			return false;
 		}
 	} else if (index > zw->w->after &&

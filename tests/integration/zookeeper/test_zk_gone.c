@@ -92,6 +92,62 @@ static void a_server_that_served_on_proves_deletes(void **state)
 	}
 }
 
+static void delete_one(struct zw *w)
+{
+	zk_hand_delete_all(w->hand, "/t/deleted");
+}
+
+/* The caller lists a key without an index, which this server never had. */
+static void know_lost_key(struct mirror *m)
+{
+	set_row(m, slice_str("/lost"), slice_str("1"), 0, true);
+}
+
+static void lost_key_is_inferred_by(const char *reader)
+{
+	uint64_t deletes, inferred;
+	struct store_watch *wa;
+	struct kv_err err;
+	struct mirror m;
+	struct store *st;
+	struct zw w;
+
+	zw_open(&w, server, reader);
+	st = zw_store(&w, "");
+	mirror_open(&m, &w, false);
+	m.says_run = true;
+	wa = watch_open(&m, st);
+	CHECK(pull(&m, &w, wa, 0, &err));
+	zk_hand_put_text(w.hand, "/t/config", "1");
+	zk_hand_put_text(w.hand, "/t/deleted", "1");
+	catch_up(&m, &w, st, wa);
+	store_watch_close(wa);
+	know_lost_key(&m);
+	in_a_gap(&w, st, &m, delete_one, &deletes, &inferred);
+	assert_int_equal(deletes, 2);
+	assert_int_equal(inferred, 1);
+
+	/* Nothing happens in this gap, but a write follows right after it. */
+	know_lost_key(&m);
+	wa = watch_open(&m, st);
+	CHECK(pull(&m, &w, wa, 0, &err));
+	zk_hand_put_text(w.hand, "/t/config", "2");
+	catch_up(&m, &w, st, wa);
+	assert_int_equal(m.deletes - m.inferred, 1);
+	store_watch_close(wa);
+	mirror_close(&m);
+	ew_shut(&w.e, st);
+	zw_close(&w);
+}
+
+static void no_delete_is_proven_without_an_index(void **state)
+{
+	(void)state;
+	for (size_t i = 0; i < KV_COUNT(zw_readers); i++) {
+		lost_key_is_inferred_by(zw_readers[i]);
+	}
+}
+
 /* ---- what must not be read ----------------------------------------------- */
 
 static bool is_hidden(struct mirror *m, const char *key)
@@ -272,6 +328,7 @@ static int run(const struct zk_options *o)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_server_that_served_on_proves_deletes),
+	    cmocka_unit_test(no_delete_is_proven_without_an_index),
 	    cmocka_unit_test(what_must_not_be_read_is_there),
 	    cmocka_unit_test(what_must_not_be_read_is_not_missing),
 	    cmocka_unit_test(what_is_closed_off_and_goes_is_gone),

@@ -61,7 +61,7 @@ static void changes_come_by_index(void **state)
 	put(&g, "a", 10);
 	put(&g, "c", 20);
 	put(&g, "b", 20);
-	assert_true(zk_gather_delete(&g, S("e"), 15, false));
+	assert_true(zk_gather_delete(&g, S("e"), 15, ZK_CHANGE_DELETE));
 	b = take(&g, 30);
 	expect(b, "a10. e15. c20 b20.");
 	assert_false(b->partial);
@@ -88,8 +88,8 @@ static void a_unit_is_told_as_one(void **state)
 	put(&g, "a", 10);
 	put(&g, "b", 20);
 	put(&g, "later", 60);
-	assert_true(zk_gather_delete(&g, S("x"), 50, true));
-	assert_true(zk_gather_delete(&g, S("y"), 50, true));
+	assert_true(zk_gather_delete(&g, S("x"), 50, ZK_CHANGE_INFERRED));
+	assert_true(zk_gather_delete(&g, S("y"), 50, ZK_CHANGE_INFERRED));
 	zk_gather_end_unit(&g, 50, 9);
 	b = take(&g, 60);
 	expect(b, "a10 b20");
