@@ -41,6 +41,7 @@ void etcd_events_init(struct etcd_events *e, const struct etcd_keys *keys,
 	memset(e, 0, sizeof *e);
 	e->keys = keys;
 	e->position = e->reported = e->here = position;
+	e->limit = ETCD_NO_LIMIT;
 	list_init(&e->messages);
 }
 
@@ -134,6 +135,11 @@ int etcd_events_progress(struct etcd_events *e, uint64_t revision)
 	return KV_OK;
 }
 
+bool etcd_events_are_held(const struct etcd_events *e)
+{
+	return KV_MAX(e->here, e->open) > e->limit;
+}
+
 /* ---- making a batch ------------------------------------------------------ */
 
 struct taker {
@@ -191,7 +197,7 @@ static void maybe_borrow(struct taker *t, struct message *m)
 {
 	if (t->b->n == 0 && t->cap == 0 && m->next == 0 && t->e->open == 0 &&
 	    m->n <= SOFT_CHANGES && m->size <= SOFT_BYTES &&
-	    t->b->arena.blocks == NULL) {
+	    t->b->arena.blocks == NULL && !etcd_events_are_held(t->e)) {
 		t->b->arena = m->arena;
 		memset(&m->arena, 0, sizeof m->arena);
 		m->lent = true;
@@ -281,6 +287,10 @@ static int take_next(struct taker *t, struct message *m, bool *stop)
 	bool last, awaits_fragment;
 	int rv;
 
+	if (m->progress_to > e->limit) {
+		*stop = true;
+		return KV_OK;
+	}
 	if (m->next == m->n) {
 		e->position = KV_MAX(e->position, m->progress_to);
 		drop_message(e, m);
@@ -300,7 +310,7 @@ static int take_next(struct taker *t, struct message *m, bool *stop)
 	 * be marked as that. */
 	awaits_fragment =
 	    revision == e->open && (!t->force || (after == NULL && !last));
-	*stop = is_full(t, revision) || awaits_fragment;
+	*stop = is_full(t, revision) || awaits_fragment || revision > e->limit;
 	if (*stop) {
 		return KV_OK;
 	}

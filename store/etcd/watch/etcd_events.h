@@ -15,6 +15,8 @@
 #include "store/etcd/client/etcd_pb.h"
 #include "store/store_ops.h"
 
+#define ETCD_NO_LIMIT UINT64_MAX
+
 struct etcd_events {
 	const struct etcd_keys *keys;
 	struct list messages;
@@ -23,6 +25,8 @@ struct etcd_events {
 	uint64_t reported; /* `index` of the last batch */
 	uint64_t open;	   /* more fragments of this revision follow; 0: none */
 	uint64_t here; /* everything up to this revision has been received */
+	/* Later revisions are not returned until the user raises this. */
+	uint64_t limit;
 	/* The number of keys in the range at `position`. The user sets it once,
 	 * and it is updated with each event. */
 	int64_t count;
@@ -42,6 +46,9 @@ int etcd_events_add(struct etcd_events *e, Etcdserverpb__WatchResponse *m,
 /* Call this when the server has reported that all events up to `revision` were
  * sent. KV_NO_MEMORY. */
 int etcd_events_progress(struct etcd_events *e, uint64_t revision) KV_MUSTCHECK;
+
+/* Does `limit` keep back something that has been received? */
+bool etcd_events_are_held(const struct etcd_events *e);
 
 /* Makes the next batch, with its changes, index and `partial`. *out is NULL if
  * nothing can be returned yet. After KV_NO_MEMORY events are missing, and the

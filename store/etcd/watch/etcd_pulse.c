@@ -53,6 +53,7 @@ static void message_cb(struct grpc_call *call, uint8_t *bytes, size_t n)
 					"has restarted, or has a new leader");
 		}
 		note_revision(p, m->header);
+		p->newest = KV_MAX(p->newest, m->header->revision);
 		if (m->leader != 0) {
 			p->misses = 0;
 		}
@@ -82,6 +83,7 @@ static bool start_call(struct etcd_pulse *p)
 	static const uint8_t empty[GRPC_PREFIX];
 
 	p->misses++;
+	p->due = p->newest;
 	p->revision_at_call = p->known.revision;
 	p->call = (struct grpc_call){.path = "/etcdserverpb.Maintenance/Status",
 				     .token = p->client->token,

@@ -20,6 +20,10 @@ struct etcd_pulse {
 	/* What the first member that has answered is known to have reached. */
 	Etcdserverpb__ResponseHeader known;
 	int64_t revision_at_call;
+	/* The highest revision in any member's answer, and what that was when
+	 * the last call started. Events before the latter should have come. */
+	int64_t newest;
+	int64_t due;
 	unsigned misses; /* calls in a row that no member with a leader has
 			    answered */
 };

@@ -75,6 +75,7 @@ static bool is_wanted(const struct etcd_watch *ew)
 {
 	return ew->next != NULL && ew->phase == WATCH_LIVE &&
 	       ew->init == NULL && wanted(ew) > ew->events.position &&
+	       !etcd_events_are_held(&ew->events) &&
 	       watch_permit_state(ew->w) != PERMIT_AWAITED;
 }
 

@@ -59,6 +59,7 @@ static void create_watch(struct etcd_watch *ew)
 	kv_free(ew->barrier); /* its stream has ended */
 	ew->barrier = NULL;
 	ew->barriers = 0;
+	ew->recheck.is_in_response = false;
 	ew->is_proxied = ew->e->client->is_proxy;
 	kv_free(ew->create);
 	ew->create = pack_create(ew, &ew->create_n);

@@ -22,7 +22,8 @@ bool etcd_window_is_full(struct etcd_watch *ew)
 /* Has the user asked for a batch that the queued events cannot make? */
 static bool needs_events(const struct etcd_watch *ew)
 {
-	return ew->next != NULL && ew->phase == WATCH_LIVE;
+	return ew->next != NULL && ew->phase == WATCH_LIVE &&
+	       !etcd_events_are_held(&ew->events);
 }
 
 /* The bytes of a large response that a permit lets the server send next. */

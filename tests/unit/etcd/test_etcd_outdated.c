@@ -28,16 +28,6 @@ struct world {
 
 static struct world *world; /* for the server's callbacks */
 
-/* Sends one message, and leaves the stream open. */
-static ssize_t send_only(nghttp2_session *session KV_UNUSED,
-			 int32_t id KV_UNUSED, uint8_t *buf, size_t cap,
-			 uint32_t *flags, nghttp2_data_source *source,
-			 void *user KV_UNUSED)
-{
-	*flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
-	return send_reply(source->ptr, buf, cap);
-}
-
 static void answer_login(struct conn *c, int32_t id)
 {
 	Etcdserverpb__AuthenticateResponse m =

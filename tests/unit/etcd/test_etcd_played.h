@@ -212,6 +212,16 @@ static inline ssize_t send_last(nghttp2_session *session, int32_t id,
 	return send_reply(source->ptr, buf, cap);
 }
 
+/* Sends one message, and leaves the stream open. */
+static inline ssize_t send_only(nghttp2_session *session KV_UNUSED,
+				int32_t id KV_UNUSED, uint8_t *buf, size_t cap,
+				uint32_t *flags, nghttp2_data_source *source,
+				void *user KV_UNUSED)
+{
+	*flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
+	return send_reply(source->ptr, buf, cap);
+}
+
 static inline void open_reply(struct conn *c, int32_t id,
 			      nghttp2_data_provider d)
 {
