@@ -251,6 +251,9 @@ struct env_watch {
 	bool hears_all;
 	/* The open watch does not report deletes: it compares lists. */
 	bool relists;
+	/* The highest index at which a key was copied because a read found it
+	 * there. splits.c raises it. */
+	uint64_t read_ahead_to;
 };
 
 /* The route as one half of a pair. Owner: reverse.c. */

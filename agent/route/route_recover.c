@@ -132,6 +132,8 @@ static void recover_item(struct route *r, struct batch *b, size_t i)
 	it->may_be_lost = delete_is_inferred(it->why) ||
 			  (in.is_delete && r->load.cp.hold.reconciling != 0);
 	it->source_index = in.source_index;
+	/* Any write of the stream may have been part of a transaction. */
+	it->joint_index = r->load.cp.hold.reconciling ? 0 : in.source_index;
 	it->hash = in.hash;
 	it->row = r->load.rows[i];
 	it->row.key = it->key;

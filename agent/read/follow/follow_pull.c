@@ -64,6 +64,28 @@ static bool is_from_gap(const struct follow *f, const struct store_change *c)
 	return f->position < f->opened_at || c->index <= f->opened_at;
 }
 
+static void mark_joint(struct batch_item *it)
+{
+	if (it->joint_index == 0) {
+		it->joint_index = it->source_index;
+	}
+}
+
+/* The item has just got a change. Notes whether that belongs to the same
+ * transaction as the change before it. */
+static void join_transaction(struct follow *f, struct batch_item *it)
+{
+	struct batch *b = f->open;
+	struct batch_item *previous = &b->items[b->last_changed];
+
+	if (f->in_transaction && previous != it) {
+		mark_joint(previous);
+		mark_joint(it);
+	}
+	b->last_changed = (size_t)(it - b->items);
+	f->in_transaction = true;
+}
+
 static void fill_item(struct follow *f, const struct store_change *c,
 		      const struct env_key *mapped)
 {
@@ -96,6 +118,7 @@ static void fill_item(struct follow *f, const struct store_change *c,
 	}
 	it->created = KV_MAX(it->created, created);
 	it->has_lease = c->any_lease;
+	join_transaction(f, it);
 	if (it->step == ITEM_DONE) {
 		decision_log_item(f->env, it, REASON_NO_NAME);
 	}
@@ -151,7 +174,6 @@ static void change_to_batch(struct follow *f, const struct store_change *c)
 	if (c->action != STORE_DELETE) {
 		note_number(f->env, mapped.key);
 	}
-	f->in_transaction = true;
 	f->added_index = c->index;
 	fill_item(f, c, &mapped);
 }
@@ -509,6 +531,10 @@ void follow_open(struct follow *f, enum follow_mode mode, uint64_t after,
 		 * back: indexes from before mean nothing. */
 		f->want = 0;
 		f->settled_at = 0;
+	}
+	if (mode == FOLLOW_DRAIN) {
+		/* The scan may find another history, with lower indexes. */
+		f->env->watch.read_ahead_to = 0;
 	}
 	f->position = after;
 	f->opened_at = 0;

@@ -26,6 +26,7 @@
 #include "agent/context/position.h"
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/open_writes.h"
+#include "agent/write/apply/splits.h"
 #include "agent/write/new_mark.h"
 
 static void run_step(struct sched_task *task)
@@ -290,6 +291,7 @@ static void begin_save(struct apply *a)
 {
 	if (a->progress == APPLY_WORKING) {
 		a->progress = APPLY_WRITTEN;
+		splits_check_hand_overs(a);
 		apply_advanced(a);
 	}
 	if (save_must_wait(a)) {
@@ -311,9 +313,17 @@ static void begin_save(struct apply *a)
  * read? */
 static bool reads_first(const struct apply *a, size_t to_read, size_t ready)
 {
+	bool has_transactions = splits_sees_transactions(a->env) &&
+				(a->batch->move || a->role == ROLE_SETTLES);
+
 	/* The commit that corrects a file has both kinds, and must stay whole.
 	 */
 	if (store_capabilities(a->env->source)->local_indexes) {
+		return to_read > 0;
+	}
+	/* So must a transaction. But after a failed guard, the other keys go on
+	 * at once. */
+	if (has_transactions && (a->n_writes == 0 || !a->batch->is_split)) {
 		return to_read > 0;
 	}
 	/* So many keys are read in several trips, as when the answer to a large
@@ -323,7 +333,7 @@ static bool reads_first(const struct apply *a, size_t to_read, size_t ready)
 }
 
 /* Every item has been looked up: starts the first kind of step that any item
- * needs. Nothing waits as long as another item can go on. */
+ * needs. No item is parked as long as another one can go on. */
 static void start_step(struct apply *a)
 {
 	size_t n[ITEM_DONE + 1] = {0};

@@ -19,6 +19,10 @@
  *   READ     read both stores, and let reconcile() decide
  *   WAIT     a write without an answer may still land: wait until it cannot
  *
+ * A transaction of the source must stay whole, so the batch's write waits for
+ * the keys that are read. If a reported change is in no doubt, READ asks only
+ * the target, because the source may have a later transaction's value by now.
+ *
  * Four more steps come before WRITE, and only when they are needed:
  *
  *   CONFIRM  a listing of the source lacks the key: read it there by name

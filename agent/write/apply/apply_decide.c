@@ -1,4 +1,4 @@
-/* apply_decide.c: decides the keys that the step READ has read at both stores.
+/* apply_decide.c: decides the keys that the step READ has read.
  * decide_item() gathers what is known of a key: both stores, the ledger's row,
  * open intents, other routes. reconcile() gives the verdict. apply_verdict()
  * puts the verdict into the item: the next step is WRITE, WAIT or DONE.
@@ -11,6 +11,7 @@
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/decide.h"
 #include "agent/write/apply/open_writes.h"
+#include "agent/write/apply/splits.h"
 #include "agent/write/apply/unchecked.h"
 #include "agent/write/history.h"
 #include "agent/write/shared.h"
@@ -532,16 +533,17 @@ static bool is_released(const struct route_env *env,
 				env->pos.cp.hold.cause == STATE_HOLD_REVIVED);
 }
 
-/* Decides one key. A pair that is NULL: that store lacks the key. */
+/* Decides one key. A pair that is NULL: that store lacks the key. `source` is
+ * the source's state at the index `source_at`. */
 static void decide_item(struct apply *a, struct batch_item *it,
-			const struct store_pair *source,
+			const struct store_pair *source, uint64_t source_at,
 			const struct store_pair *target)
 {
 	struct route_env *env = a->env;
 	bool skipped =
 	    source != NULL && filter_skips(env->conf, source->leased);
 	struct decide_read read = {.source = skipped ? NULL : source,
-				   .source_at = a->read[APPLY_SOURCE].page->at,
+				   .source_at = source_at,
 				   .target = target,
 				   .target_at = a->read[APPLY_TARGET].page->at,
 				   .row = &it->row};
@@ -597,6 +599,7 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	} else {
 		note_sign(env, it->key, &in, target);
 	}
+	splits_note_read(env, it, &in);
 	apply_verdict(a, it, &in, source);
 	apply_shared_decided(it);
 	tries_judge_delete(env, it, &row, &in.target);
@@ -605,6 +608,46 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	if (it->step != ITEM_DONE) {
 		it->row = row; /* the next decision needs the ledger's row */
 		it->has_row = false;
+	}
+}
+
+/* Does the target have what the route's ledger, or a later route's, says? */
+static bool is_as_expected(const struct batch_item *it,
+			   const struct store_pair *target)
+{
+	struct reconcile_in in = {.source.present = !it->is_delete,
+				  .target = decide_side_of(target, 0),
+				  .row = &it->row};
+
+	if (in.target.unreadable || in.target.other_lease) {
+		return false;
+	}
+	return decide_target_is_as_saved(&in) ||
+	       apply_shared_is_later_routes(it, &in);
+}
+
+/* Decides a key that was read only at the target. If that has a surprise, the
+ * item stays at READ, and is read at both stores next. */
+static void decide_change(struct apply *a, struct batch_item *it,
+			  const struct store_pair *target)
+{
+	bool is_skipped = it->why == DELETE_SKIPPED;
+	bool source_has_key = !it->is_delete || is_skipped;
+	struct store_pair change = {.key = it->source_key,
+				    .value = it->content.value,
+				    .attrs = it->content.attrs,
+				    .index = it->source_index,
+				    .version = it->source_version,
+				    .leased = it->content.leased || is_skipped,
+				    .other_lease = it->has_lease};
+
+	PRE(it->tries.n_intents == 0 && !delete_is_inferred(it->why));
+	it->reads_target_only = false;
+	if (is_as_expected(it, target)) {
+		decide_item(a, it, source_has_key ? &change : NULL,
+			    it->source_index, target);
+	} else {
+		it->reason = "the target's key is not as the ledger says";
 	}
 }
 
@@ -636,7 +679,12 @@ void apply_decide(struct apply *a)
 			    content_as_null(target->store, copy, &a->scratch);
 			copy = &null;
 		}
-		decide_item(a, it, named_find(source, it->source_key), copy);
+		if (it->reads_target_only) {
+			decide_change(a, it, copy);
+		} else {
+			decide_item(a, it, named_find(source, it->source_key),
+				    source->page->at, copy);
+		}
 		decision_log_item(a->env, it, it->reason);
 	}
 }

@@ -12,6 +12,7 @@
  * again.
  */
 #include "agent/write/apply/apply_int.h"
+#include "agent/write/apply/splits.h"
 #include "agent/write/shared.h"
 #include "store/base/log.h"
 
@@ -56,8 +57,8 @@ static void move_waiting(struct apply *a, struct batch *to)
 	}
 	move_ids(a->batch, to);
 	a->parked = true;
-	if (n < a->batch->n) {
-		env_count_split(a->env, "a key is deferred");
+	if (n < a->batch->n && !a->batch->is_split) {
+		splits_count(a, "a key is deferred");
 	}
 	n_logged = env_log_due(a->env, &a->env->logged.waits, n);
 	if (n_logged > 0) {

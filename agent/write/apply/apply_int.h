@@ -120,6 +120,10 @@ void apply_save_conflicts(struct apply *a);
 void apply_shared_lookup(struct apply *a, struct batch_item *it,
 			 const struct state_row *row,
 			 struct state_stakes stakes, bool is_change);
+/* Does the ledger of a later route account for what the target has, while ours
+ * has no copy? */
+bool apply_shared_is_later_routes(const struct batch_item *it,
+				  const struct reconcile_in *in);
 /* Sets in->share, and corrects it->row if the key is no longer ours. */
 void apply_shared_read(struct batch_item *it, struct reconcile_in *in);
 /* Call this when the verdict of that read is in the item. */

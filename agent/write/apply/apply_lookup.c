@@ -9,6 +9,7 @@
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/by_row.h"
 #include "agent/write/apply/open_writes.h"
+#include "agent/write/apply/splits.h"
 #include "agent/write/shared.h"
 #include "store/base/point.h"
 
@@ -116,12 +117,14 @@ static void take_row(struct apply *a, struct batch_item *it, size_t i)
 	const struct state_row *row = &a->lookup_rows[i];
 	bool is_change = it->step == ITEM_LOOKUP;
 
+	it->reads_target_only = false;
 	it->reason = NULL; /* stays so if an earlier decision still holds */
 	if (is_change) {
 		it->row = *row;
 		it->row.key = it->key;
 		unreported_note_change(&a->env->unreported, it->source_key,
 				       it->source_index);
+		splits_check_change(a, it);
 		by_row_decide(a->env, it);
 	} else {
 		compare_row(a, it, row);

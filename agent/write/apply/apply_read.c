@@ -1,6 +1,6 @@
 /* apply_read.c: the step READ of a batch. Keys that the ledger's row cannot
  * decide are read by name at both stores at once. Then apply_decide.c decides
- * them.
+ * them. The source is left out for items with `reads_target_only`.
  *
  *   keys --+--> scan(source, keys) --+--> apply_decide() --> next step
  *          `--> scan(target, keys) --'
@@ -156,7 +156,9 @@ static void read_prepare(struct apply *a)
 		if (it->step == ITEM_READ) {
 			bytes += KV_MAX(content_size(it->content), usual);
 			named_add(target, it->key);
-			named_add(source, it->source_key);
+			if (!it->reads_target_only) {
+				named_add(source, it->source_key);
+			}
 			tries_read_begins(a->env, it);
 		}
 	}

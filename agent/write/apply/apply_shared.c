@@ -7,6 +7,7 @@
  */
 #include "agent/rules/ownership.h"
 #include "agent/write/apply/apply_int.h"
+#include "agent/write/apply/by_row.h"
 #include "agent/write/shared.h"
 
 /* ---- LOOKUP ------------------------------------------------------------- */
@@ -57,6 +58,7 @@ static void undecide(struct batch_item *it, const struct state_row *row)
 	it->row = *row;
 	it->row.key = it->key;
 	it->has_row = false;
+	it->reads_target_only = false;
 	it->conflict = false;
 	it->rescue = SAVE_NOT;
 	it->listed = LISTED_NOT;
@@ -138,10 +140,32 @@ static bool decision_stands(const struct batch_item *it,
 	return true;
 }
 
+/* For a change that its row has just decided: would a read of the target be
+ * enough? Not if a write of any route is open. Nor if the key was handed to us,
+ * because that asks for what our source has now. */
+static bool needs_only_target(const struct route_env *env,
+			      const struct batch_item *it)
+{
+	if (it->step == ITEM_READ && !it->reads_target_only) {
+		return false;
+	}
+	for (size_t i = 0; i < it->shared.stakes.n; i++) {
+		const struct state_stake *s = &it->shared.stakes.at[i];
+
+		if (stake_is_open_write(s) ||
+		    (s->rank == RANK_SELF && s->kind == STAKE_HANDED)) {
+			return false;
+		}
+	}
+	return by_row_trusts_change(env, it);
+}
+
 void apply_shared_lookup(struct apply *a, struct batch_item *it,
 			 const struct state_row *row,
 			 struct state_stakes stakes, bool is_change)
 {
+	bool target_only;
+
 	if (it->relevance == ITEM_REPEATED) {
 		return;
 	}
@@ -156,6 +180,7 @@ void apply_shared_lookup(struct apply *a, struct batch_item *it,
 	if (!is_change && it->step != ITEM_READ) {
 		it->why = DELETE_FOUND; /* as for any key that a scan rereads */
 	}
+	target_only = is_change && needs_only_target(a->env, it);
 	undecide(it, row);
 	it->step = ITEM_READ;
 	it->reason = "another route may have or want the key";
@@ -166,9 +191,19 @@ void apply_shared_lookup(struct apply *a, struct batch_item *it,
 			it->reason = "an earlier write may still arrive";
 		}
 	}
+	it->reads_target_only = target_only && it->step == ITEM_READ;
 }
 
 /* ---- READ --------------------------------------------------------------- */
+
+bool apply_shared_is_later_routes(const struct batch_item *it,
+				  const struct reconcile_in *in)
+{
+	const struct state_stake *s = ownership_explain(it->shared.stakes, in);
+
+	return s != NULL && s->rank == RANK_LATER &&
+	       !state_row_is_ours(&it->row);
+}
 
 /* What would we leave at the target if we gave the key up without a write? */
 static enum shared_left find_left(const struct batch_item *it,

@@ -11,6 +11,7 @@
 #include "agent/rules/filter.h"
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/open_writes.h"
+#include "agent/write/apply/splits.h"
 #include "agent/write/history.h"
 #include "agent/write/note.h"
 #include "agent/write/shared.h"
@@ -283,8 +284,9 @@ static void ops_results(struct apply *a, bool all_unknown)
 		set_rivals_aside(a);
 	}
 	if (guards > 0 && a->write.n_ops > 1) {
-		env_count_split(a->env, "a guard failed");
+		splits_count(a, "a guard failed");
 	}
+	splits_check_write(a);
 	if (unknown == 0) {
 		return;
 	}
@@ -363,8 +365,7 @@ static void write_result(struct apply *a)
 		if (some_op_failed(a)) {
 			if (err->status == KV_INVALID_KEY &&
 			    a->write.n_ops > 1) {
-				env_count_split(a->env,
-						"the target refuses a key");
+				splits_count(a, "the target refuses a key");
 			}
 			note_failures(a);
 			ops_results(a, false);
@@ -373,8 +374,8 @@ static void write_result(struct apply *a)
 				   KV_TOO_LARGE);
 		} else {
 			a->limit = (uint32_t)((a->write.n_ops + 1) / 2);
-			env_count_split(
-			    a->env, "the target accepts only smaller writes");
+			splits_count(a,
+				     "the target accepts only smaller writes");
 		}
 		apply_step(a);
 		return;
@@ -398,9 +399,8 @@ static void write_result(struct apply *a)
 		if ((err->status == KV_NO_SPACE ||
 		     is_denied_key(a, err->status)) &&
 		    some_op_failed(a)) {
-			if (a->write.n_ops > 1) {
-				env_count_split(a->env,
-						"the target refuses a key");
+			if (a->write.n_ops > 1 && !a->batch->is_split) {
+				splits_count(a, "the target refuses a key");
 			}
 			note_failures(a);
 			apply_step(a); /* the others go on */
@@ -567,7 +567,7 @@ static void write_prepare(struct apply *a)
 	a->write.loose = n > caps->max_ops;
 	a->write.in_gap = b->in_gap;
 	if (limit != NULL) {
-		env_count_split(a->env, limit);
+		splits_count(a, limit);
 	}
 	a->bytes = bytes;
 	a->writes_all = apply_has_window(a) && n == count_unfinished(b);

@@ -20,7 +20,7 @@ enum item_step {
 	ITEM_CONFIRM, /* a list of the source lacks the key: read it there by
 			 name */
 	ITEM_WRITE,   /* write it, guarded by `guard` and `expect` */
-	ITEM_READ,    /* read the key at both stores, then decide */
+	ITEM_READ,    /* read the key, usually at both stores, then decide */
 	ITEM_WAIT,    /* wait until `wait_until_ms`, then READ */
 	ITEM_DONE     /* nothing but saving the results */
 };
@@ -103,12 +103,18 @@ struct batch_item {
 	/* When the watch reported the first change of the key that is in this
 	 * item; 0: a scan or a read has found it. */
 	uint64_t reported_ms;
+	/* The index of the first of those changes whose transaction has changed
+	 * other keys, too; 0: there is none. See splits.h. */
+	uint64_t joint_index;
 	enum item_relevance relevance;
 
 	/* ---- what to do */
 	enum item_step step;
 	/* Why LOOKUP, CONFIRM or READ chose it: static text for the log. */
 	const char *reason;
+	/* The next READ asks only the target, and the reported change stands
+	 * for the source: see by_row_trusts_change(). */
+	bool reads_target_only;
 	uint64_t wait_until_ms;	     /* WAIT */
 	enum store_guard guard;	     /* WRITE, like the next two */
 	struct store_version expect; /* for STORE_GUARD_VERSION */
@@ -200,6 +206,9 @@ struct batch {
 	/* One transaction of the source makes it larger than batch_may_pack()
 	 * allows. It goes out in one write all the same. */
 	bool stays_whole;
+	bool is_split; /* see splits_count() */
+	/* While it is filled: the item that has the last reported change. */
+	size_t last_changed;
 
 	/* When the batch is done, everything up to `index` is at the target:
 	 * the checkpoint may move there. False: it stays. */

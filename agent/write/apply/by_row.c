@@ -2,8 +2,8 @@
  * reading a store.
  *
  * Usually the change is written, guarded by the version in the row: see
- * write_guarded(). Two tables list the exceptions. Most of these have both
- * stores read, which is slower, and leaves the decision to reconcile().
+ * write_guarded(). Two tables list the exceptions. Most of these have the
+ * key read, which is slower, and leaves the decision to reconcile().
  *
  * Start at the end of the file, with the tables and by_row_decide().
  *
@@ -243,6 +243,40 @@ static bool is_confirmed(const struct route_env *env,
 	return is_inferred(env, it) && watch_has_asked(env, it);
 }
 
+/* ---- is the change in doubt? ---- */
+
+/* Has the source's own history reported it, so that all later changes of the
+ * key will follow? */
+static bool is_reported(const struct route_env *env,
+			const struct batch_item *it)
+{
+	return store_capabilities(env->source)->told_deletes &&
+	       it->reported_ms != 0 && !is_inferred(env, it) &&
+	       it->created != CREATED_UNKNOWN;
+}
+
+static bool has_earlier_write(const struct route_env *env,
+			      const struct batch_item *it)
+{
+	return it->tries.earlier != WRITES_ANSWERED ||
+	       it->tries.n_intents > 0 || is_unchecked(env, it);
+}
+
+static bool may_follow_loss(const struct route_env *env,
+			    const struct batch_item *it)
+{
+	return may_follow_restore(env, it) || it->may_be_lost ||
+	       it->row.kind == STATE_ROW_REVIVED ||
+	       delete_came_with_loss(env, it->source_index);
+}
+
+bool by_row_trusts_change(const struct route_env *env,
+			  const struct batch_item *it)
+{
+	return is_reported(env, it) && !is_refused(env, it) &&
+	       !has_earlier_write(env, it) && !may_follow_loss(env, it);
+}
+
 /* ---- actions ---- */
 
 static void read_both(struct route_env *env KV_UNUSED, struct batch_item *it)
@@ -250,12 +284,18 @@ static void read_both(struct route_env *env KV_UNUSED, struct batch_item *it)
 	it->step = ITEM_READ;
 }
 
-/* No write was sent. If READ finds that the key is gone, somebody else has
- * deleted it, so the intents say nothing. */
-static void read_without_intents(struct route_env *env KV_UNUSED,
-				 struct batch_item *it)
+/* The question is only what the target has. */
+static void read_target(struct route_env *env, struct batch_item *it)
 {
 	it->step = ITEM_READ;
+	it->reads_target_only = by_row_trusts_change(env, it);
+}
+
+/* No write was sent. If READ finds that the key is gone, somebody else has
+ * deleted it, so the intents say nothing. */
+static void read_without_intents(struct route_env *env, struct batch_item *it)
+{
+	read_target(env, it);
 	if (it->tries.earlier == WRITES_ANSWERED) {
 		tries_forget_intents(it);
 	}
@@ -322,10 +362,10 @@ static void join_contest(struct route_env *env, struct batch_item *it)
 
 /* The usual case. The target accepts the write only if the key still has the
  * version that we gave it, or is still absent if we have no copy. */
-static void write_guarded(const struct route_env *env, struct batch_item *it)
+static void write_guarded(struct route_env *env, struct batch_item *it)
 {
 	if (needs_old_value(env, it)) {
-		it->step = ITEM_READ;
+		read_target(env, it);
 		it->reason = "the old value may have to be saved";
 		return;
 	}
@@ -394,14 +434,14 @@ static const struct rule exceptions[] = {
     {"a store may have been restored or replaced",
      may_follow_restore,           read_both},
     {"the target may already have this value",
-     may_be_at_target,             read_both},
+     may_be_at_target,             read_target},
     {"two-way: the key may be an emptied directory",
      may_be_directory,             read_both},
 };
 
 static const struct rule delete_exceptions[] = {
     {"the route has no copy, but deletes foreign keys (delete: all)",
-     may_delete_foreign,           read_both},
+     may_delete_foreign,           read_target},
     {"leased at the source, and leases: skip",
      is_skipped_without_copy,      skip_delete},
     {"the route has no copy to delete",

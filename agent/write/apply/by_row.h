@@ -8,6 +8,12 @@
 /* Decides a change of the source, and sets `it->reason`. */
 void by_row_decide(struct route_env *env, struct batch_item *it);
 
+/* May the item's change stand for the source in the step READ? The source's
+ * present value may belong to a later transaction, with which the watch will
+ * report it. Ask only for a change that has just got its row. */
+bool by_row_trusts_change(const struct route_env *env,
+			  const struct batch_item *it);
+
 /* The source was read by name, and lacks the key. Replaces `it->reason` unless
  * the delete is written next. */
 void by_row_judge_absent(struct route_env *env, struct batch_item *it);

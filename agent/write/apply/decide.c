@@ -191,8 +191,7 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 	}
 }
 
-/* Does the target have what the ledger says that we left there? */
-static bool target_is_as_saved(const struct reconcile_in *in)
+bool decide_target_is_as_saved(const struct reconcile_in *in)
 {
 	const struct state_row *row = in->row;
 
@@ -217,7 +216,7 @@ static bool target_is_as_saved(const struct reconcile_in *in)
 void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
 		     const struct reconcile_out *out)
 {
-	it->needs_marks = it->needs_marks || !target_is_as_saved(in);
+	it->needs_marks = it->needs_marks || !decide_target_is_as_saved(in);
 	it->conflict = out->conflict;
 	it->repair = out->repair;
 	it->decision = out->decision;

@@ -39,6 +39,9 @@ struct reconcile_side decide_side_of(const struct store_pair *pair,
 void decide_input(const struct route_env *env, const struct decide_read *read,
 		  struct reconcile_in *in);
 
+/* Does the target have what the ledger says that we left there? */
+bool decide_target_is_as_saved(const struct reconcile_in *in);
+
 /* Notes in the item how both sides differed, and whether that is a conflict for
  * the conflict list. */
 void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
