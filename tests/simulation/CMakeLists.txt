@@ -2,7 +2,8 @@
 # chance of its own. After every run, G1 to G6 of tests/README.md are checked.
 add_library(sim_core STATIC beside.c fake_lease.c fake_member.c fake_store.c fake_watch.c
   fake_world.c fake_write.c lab.c sim_mem.c sim_region.c sim_sched.c)
-target_sources(sim_core PRIVATE fake_contest.c harness.c seeds.c state_copy.c trace.c)
+target_sources(sim_core PRIVATE fake_contest.c harness.c seeds.c state_copy.c trace.c
+  transactions.c)
 target_link_libraries(sim_core PUBLIC kv_agent)
 # Every step searches the lists of timers, which is slow without inlining.
 set_source_files_properties(sim_sched.c PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Debug>:-O2>)
@@ -22,14 +23,14 @@ foreach(call begin commit route_open backlog_put backlog_drop backlog_clear sort
   target_link_options(sim PRIVATE -Wl,--wrap=state_${call})
 endforeach()
 foreach(call seed_lend state_open state_close lead_open lead_start route_open route_start
-    route_close delete_reconcile_begins)
+    route_close delete_reconcile_begins replaced_is_on replaced_save)
   target_link_options(sim PRIVATE -Wl,--wrap=${call})
 endforeach()
 
 # Two routes in opposite directions: a pair.
 add_executable(duo pair/duo_agent.c pair/duo_check.c pair/duo_contest.c pair/duo_era.c
   pair/duo_main.c pair/duo_order.c pair/duo_plan.c pair/duo_plant.c pair/duo_revived.c
-  pair/duo_steer.c)
+  pair/duo_steer.c pair/duo_transactions.c)
 target_link_libraries(duo PRIVATE sim_core sim_packed sqlite_setup)
 target_link_options(duo PRIVATE -rdynamic)
 foreach(call state_commit reverse_hand_over reverse_note_unreported reverse_row admission_enter

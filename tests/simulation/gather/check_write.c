@@ -195,6 +195,10 @@ void check_applied(struct fake_world *w, struct fake_key *key,
 	size_t k;
 
 	if (key == NULL) {
+		if (!transactions_are_whole(&g->transactions)) {
+			trace("a transaction is torn");
+			g->was_torn = true;
+		}
 		return;
 	}
 	k = key_number(key->key);

@@ -6,7 +6,8 @@
  *     --> a second storm and lull
  *     --> rest: all routes are resumed and released, and each key must have the
  *         value of the first route whose source has it
- *     --> the same after a reconcile --> close: nothing leaks
+ *     --> the same after a reconcile --> a day of transactions
+ *     --> close: nothing leaks
  *
  * check_write.c checks every write, and check_rest.c the lulls and the rest.
  */
@@ -16,9 +17,11 @@
 #include "tests/simulation/harness.h"
 #include "tests/simulation/packed.h"
 #include "tests/simulation/seeds.h"
+#include "tests/simulation/transactions.h"
 
 #define ROUTES HARNESS_ROUTES
 #define KEYS 6
+#define BATCH_KEYS 3
 /* A client's key at the target, which no source ever has. */
 #define FOREIGN_KEY "/theirs"
 
@@ -36,6 +39,8 @@ extern const char *const key_names[KEYS];
 	X(reorders)             \
 	X(filter_changes)       \
 	X(client_writes)        \
+	X(transactions)         \
+	X(splits)               \
 	X(yielded)              \
 	X(conflicts)            \
 	X(destroyed_superseded) \
@@ -147,6 +152,8 @@ struct gather {
 	unsigned values; /* how many the users have made up */
 	bool has_new_commit;
 	uint64_t reordered_ms; /* when the routes were last reordered */
+	struct transactions transactions;
+	bool was_torn; /* the target has shown only a part of one */
 };
 
 /* The seed that is running, for callbacks that have no context. */
@@ -250,7 +257,7 @@ void model_note_write(struct gather *g, const struct gather_route *writer,
 		      size_t key, struct slice value);
 void model_read_state(struct gather *g);
 
-/* ---- check_write.c and check_rest.c ---- */
+/* ---- check_write.c, check_rest.c and check_transactions.c ---- */
 
 /* For fake_world.applied. */
 void check_applied(struct fake_world *w, struct fake_key *key,
@@ -259,6 +266,7 @@ void check_conflict(struct gather *g, struct gather_route *r, size_t key);
 /* These run the agent until it has settled. */
 void check_lull(struct gather *g);
 void check_rest(struct gather *g);
+void check_transactions(struct gather *g);
 
 /* ---- findings.c ---- */
 

@@ -32,7 +32,8 @@ static void storm(struct gather *g)
 static uint64_t run_seed(const struct seeds_run *run)
 {
 	static void (*const course[])(struct gather *) = {
-	    storm, check_lull, storm, check_lull, check_rest, process_stop};
+	    storm,	check_lull,	    storm,	 check_lull,
+	    check_rest, check_transactions, process_stop};
 	struct gather *g = &the_gather;
 
 	*g = (struct gather){.counts = run->counts};

@@ -20,8 +20,10 @@ static bool open_stores(struct gather *g, const struct gather_route *r)
 
 static bool open_route(struct gather *g, struct gather_route *r)
 {
-	struct route_params p = {
-	    .conf = &r->conf, .follow = true, .batch_ops = 3, .window = 2};
+	struct route_params p = {.conf = &r->conf,
+				 .follow = true,
+				 .batch_ops = BATCH_KEYS,
+				 .window = 2};
 
 	r->conf.n_exclude = 0;
 	for (size_t k = 0; k < KEYS; k++) {

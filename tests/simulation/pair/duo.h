@@ -9,6 +9,7 @@
  *   duo_era.c    stores that lose their data, or go back
  *   duo_revived.c  deleted keys that a restore brings back
  *   duo_contest.c  a user who keeps rewriting a key
+ *   duo_transactions.c  users whose transactions must stay whole
  *   duo_plant.c  bugs that are planted
  *   duo_main.c   a run from its seed to its end
  *
@@ -24,6 +25,7 @@
 #include "../excuse.h"
 #include "../harness.h"
 #include "../trace.h"
+#include "../transactions.h"
 #include "state/commit.h"
 
 #define DUO_KEYS_MAX 64
@@ -111,6 +113,7 @@ struct duo_plan {
 	X(agent_writes)         \
 	X(contests)             \
 	X(contests_passed)      \
+	X(transactions)         \
 	X(clashes)              \
 	X(asked)                \
 	X(conflicts)            \
@@ -217,6 +220,8 @@ struct duo {
 	struct fake_faults storm_faults[2]; /* of the worlds, during a rest */
 	uint64_t full_disk_until_ms;
 	uint64_t user_writes, agent_writes;
+	struct transactions transactions[2];
+	uint64_t splits_before[2];
 };
 
 /* NULL: it is not open. */
@@ -270,6 +275,12 @@ void duo_wrap_set(struct duo *d);
 
 /* duo_main.c */
 void duo_run_for(struct duo *d, uint64_t ms);
+void duo_run_steps(struct duo *d, uint64_t n);
+
+/* duo_transactions.c; the pair must be at rest for the first and the last */
+void duo_transactions_begin(struct duo *d);
+void duo_transactions_wrote(struct duo *d, size_t route);
+void duo_transactions_end(struct duo *d);
 
 /* duo_contest.c */
 void duo_contest_init(struct duo *d);

@@ -84,6 +84,7 @@ void duo_applied(struct fake_world *w, struct fake_key *key,
 	struct duo_key *k;
 
 	if (op == NULL) {
+		duo_transactions_wrote(d, w == &d->worlds[0] ? 1 : 0);
 		return;
 	}
 	k = duo_find(d, key->key);

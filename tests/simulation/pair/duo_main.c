@@ -6,7 +6,8 @@
  *     --> both rows of each key are one fact --> close: nothing leaks
  *
  * Before they close, some seeds have a day with a contested key. Some delete
- * keys, restore either store, and go through storm and rest again.
+ * keys, restore either store, and go through storm and rest again. All end with
+ * a day of transactions.
  *
  * Its options are those of seeds.h and packed.h.
  */
@@ -32,6 +33,13 @@ static void step(struct duo *d)
 	duo_look(d);
 	duo_keep_evidence(d);
 	duo_steer_release(d);
+}
+
+void duo_run_steps(struct duo *d, uint64_t n)
+{
+	for (uint64_t i = 0; i < n; i++) {
+		step(d);
+	}
 }
 
 static void storm_life(struct duo *d)
@@ -327,6 +335,11 @@ static uint64_t run_seed(const struct seeds_run *run)
 	}
 	if (!run_failed() && d->plan.restores) {
 		restore_after_deletes(d);
+	}
+	if (!run_failed()) {
+		duo_transactions_begin(d);
+		expect_rest(d, "after the transactions");
+		duo_transactions_end(d);
 	}
 	if (!run_failed()) {
 		finish(d);

@@ -164,6 +164,17 @@ static bool shows_later(const struct sim *sim, const struct fake_key *fk,
 	return false;
 }
 
+/* With `delete: never`, any copy can stand for a key that is deleted at or
+ * after the index: the delete replaces a put that waits for the same write. */
+static bool may_keep_copy(const struct sim *sim, const struct fake_key *fk,
+			  uint64_t index)
+{
+	static const struct fake_rev absent;
+
+	return sim->conf.delete_policy == CONF_DELETE_NEVER &&
+	       shows_later(sim, fk, &absent, index);
+}
+
 /* Does the target show exactly this revision, and can it be no other one? */
 static bool shows_only(const struct sim *sim, const struct fake_event *e,
 		       const struct fake_rev *t)
@@ -242,7 +253,8 @@ static void check_tx(struct sim *sim, const struct fake_tx *tx,
 		if (shows_only(sim, e, t)) {
 			shown = k;
 		}
-		if (!shows_later(sim, e->key, t, tx->index)) {
+		if (!shows_later(sim, e->key, t, tx->index) &&
+		    !may_keep_copy(sim, e->key, tx->index)) {
 			behind = k;
 		}
 	}
@@ -269,7 +281,7 @@ static void check_transactions(struct sim *sim)
 	const struct sim_key *later = NULL;
 
 	if (!sim->in_sync || sim->agent.status.phase != ROUTE_FOLLOWING ||
-	    !sim->plan.told || sim->conf.delete_policy == CONF_DELETE_NEVER) {
+	    !sim->plan.told) {
 		return;
 	}
 	for (size_t i = w->n_txs; i > 0; i--) {

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "agent/read/seed.h"
+#include "agent/write/replaced/replaced.h"
 #include "sim.h"
 #include "state/commit.h"
 #include "state/ledger/stored_row.h"
@@ -339,4 +340,22 @@ void __wrap_delete_reconcile_begins(struct route_env *env)
 		current->counts->catch_ups++;
 	}
 	__real_delete_reconcile_begins(env);
+}
+
+bool __wrap_replaced_is_on(const struct replaced *r);
+
+/* With `delete: never`, saving makes the route read each key that returns. */
+bool __wrap_replaced_is_on(const struct replaced *r KV_UNUSED)
+{
+	return current != NULL &&
+	       current->conf.delete_policy == CONF_DELETE_NEVER;
+}
+
+void __wrap_replaced_save(struct replaced *r, struct replaced_request *q);
+
+/* The values are dropped: gather and walk check which ones are saved. */
+void __wrap_replaced_save(struct replaced *r KV_UNUSED,
+			  struct replaced_request *q)
+{
+	q->done(q);
 }
