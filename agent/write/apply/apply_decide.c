@@ -533,6 +533,32 @@ static bool is_released(const struct route_env *env,
 				env->pos.cp.hold.cause == STATE_HOLD_REVIVED);
 }
 
+/* In a pair, a route whose watch compares lists reads keys that the reverse
+ * route has written. Has such a read found nothing new at the source, while the
+ * target reports each of its own changes to that route? */
+static bool only_checks_echo(const struct route_env *env,
+			     const struct reconcile_in *in)
+{
+	const struct state_row *row = in->row;
+
+	if (env->pair.reverse == NULL || !env->watch.relists ||
+	    !store_capabilities(env->target)->told_deletes) {
+		return false;
+	}
+	if (in->n_intents > 0 || in->n_reverse_intents > 0 ||
+	    in->handovers > 0 || reconcile_doubts_source(in) ||
+	    reconcile_has_new_target(in)) {
+		return false;
+	}
+	if (!in->source.present) {
+		return row->kind == STATE_ROW_NONE ||
+		       row->kind == STATE_ROW_GONE;
+	}
+	return row->kind == STATE_ROW_OWNED &&
+	       row->source_index == in->source.index &&
+	       kv_hash_eq(&row->hash, &in->source.hash);
+}
+
 /* Decides one key. A pair that is NULL: that store lacks the key. `source` is
  * the source's state at the index `source_at`. */
 static void decide_item(struct apply *a, struct batch_item *it,
@@ -601,6 +627,13 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	}
 	splits_note_read(env, it, &in);
 	apply_verdict(a, it, &in, source);
+	splits_note_conflict(env, it);
+	if (it->step == ITEM_DONE && only_checks_echo(env, &in)) {
+		/* The reverse route gets no row. With one, it would skip the
+		 * key in the transactions that it has yet to copy. */
+		it->target_index = 0;
+		it->target_at = 0;
+	}
 	apply_shared_decided(it);
 	tries_judge_delete(env, it, &row, &in.target);
 	it->read_index = in.source.index;

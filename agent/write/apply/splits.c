@@ -106,6 +106,11 @@ void splits_check_write(struct apply *a)
 
 /* ---- a key that goes ahead ----------------------------------------------- */
 
+static void note_ahead(struct route_env *env, uint64_t index)
+{
+	env->watch.read_ahead_to = KV_MAX(env->watch.read_ahead_to, index);
+}
+
 /* A read does not show whether other keys changed with this one. Only the
  * watch does, when it gets there. */
 void splits_note_read(struct route_env *env, const struct batch_item *it,
@@ -113,8 +118,15 @@ void splits_note_read(struct route_env *env, const struct batch_item *it,
 {
 	if (in->source.index > it->source_index &&
 	    in->share != SHARE_OUTRANKED) {
-		env->watch.read_ahead_to =
-		    KV_MAX(env->watch.read_ahead_to, in->source.index);
+		note_ahead(env, in->source.index);
+	}
+}
+
+/* In a pair, the losing change drops out of the reverse route's transaction. */
+void splits_note_conflict(struct route_env *env, const struct batch_item *it)
+{
+	if (it->conflict && env->pair.reverse != NULL) {
+		note_ahead(env->pair.reverse, it->conflict_target.index);
 	}
 }
 
