@@ -76,6 +76,9 @@ static bool shows_key(const struct transactions *t,
 	const struct slice *copy =
 	    value_at(t->target, key->name, t->target->index);
 
+	if (value == NULL && t->never_deletes) {
+		return true;
+	}
 	if (value == NULL && key->fallback.n > 0) {
 		value = &key->fallback;
 	}

@@ -1,4 +1,4 @@
-/* transactions.h: checks G5 for pairs and shared targets. On a day without
+/* transactions.h: checks G5 on a busy source. On a day without
  * faults, a client makes transactions faster than they are copied. After each
  * write, the target must show the client's keys as the source had them at one
  * index. */
@@ -22,8 +22,9 @@ struct transactions {
 	struct sim_rand *rand;
 	struct transaction_key keys[TRANSACTION_KEYS];
 	size_t n_keys;
-	size_t most;	 /* keys in a transaction: from 2 to n_keys */
-	bool hands_over; /* keys with a fallback are deleted, too */
+	size_t most;	    /* keys in a transaction: from 2 to n_keys */
+	bool hands_over;    /* keys with a fallback are deleted, too */
+	bool never_deletes; /* the route has `delete: never` */
 	/* May be NULL. Is called for each change, within its transaction. */
 	void (*changed)(struct fake_world *source, struct slice key);
 	/* The source's index that the target shows. 0: nothing is checked. */

@@ -25,6 +25,7 @@
 #include "../excuse.h"
 #include "../harness.h"
 #include "../trace.h"
+#include "../transactions.h"
 #include "agent/rules/mapping.h"
 
 /* A key that the run knows of, at the source, the target or both. */
@@ -126,6 +127,7 @@ struct sim_plan {
 	X(source_closes)        \
 	X(rights_lost)          \
 	X(rights_regained)      \
+	X(transactions_busy)    \
 	X(contests)             \
 	X(contests_passed)      \
 	X(long_absences)        \
@@ -263,10 +265,11 @@ struct sim {
 	struct sim_agent agent;
 	struct beside beside;
 	struct sim_person person;
-	struct sim_rand contest;     /* for sim_contest.c */
-	struct sim_rand rights;	     /* for sim_rights.c */
-	uint64_t shown_ms;	     /* when a right last returned */
-	struct state *state;	     /* that agent's */
+	struct sim_rand contest;	  /* for sim_contest.c */
+	struct transactions transactions; /* for sim_day.c */
+	struct sim_rand rights;		  /* for sim_rights.c */
+	uint64_t shown_ms;		  /* when a right last returned */
+	struct state *state;		  /* that agent's */
 	bool owes_commit;	     /* PLANT_EARLY_REPORT: of the last group */
 	struct state_copy old_state; /* for a power cut */
 	uint64_t old_state_stamp;    /* revisions at the target then */
@@ -374,6 +377,8 @@ void check_drained(struct sim *sim);
 uint64_t check_faults(const struct sim *sim);
 /* What changed that ends `in_sync`. */
 void check_disturb(struct sim *sim);
+/* A transaction of so many keys certainly fits into one write. */
+size_t check_transaction_limit(const struct sim *sim);
 
 /* sim_contest.c */
 void sim_contest_init(struct sim *sim);

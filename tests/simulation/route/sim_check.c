@@ -198,14 +198,12 @@ static struct sim_key *key_of_event(struct sim *sim, const struct fake_event *e)
 
 static bool is_quarantined(struct sim *sim, const struct sim_key *k, bool room);
 
-/* Could one write hold it, and is none of its keys a special case? */
-static bool is_plain_tx(struct sim *sim, const struct fake_tx *tx)
+size_t check_transaction_limit(const struct sim *sim)
 {
 	const struct store_caps *caps = &sim->target.kind.caps;
 	size_t fence =
 	    sim->conf.ha_ttl_ms != 0 ? 2 : 0; /* its check and note */
 	size_t most = KV_MAX(caps->max_ops, caps->max_loose) - fence;
-	size_t n = 0;
 
 	if (sim->batch_ops > 0) {
 		most = KV_MIN(caps->max_ops - fence, sim->batch_ops);
@@ -213,6 +211,14 @@ static bool is_plain_tx(struct sim *sim, const struct fake_tx *tx)
 	if (fence > 0) { /* they also take about 1,000 bytes */
 		most = KV_MIN(most, (caps->max_bytes - 1100) / 200);
 	}
+	return most;
+}
+
+/* Could one write hold it, and is none of its keys a special case? */
+static bool is_plain_tx(struct sim *sim, const struct fake_tx *tx)
+{
+	size_t n = 0;
+
 	for (size_t i = 0; i < tx->n; i++) {
 		const struct fake_event *e = &tx->events[i];
 		const struct sim_key *k = key_of_event(sim, e);
@@ -228,7 +234,7 @@ static bool is_plain_tx(struct sim *sim, const struct fake_tx *tx)
 			}
 		}
 	}
-	return n >= 1 && n <= most;
+	return n >= 1 && n <= check_transaction_limit(sim);
 }
 
 /* Call it for the transactions from the latest one backwards. *later is a key
@@ -280,6 +286,14 @@ static void check_transactions(struct sim *sim)
 	const struct fake_world *w = &sim->source;
 	const struct sim_key *later = NULL;
 
+	if (sim->agent.status.phase == ROUTE_RECONCILING) {
+		sim->transactions.shown =
+		    0; /* G5 is for a route that follows */
+	}
+	if (!transactions_are_whole(&sim->transactions)) {
+		run_fail("G5: a transaction after %llu is torn",
+			 (unsigned long long)sim->transactions.shown);
+	}
 	if (!sim->in_sync || sim->agent.status.phase != ROUTE_FOLLOWING ||
 	    !sim->plan.told) {
 		return;

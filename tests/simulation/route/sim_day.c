@@ -6,11 +6,13 @@
  *   rights        see sim_rights.c
  *   a contest     see sim_contest.c
  *   any route     a gap in which nothing happens --> the route rests
+ *   transactions  see transactions.h; no split is counted either
  */
 #include "sim.h"
 
 #define SETTLE_MS 90000
 #define RESTS_MS 15000
+#define TRANSACTIONS 8
 
 static bool is_down(struct sim *sim)
 {
@@ -227,6 +229,54 @@ static void check_rest(struct sim *sim)
 	sim->counts->rested++;
 }
 
+/* ---- transactions -------------------------------------------------------- */
+
+static void choose_keys(struct sim *sim, struct transactions *t)
+{
+	for (size_t i = 0; i < sim->n_keys; i++) {
+		const struct sim_key *k = &sim->keys[i];
+
+		if (t->n_keys < TRANSACTION_KEYS &&
+		    copied_rev(sim, k) != NULL &&
+		    slice_eq(k->source, k->target)) {
+			t->keys[t->n_keys++].name = k->source;
+		}
+	}
+	t->most = KV_MIN(t->n_keys, check_transaction_limit(sim));
+}
+
+static void check_busy_source(struct sim *sim)
+{
+	struct transactions *t = &sim->transactions;
+	uint64_t splits = sim->agent.status.counters.splits;
+	unsigned hurry = sim->sched.hurry;
+
+	*t = (struct transactions){.source = &sim->source,
+				   .target = &sim->target,
+				   .rand = &sim->source.rand,
+				   .never_deletes = sim->conf.delete_policy ==
+						    CONF_DELETE_NEVER};
+	choose_keys(sim, t);
+	if (t->most < 2 || !sim->plan.told || !sim->target.kind.caps.atomic) {
+		return;
+	}
+	sim->sched.hurry = 0; /* no request times out */
+	t->shown = sim->source.index;
+	for (int i = 0; i < TRANSACTIONS && !run_failed(); i++) {
+		transactions_make_one(t);
+		sim->counts->transactions_busy++;
+		if (sim_chance(t->rand, 2, 3)) {
+			sim_run_for(sim, sim->source.kind.latency);
+		}
+	}
+	await(sim, has_caught_up, "copy the transactions");
+	if (sim->agent.status.counters.splits > splits) {
+		run_fail("G5: a split is counted that did not happen");
+	}
+	t->shown = 0;
+	sim->sched.hurry = hurry;
+}
+
 void day_pass(struct sim *sim)
 {
 	trace("---- an ordinary day");
@@ -244,5 +294,8 @@ void day_pass(struct sim *sim)
 	}
 	if (!run_failed()) {
 		check_rest(sim);
+	}
+	if (!run_failed()) {
+		check_busy_source(sim);
 	}
 }

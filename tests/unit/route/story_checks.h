@@ -212,6 +212,7 @@ static const char *status_value(const char *name)
 	FIELD(counters.conflicts)
 	FIELD(counters.reconciles)
 	FIELD(counters.unknown)
+	FIELD(counters.splits)
 	script_fail("unknown value '%s'", name);
 }
 

@@ -101,6 +101,7 @@ static void set_store(struct fake_world *f, const char *name, const char *value)
 {
 	SETTING("runs", f->kind.runs, bool)
 	SETTING("czxid", f->kind.czxid, bool)
+	SETTING("atomic", f->kind.caps.atomic, bool)
 	SETTING("resumable", f->kind.caps.resumable, bool)
 	SETTING("told_deletes", f->kind.caps.told_deletes, bool)
 	SETTING("denies_keys", f->kind.caps.denies_keys, bool)
