@@ -9,19 +9,19 @@
 
 #include "store/store_ops.h"
 
-/* A backend adds these to st->flags in `open`. internal/packing.h has the next
- * bit. */
+/* A backend adds these to st->flags in `open`. store.h has the bits before
+ * them, and the headers in internal/ have those after them. */
 enum store_trait {
 	/* A listing fails rather than leave out a key that may not be read. */
-	STORE_LISTS_ALL_OR_FAILS = 1 << 10,
+	STORE_LISTS_ALL_OR_FAILS = 1 << 8,
 	/* A watch that is given all known keys compares each of them with the
 	 * store, and fails with KV_HISTORY_LOST if one went back. */
-	STORE_WATCH_FINDS_RESTORE = 1 << 11,
+	STORE_WATCH_FINDS_RESTORE = 1 << 9,
 	/* The origin's identity is that of the prefix's node, so it changes
 	 * whenever that node is created again. */
-	STORE_IDENTIFIES_PREFIX = 1 << 12,
+	STORE_IDENTIFIES_PREFIX = 1 << 10,
 	/* It shows when a key was created; see internal/creation.h. */
-	STORE_RECORDS_CREATION = 1 << 13
+	STORE_RECORDS_CREATION = 1 << 11
 };
 
 static inline bool store_has_trait(const struct store *st,
