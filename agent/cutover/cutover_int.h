@@ -17,7 +17,7 @@
 #include "agent/read/adopt.h"
 #include "agent/read/forecast.h"
 #include "agent/upkeep/left_out.h"
-#include "agent/upkeep/rights/open_parents.h"
+#include "agent/upkeep/rights/parent_check.h"
 #include "store/base/scope.h"
 
 struct cutover;
@@ -189,7 +189,7 @@ struct cutover_acls {
 	bool are_lost;
 	struct prefix_acl prefix;
 	struct prefix_acl original; /* in a rejoin: the primary's prefix */
-	struct open_parents parents;
+	struct parent_check parents;
 };
 
 /* failover_znodes.c: raises counters above the names that exist. */
@@ -459,7 +459,7 @@ enum cutover_result cutover_abort_tried(struct cutover *c,
 /* Finds the keys that the source's URI leaves out. */
 void cutover_begin_left_out(struct cutover *c);
 enum cutover_result cutover_check_left_out(struct cutover *c);
-/* Warns of parents that only the old store protects. */
+/* Warns of parents whose ACL is open or outdated at the new primary. */
 void cutover_begin_parents(struct cutover *c);
 enum cutover_result cutover_check_parents(struct cutover *c);
 /* Finds out how long the leases of the source's clients have left. */

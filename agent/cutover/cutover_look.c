@@ -379,7 +379,7 @@ enum cutover_result cutover_check_left_out(struct cutover *c)
 	return CUTOVER_PROCEED;
 }
 
-/* ---- open parents ---- */
+/* ---- the ACLs of parents ---- */
 
 static void parents_cb(void *ctx, const struct kv_err *err)
 {
@@ -392,21 +392,30 @@ void cutover_begin_parents(struct cutover *c)
 {
 	const struct route_env *env = route_env_of(c->live->route);
 
-	if (open_parents_are_possible(env)) {
-		open_parents_find(&c->acls.parents, env, COUNT_TARGET,
-				  &c->scope, parents_cb, c);
+	if (parent_check_applies(env)) {
+		parent_check_begin(&c->acls.parents, env, COUNT_TARGET,
+				   &c->scope, parents_cb, c);
+	}
+}
+
+static void warn_of_parents(struct cutover *c,
+			    const struct parent_finding *found)
+{
+	const struct finding before = c->st.found[FINDING_ACLS];
+
+	if (found->n > 0) {
+		finding_add_key(&c->st.found[FINDING_ACLS],
+				slice_str(found->paths[0]));
+		cutover_find(c, FINDING_ACLS, before.n + found->n, "%s%s%s",
+			     before.text, before.n > 0 ? "; " : "",
+			     found->warning);
 	}
 }
 
 enum cutover_result cutover_check_parents(struct cutover *c)
 {
-	const struct open_parents_result *found = &c->acls.parents.found;
-
-	if (found->n > 0) {
-		finding_add_key(&c->st.found[FINDING_ACLS],
-				slice_str(found->paths[0]));
-		cutover_find(c, FINDING_ACLS, found->n, "%s", found->warning);
-	}
+	warn_of_parents(c, &c->acls.parents.found.open);
+	warn_of_parents(c, &c->acls.parents.found.outdated);
 	return CUTOVER_PROCEED;
 }
 

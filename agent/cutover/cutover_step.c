@@ -213,7 +213,7 @@ static void close_stores(struct cutover *c)
 	}
 	prefix_acl_close(&c->acls.prefix, c->agent);
 	prefix_acl_close(&c->acls.original, c->agent);
-	open_parents_clear(&c->acls.parents);
+	parent_check_clear(&c->acls.parents);
 	unfit_clear(&c->former.unfit);
 	c->adopt->rescue = NULL;
 	rescue_close(c->rescue);

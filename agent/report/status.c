@@ -153,16 +153,16 @@ const char *report_difference_kind(enum state_difference_kind kind)
 	return names[kind];
 }
 
-static void add_open_parents(json_t *verify,
-			     const struct open_parents_result *found)
+static void add_parents(json_t *verify, const char *name,
+			const struct parent_finding *found)
 {
 	json_t *part, *paths;
 
 	if (found->n == 0) {
-		json_add_text(verify, "open_parents", NULL);
+		json_add_text(verify, name, NULL);
 		return;
 	}
-	part = json_add_object(verify, "open_parents");
+	part = json_add_object(verify, name);
 	add_number(part, "count", found->n);
 	paths = json_add_array(part, "paths");
 	for (size_t i = 0; i < found->n_paths; i++) {
@@ -198,7 +198,8 @@ static void add_verify(json_t *object, const struct verify_status *v)
 		json_array_append_new(list, entry);
 	}
 	json_add_bool(part, "outdated", v->is_outdated);
-	add_open_parents(part, &v->open_parents);
+	add_parents(part, "open_parents", &v->parents.open);
+	add_parents(part, "outdated_parents", &v->parents.outdated);
 	if (v->began_ms == 0) {
 		json_add_text(part, "running", NULL);
 		return;

@@ -32,14 +32,20 @@ struct copy_result {
 	uint64_t ended_ms; /* sched_now() of then */
 };
 
-/* The parents that only the source protects; see rights/open_parents.h. */
-struct open_parents_result {
+/* Parent znodes with the same fault; see rights/parent_check.h. */
+struct parent_finding {
 	uint64_t n;
-	char **paths; /* of the first of them, where they are open */
+	char *
+	    *paths; /* of the first of them, in the store that has the fault */
 	size_t n_paths;
 	char *warning; /* what that means, and what to do; NULL if n is 0 */
 };
-#define OPEN_PARENTS_NAMED 100
+#define PARENTS_NAMED 100
+
+struct parent_findings {
+	struct parent_finding open;	/* STORE_ACL_OPEN */
+	struct parent_finding outdated; /* STORE_ACL_DIFFERS */
+};
 
 /* What comparisons beside the stream have found (`verify`). */
 struct verify_status {
@@ -54,7 +60,7 @@ struct verify_status {
 	uint64_t n[STATE_DIFFERENCES]; /* keys that differ, by kind */
 	const struct state_difference *first; /* some of them */
 	size_t n_first;
-	struct open_parents_result open_parents; /* not in the state file */
+	struct parent_findings parents; /* not in the state file */
 };
 #define VERIFY_FIRST 3
 

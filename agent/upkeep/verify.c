@@ -9,6 +9,7 @@
 #include "conf/suggest.h"
 #include "store/base/log.h"
 #include "store/base/text/shown.h"
+#include "store/internal/backup.h"
 
 /* The most keys of a part. */
 #define PART_KEYS 1000
@@ -288,16 +289,33 @@ static void take_part(struct verifier *v, const struct verify_part *part)
 static void end_run(struct verifier *v, uint64_t retry_ms);
 static void failed_cb(void *ctx, const struct kv_err *err);
 
+static void log_parents(const struct verifier *v,
+			const struct parent_finding *found)
+{
+	if (found->n > 0) {
+		LOG_WARN("wrong ACLs of parents",
+			 LOG_S("route", v->u->env->conf->name),
+			 LOG_S("reason", found->warning));
+	}
+}
+
 static void parents_cb(void *ctx, const struct kv_err *err)
 {
 	struct verifier *v = ctx;
+	const struct parent_findings *found = &v->parents.found;
 
 	if (err->status != KV_OK) {
-		failed_cb(v, err);
-	} else if (v->parents.side == COUNT_SOURCE && v->parents.found.n == 0) {
-		open_parents_find(&v->parents, v->u->env, COUNT_TARGET,
-				  v->u->run, parents_cb, v);
+		if (v->run != NULL) {
+			failed_cb(v, err);
+		}
+	} else if (v->parents.side == COUNT_SOURCE &&
+		   found->open.n + found->outdated.n == 0) {
+		parent_check_begin(&v->parents, v->u->env, COUNT_TARGET,
+				   v->u->run, parents_cb, v);
 	} else {
+		v->owes_parent_check = false;
+		log_parents(v, &found->open);
+		log_parents(v, &found->outdated);
 		verifier_step(v);
 	}
 }
@@ -307,12 +325,14 @@ static void parents_cb(void *ctx, const struct kv_err *err)
 static void maybe_check_parents(struct verifier *v)
 {
 	const struct route_env *env = v->u->env;
-	enum count_side side =
-	    env->conf->way_back ? COUNT_SOURCE : COUNT_TARGET;
+	bool has_copy_as_source =
+	    env->conf->way_back && !store_keeps_backups(env->source);
 
-	if (v->parents.search == NULL && open_parents_are_possible(env)) {
-		open_parents_find(&v->parents, env, side, v->u->run, parents_cb,
-				  v);
+	if (v->parents.search == NULL && parent_check_applies(env)) {
+		parent_check_begin(&v->parents, env,
+				   has_copy_as_source ? COUNT_SOURCE
+						      : COUNT_TARGET,
+				   v->u->run, parents_cb, v);
 	}
 }
 
@@ -464,10 +484,6 @@ static void log_result(const struct verifier *v)
 		 LOG_U("changed", s->n[STATE_CHANGED]),
 		 LOG_U("foreign", v->u->env->lists.foreign),
 		 LOG_U("left_out", v->left_out->found.names));
-	if (v->parents.found.n > 0) {
-		LOG_WARN("open parents", LOG_S("route", v->u->env->conf->name),
-			 LOG_S("reason", v->parents.found.warning));
-	}
 	if (n > 0) {
 		topic_say(
 		    "%s: verify found %" PRIu64 " %s; see kvmirror status%s",
@@ -586,6 +602,9 @@ void verifier_step(struct verifier *v)
 	if (scope_job_is_pending(&v->job) || v->ending || !may_run(v)) {
 		return;
 	}
+	if (v->owes_parent_check) {
+		maybe_check_parents(v);
+	}
 	v->cancel = v->cancel && v->saved.began_ms != 0;
 	if (v->cancel && v->run != NULL) {
 		end_run(v, 0);
@@ -643,7 +662,7 @@ void verifier_init(struct verifier *v, struct verify_turns *turns)
 void verifier_clear(struct verifier *v)
 {
 	verify_turn_give_back(&v->slot);
-	open_parents_clear(&v->parents);
+	parent_check_clear(&v->parents);
 	for (size_t i = 0; i < 2; i++) {
 		arena_free(&v->keys[i]);
 		arena_free(&v->names[i]);
@@ -665,6 +684,7 @@ bool verifier_has_differences(const struct verifier *v)
 
 void verifier_forget(struct verifier *v)
 {
+	v->owes_parent_check = parent_check_applies(v->u->env);
 	if (v->u->env->pos.cp.is_settings_pass) {
 		verifier_repeat(v);
 	} else if (verifier_has_differences(v)) {
@@ -712,5 +732,5 @@ void verifier_status(const struct verifier *v, struct verify_status *out)
 	memcpy(out->n, v->saved.n, sizeof out->n);
 	out->first = v->first[v->turn];
 	out->n_first = v->n_first[v->turn];
-	out->open_parents = v->parents.found;
+	out->parents = v->parents.found;
 }

@@ -15,7 +15,7 @@
 #include "agent/read/verify.h"
 #include "agent/upkeep/lag.h"
 #include "agent/upkeep/left_out_watch.h"
-#include "agent/upkeep/rights/open_parents.h"
+#include "agent/upkeep/rights/parent_check.h"
 #include "agent/upkeep/turns/verify_turn.h"
 #include "agent/upkeep/upkeep.h"
 
@@ -54,7 +54,8 @@ struct verifier {
 	uint64_t saved_ms;    /* when a part was saved last */
 	uint64_t repair;      /* see upkeep_is_reread() */
 	bool repaired;
-	struct open_parents parents; /* are checked with the last part */
+	struct parent_check parents; /* are checked with the last part */
+	bool owes_parent_check;	     /* ... and after a reconcile */
 
 	/* The job, and what it saves. */
 	struct scope_job job;

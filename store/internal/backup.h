@@ -59,8 +59,14 @@ bool store_keeps_backups(const struct store *st);
 /* Did the file keep a history at its last scan or write? */
 bool store_keeps_history(const struct store *st);
 
-/* Who may use a znode. One that hides its ACL is protected. */
-enum store_access { STORE_NO_ZNODE, STORE_OPEN_TO_ALL, STORE_PROTECTED };
+/* How the ACL of a parent compares with that of its original. */
+enum store_acl_fit {
+	STORE_ACL_FITS, /* or a client has chosen it, or a znode is missing */
+	STORE_ACL_OPEN, /* only the original is protected */
+	/* It was copied, but the original has another by now, or hides it. An
+	 * added entry for our login is no difference. */
+	STORE_ACL_DIFFERS
+};
 
 /* A znode that has or had children. */
 struct store_parent {
@@ -75,8 +81,11 @@ struct store_parent {
 	/* Restoring its children would not be enough to restore it. */
 	bool is_needed;
 	bool is_lost; /* in a file: see store_backup.doubts_source */
-	bool is_gone; /* store_peek(): it was deleted after that moment */
-	enum store_access access; /* set by STORE_CHECK_PARENTS */
+	/* store_peek(): it was deleted after that moment. STORE_READ_PARENTS:
+	 * it does not exist. */
+	bool is_gone;
+	bool hides_acl;		/* set by STORE_READ_PARENTS */
+	enum store_acl_fit fit; /* set by STORE_COMPARE_PARENTS */
 };
 
 /* In ascending order of their keys. A zero-filled list is empty. */
@@ -151,8 +160,12 @@ enum store_backup_action {
 	/* ZooKeeper: gives their ACL to the parents that have the open one, and
 	 * to those that a write has created with it and with our login. */
 	STORE_PROTECT_PARENTS,
-	/* ZooKeeper: sets `access` of each parent. They need not be sorted. */
-	STORE_CHECK_PARENTS,
+	/* ZooKeeper: reads the ACLs of the parents, which need not be sorted.
+	 */
+	STORE_READ_PARENTS,
+	/* ZooKeeper: compares its ACLs with those that another store has read.
+	 */
+	STORE_COMPARE_PARENTS,
 	/* A file: saves `manifest`, and `parents` unless that is NULL. */
 	STORE_SAVE_MANIFEST
 };

@@ -47,7 +47,7 @@ static inline bool store_is_plain_directory(const struct store *st,
 		return false;
 	}
 	return slice_eq(pair->attrs, st->caps.null_attrs) ||
-	       (node != NULL && node->has_own_acl);
+	       (node != NULL && node->has_copied_acl);
 }
 
 /* Has kvmirror created this plain directory, and nobody written it since? */

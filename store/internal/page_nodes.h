@@ -32,7 +32,7 @@ struct store_node {
 	    is_hidden; /* it is no key only because of `data` or `ephemerals` */
 	/* It is a parent of kvmirror's, with an ACL that kvmirror has copied
 	 * for it. Where directories are keys, every scan lists these. */
-	bool has_own_acl;
+	bool has_copied_acl;
 	/* A session has held the key, and none does now. */
 	bool is_released;
 	struct store_skipped

@@ -12,10 +12,10 @@
  * the responses so far, nor in the next hundred. These are *covered*.
  *
  * Checks run beside the stream, and so often that a watch that keeps up stays
- * covered. A response that is not covered waits for a check, so that the user's
- * checkpoint cannot pass a gap. A failed check counts only if it has read at
- * the last covered response. A compaction before that has taken nothing from
- * us.
+ * covered. A response that is not covered waits for a check if it leaves out
+ * revisions, so that the user's checkpoint cannot pass them. A failed check
+ * counts only if it has read at the last covered response. A compaction before
+ * that has taken nothing from us.
  *
  * `etcd grpc-proxy` has one queue at the server for all its watches, so only
  * a few of those 128 responses may be ours. There, a response that comes late

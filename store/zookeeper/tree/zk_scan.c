@@ -362,7 +362,7 @@ static int add_unreadable(struct scan *s, const struct zk_walk_node *n,
 	return KV_OK;
 }
 
-static bool has_own_acl(const struct zk_data *d)
+static bool has_copied_acl(const struct zk_data *d)
 {
 	return d->null && d->custom_acl && zk_is_own_parent(&d->stat);
 }
@@ -376,7 +376,7 @@ static bool wants_node(const struct scan *s, const struct zk_data *d)
 	if (s->req->acls == STORE_ACLS_ALL || s->req->keys != NULL) {
 		return true;
 	}
-	if (s->zk->all_dirs && has_own_acl(d)) {
+	if (s->zk->all_dirs && has_copied_acl(d)) {
 		return true;
 	}
 	return is_empty_parent && s->zk->attrs &&
@@ -397,7 +397,7 @@ static bool add_node(struct scan *s, const struct zk_walk_node *n)
 	    (struct store_node){.key = zk_key(s->zk->st, n->path),
 				.counter = zk_counter(&n->data.stat),
 				.children = (uint64_t)n->data.stat.num_children,
-				.has_own_acl = has_own_acl(&n->data),
+				.has_copied_acl = has_copied_acl(&n->data),
 				.is_hidden = !is_prefix && !is_directory &&
 					     !zk_is_key(s->zk, &n->data)};
 	if (n->data.null || node.children == 0) {

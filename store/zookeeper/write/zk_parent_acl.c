@@ -8,14 +8,14 @@
  *   does not answer                  nothing: the write fails
  *
  * Our login is added, unless the ACL is known to grant it everything. Without a
- * login, the key's ACL replaces one that might lock us out.
+ * login, the key's ACL replaces one that might lock us out, and a restore
+ * leaves the parent open until its last step.
  */
-#include <openssl/evp.h>
 #include <zookeeper/zookeeper.h>
 
 #include "store/base/log.h"
-#include "store/base/text/base64.h"
 #include "store/zookeeper/client/zk_inherit.h"
+#include "store/zookeeper/client/zk_login.h"
 #include "store/zookeeper/write/zk_nodes.h"
 #include "store/zookeeper/write/zk_write.h"
 
@@ -30,57 +30,7 @@ struct new_parent {
 	struct zk_query query;
 };
 
-/* ---- who has which rights ------------------------------------------------ */
-
-static bool is_for_everybody(const struct zk_acl *entry)
-{
-	return slice_eq(entry->scheme, slice_str("world"));
-}
-
-/* The ID of "USER:PASSWORD" is "USER:" and the hash of that whole text. */
-static bool is_digest_of(struct slice id, const char *login)
-{
-	size_t user_n = strcspn(login, ":") + 1;
-	uint8_t hash[EVP_MAX_MD_SIZE];
-	char text[BASE64_LENGTH(sizeof hash)];
-	unsigned hash_n;
-	size_t text_n;
-
-	if (!slice_starts(id, slice_of(login, user_n)) ||
-	    EVP_Digest(login, strlen(login), hash, &hash_n, EVP_sha1(), NULL) !=
-		1) {
-		return false;
-	}
-	text_n = base64_encode(slice_of(hash, hash_n), BASE64_STANDARD, text);
-	return slice_eq(slice_of(id.p + user_n, id.n - user_n),
-			slice_of(text, text_n));
-}
-
-/* False if only the server can tell, as for Kerberos or an address. */
-static bool is_for_login(const struct zk_session *s, const struct zk_acl *entry)
-{
-	if (slice_eq(entry->scheme, slice_str("digest"))) {
-		return s->digest.text != NULL &&
-		       is_digest_of(entry->id, s->digest.text);
-	}
-	return slice_eq(entry->scheme, slice_str("sasl")) &&
-	       s->sasl.user.text != NULL &&
-	       slice_eq(entry->id, slice_str(s->sasl.user.text));
-}
-
-static bool surely_grants_us_all(const struct zk_session *s,
-				 const struct zk_attrs *acl)
-{
-	int32_t perms = 0;
-
-	for (size_t i = 0; i < acl->n; i++) {
-		if (is_for_everybody(&acl->acls[i]) ||
-		    is_for_login(s, &acl->acls[i])) {
-			perms |= acl->acls[i].perms;
-		}
-	}
-	return acl->n == 0 || perms == ZK_PERM_ALL;
-}
+/* ---- the choice ---------------------------------------------------------- */
 
 /* A key's ACL has to grant us everything, for example by our address. So does
  * an ACL that has each of its entries with all permissions. */
@@ -95,8 +45,6 @@ static bool has_owners_of(const struct zk_attrs *acl,
 	}
 	return key_acl->n > 0;
 }
-
-/* ---- the choice ---------------------------------------------------------- */
 
 static void note_no_memory(struct zk_writing *x)
 {
@@ -117,6 +65,21 @@ static void warn_of_hidden(const struct new_parent *parent)
 	zk->told_hidden_acl = true;
 }
 
+static void warn_of_no_login(const struct new_parent *parent)
+{
+	struct zk_writer *w = parent->x->w;
+
+	if (!w->has_warned_of_login) {
+		LOG_WARN(
+		    "zookeeper: a new parent gets the ACL of a key below "
+		    "it, because the source's could lock kvmirror out; add "
+		    "a login to the target's URI, and correct the parent "
+		    "with setAcl",
+		    LOG_B("parent", parent->node->path));
+	}
+	w->has_warned_of_login = true;
+}
+
 /* Sets parent->acl. `wanted` is NULL if the original denies its ACL. */
 static void choose_acl(struct new_parent *parent, const struct zk_attrs *wanted)
 {
@@ -132,7 +95,7 @@ static void choose_acl(struct new_parent *parent, const struct zk_attrs *wanted)
 	}
 	if (!is_whole) {
 		warn_of_hidden(parent);
-	} else if (surely_grants_us_all(zk->session, acl)) {
+	} else if (zk_acl_surely_grants_all(zk->session, acl)) {
 		return;
 	}
 	if (zk_has_login(zk)) {
@@ -141,6 +104,7 @@ static void choose_acl(struct new_parent *parent, const struct zk_attrs *wanted)
 		acl->n = 0; /* the restore closes it when all is written */
 	} else if (!is_whole || !has_owners_of(acl, parent->key_acl)) {
 		*acl = *parent->key_acl;
+		warn_of_no_login(parent);
 	}
 }
 
@@ -296,7 +260,7 @@ static size_t find_above_keys(struct zk_writing *x, bool are_protected)
 	return n;
 }
 
-bool zk_writing_has_parent_acls(struct zk_writing *x)
+bool zk_writing_find_parent_acls(struct zk_writing *x)
 {
 	size_t n;
 

@@ -3,12 +3,13 @@
  *
  *   create    getACL, upwards until a znode exists --> create, downwards
  *   protect   getACL --> setACL, if the znode is open or new
- *   check     getACL
+ *   check     getACL, to read or to compare it
  *
  * Each may be repeated. A refusal concerns one parent; any other error ends the
  * request.
  */
 #include "store/zookeeper/client/zk_inherit.h"
+#include "store/zookeeper/client/zk_login.h"
 #include "store/zookeeper/tree/zk_impl.h"
 
 #define LANES 64
@@ -130,25 +131,26 @@ static void create_if_missing(struct lane *l, const struct zk_reply *reply)
 	create_next(l);
 }
 
-/* Has a write created the znode with l->acl, and perhaps added our login? */
-static bool was_created_with_acl(struct lane *l, const struct zk_reply *reply)
+/* False: the request has failed. */
+static bool decode_acl(struct lane *l, const struct zk_reply *reply,
+		       struct zk_attrs *acl)
 {
 	struct kv_err *err = &l->r->req->err;
-	struct zk_attrs now;
 	struct slice bytes;
 
-	if (!zk_is_made_here(&reply->data.stat) ||
-	    reply->data.stat.aversion != 0 ||
-	    zk_attrs_of(&l->arena, false, reply->raw, &bytes, err) != KV_OK ||
-	    zk_attrs_decode(&l->arena, bytes, &now, err) != KV_OK) {
-		return false;
-	}
-	for (size_t i = 0; i < l->acl.n; i++) {
-		if (!zk_acl_has(&now, &l->acl.acls[i])) {
-			return false;
-		}
-	}
-	return true;
+	return zk_attrs_of(&l->arena, false, reply->raw, &bytes, err) ==
+		   KV_OK &&
+	       zk_attrs_decode(&l->arena, bytes, acl, err) == KV_OK;
+}
+
+/* Has a write created the znode with l->acl, and perhaps added our login? */
+static bool has_copy_of_acl(struct lane *l, const struct zk_reply *reply)
+{
+	struct zk_attrs now;
+
+	return zk_is_own_parent(&reply->data.stat) &&
+	       decode_acl(l, reply, &now) &&
+	       zk_acl_is_copy(l->r->zk->session, &now, &l->acl);
 }
 
 static void maybe_protect(struct lane *l, const struct zk_reply *reply)
@@ -165,21 +167,46 @@ static void maybe_protect(struct lane *l, const struct zk_reply *reply)
 			    &l->r->req->err) != KV_OK) {
 		return;
 	}
-	if (!zk_acl_bytes_are_custom(reply->raw) ||
-	    was_created_with_acl(l, reply)) {
+	if (!zk_acl_bytes_are_custom(reply->raw) || has_copy_of_acl(l, reply)) {
 		zk_put_set_acl(begin_query(l, ZK_OP_SET_ACL), l->path,
 			       l->acl.acls, l->acl.n, stat->aversion);
 		send_query(l);
 	}
 }
 
-static enum store_access access_of(const struct zk_reply *reply)
+static void note_acl(struct lane *l, const struct zk_reply *reply)
 {
-	if (reply->error == ZK_OK) {
-		return zk_acl_bytes_are_custom(reply->raw) ? STORE_PROTECTED
-							   : STORE_OPEN_TO_ALL;
+	struct store_backup *req = l->r->req;
+
+	if (reply->error == ZK_NO_AUTH) {
+		l->parent->hides_acl = true;
+	} else if (reply->error != ZK_OK) {
+		l->parent->is_gone = true;
+	} else {
+		(void)!zk_attrs_of(&req->parents->arena, false, reply->raw,
+				   &l->parent->attrs, &req->err);
 	}
-	return reply->error == ZK_NO_AUTH ? STORE_PROTECTED : STORE_NO_ZNODE;
+}
+
+static enum store_acl_fit compare_acl(struct lane *l,
+				      const struct zk_reply *reply)
+{
+	const struct store_parent *original = l->parent;
+	bool is_protected = original->hides_acl || original->attrs.n > 0;
+
+	if (reply->error != ZK_OK) {
+		return STORE_ACL_FITS;
+	}
+	if (!zk_acl_bytes_are_custom(reply->raw)) {
+		return is_protected ? STORE_ACL_OPEN : STORE_ACL_FITS;
+	}
+	if (!zk_is_own_parent(&reply->data.stat) ||
+	    zk_attrs_decode(&l->arena, original->attrs, &l->acl,
+			    &l->r->req->err) != KV_OK) {
+		return STORE_ACL_FITS;
+	}
+	return l->acl.n > 0 && has_copy_of_acl(l, reply) ? STORE_ACL_FITS
+							 : STORE_ACL_DIFFERS;
 }
 
 static void take_acl(struct lane *l)
@@ -194,8 +221,10 @@ static void take_acl(struct lane *l)
 		create_if_missing(l, &reply);
 	} else if (req->action == STORE_PROTECT_PARENTS) {
 		maybe_protect(l, &reply);
+	} else if (req->action == STORE_READ_PARENTS) {
+		note_acl(l, &reply);
 	} else {
-		l->parent->access = access_of(&reply);
+		l->parent->fit = compare_acl(l, &reply);
 	}
 }
 
@@ -219,7 +248,10 @@ static bool concerns(const struct store_backup *req,
 	if (req->action == STORE_CREATE_PARENTS) {
 		return parent->is_directory && !parent->is_optional;
 	}
-	return req->action == STORE_CHECK_PARENTS || parent->attrs.n > 0;
+	if (req->action == STORE_PROTECT_PARENTS) {
+		return parent->attrs.n > 0;
+	}
+	return !parent->is_gone;
 }
 
 static void begin_parent(struct lane *l, struct store_parent *parent)
@@ -296,7 +328,8 @@ int zk_parents_restore(struct store *st, struct store_backup *req)
 {
 	struct restoring *r = kv_calloc(1, sizeof *r);
 
-	PRE(st->fence == NULL || req->action == STORE_CHECK_PARENTS);
+	PRE(st->fence == NULL || req->action == STORE_READ_PARENTS ||
+	    req->action == STORE_COMPARE_PARENTS);
 	if (r == NULL) {
 		return no_memory(req);
 	}

@@ -42,6 +42,7 @@ struct zk_writer {
 	bool primed; /* `seen` includes what the reads know about the prefix */
 	/* The user may create znodes below one whose ACL is partly hidden. */
 	bool accepts_partial_acls;
+	bool has_warned_of_login; /* zk_parent_acl.c */
 	struct zk_note_acl {
 		struct arena arena;
 		struct slice parent; /* the path of the notes' directory */
@@ -128,7 +129,7 @@ bool zk_writing_settle_acls(struct zk_writing *x) KV_MUSTCHECK;
 
 /* The plan has a multi. True: the parents that it creates have their ACLs.
  * False: the write finds those first and is planned again, or has ended. */
-bool zk_writing_has_parent_acls(struct zk_writing *x) KV_MUSTCHECK;
+bool zk_writing_find_parent_acls(struct zk_writing *x) KV_MUSTCHECK;
 void zk_writing_cancel_acl_reads(struct zk_writing *x);
 
 /* ---- zk_outcome.c ---- */

@@ -19,7 +19,7 @@ SAMPLE = """
     silent_source_returns silent_source_failover returning_container emptied_above_foreign_child
     reverse-leaves_source reverse-include rejoin-exclude refill-nonempty_both pair-leaves_both ha-same_prefix
     emptied_reverse-nonempty_source emptied_prefix-after_set_acl open_parents-include open_parents_closed-nonempty_source
-    open_parents_closed_after_cutover-leaves_values drained_queue-leaves_source
+    open_parents_closed_after_cutover-leaves_values drained_queue-leaves_source open_parents_in_log outdated_prefix-revoked
     first_copy-plain first_copy-leaves_target following-general_reader following-nonempty_source wiped_target-counters
     single_pass-prefix_value single_pass-prefix_null single_pass-nonempty_target restore-plain followed_backup
     last_child-include delete_all-leaves_source closed_by_client_delete_all-include

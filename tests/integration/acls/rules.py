@@ -257,6 +257,7 @@ def followed_backup(case):
     back_up(case)
     case.await_znode(case.new, CHILD)
     case.expect_acl(case.new, PARENT, own_acl(CHILD))
+    expect_outdated(case, [PARENT])
     case.expect_fine()
 
 
@@ -598,3 +599,32 @@ def open_at_both_ends(case):
     case.start()
     expect_open_parents(case, [])
     expect_advice(case, "the cutover", case.cutover(), [])
+
+
+@row
+def open_parents_in_log(case):
+    """Nobody has asked for a verify."""
+    start_over_open_parents(case, SHAPES["include"])
+    await_that("the log warns", lambda: "3 parents have the open ACL" in case.agent.log.read_text())
+
+
+# ---- parents whose ACL is outdated ----
+
+def expect_outdated(case, keys):
+    result = json.loads(case.command("ctl", "verify", "app", "--wait", "--json"))
+    paths = (result["verify"]["outdated_parents"] or {"paths": []})["paths"]
+    case.expect(paths == [case.new.prefix + key for key in keys], f"verify calls {paths} outdated")
+
+
+@rows(granted=LOGIN + TEAM + own_acl(""), revoked=LOGIN, opened=OPEN, hidden=PARTLY_HIDDEN)
+def outdated_prefix(case, acl):
+    prepare(case, SHAPES["plain"])
+    case.start()
+    expect_outdated(case, [])
+    case.old.set_acl("", acl)
+    expect_outdated(case, [""])
+    case.expect_fine()
+    dry_run = case.command("cutover", "app", "--dry-run", codes=(0, 1) if acl == PARTLY_HIDDEN else (0,))
+    case.expect("outdated or incomplete ACL" in dry_run, f"the dry run does not warn: {dry_run}")
+    case.new.set_acl("", LOGIN + TEAM)  # whatever an administrator chooses
+    expect_outdated(case, [])

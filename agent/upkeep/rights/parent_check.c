@@ -1,5 +1,5 @@
-/* open_parents.c: finds parents that only the source protects. */
-#include "agent/upkeep/rights/open_parents.h"
+/* parent_check.c: finds parents whose ACL is open or outdated. */
+#include "agent/upkeep/rights/parent_check.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,12 +15,12 @@
 #define WARNING_PATHS 3
 
 struct parent_search {
-	struct open_parents *owner;
+	struct parent_check *owner;
 	const struct route_env *env;
 	struct scope *scope;
 	void (*done)(void *ctx, const struct kv_err *err);
 	void *ctx;
-	/* Where parents may be open, and where they may be protected */
+	/* Where the ACLs may be wrong, and what they are compared with */
 	enum count_side copy, original;
 
 	/* The job may outlive `env`, so it has its own copy of these two. */
@@ -32,11 +32,12 @@ struct parent_search {
 	struct arena place;
 	bool is_last_page;
 
+	struct store_peek file;	      /* if the original is a backup */
 	struct store_parents parents; /* of the present page */
 	struct store_backup req;
 	struct scope_work asking;
 	struct key_table counted;
-	struct open_parents_result found;
+	struct parent_findings found;
 };
 
 static bool copies_acls(const struct store *st)
@@ -45,8 +46,11 @@ static bool copies_acls(const struct store *st)
 	       command_option_is(store_uri(st), "acls", "copy");
 }
 
-bool open_parents_are_possible(const struct route_env *env)
+bool parent_check_applies(const struct route_env *env)
 {
+	if (store_keeps_backups(env->source)) {
+		return store_kept(env->target) == STORE_KEPT_ACLS;
+	}
 	return copies_acls(env->source) && copies_acls(env->target);
 }
 
@@ -65,86 +69,101 @@ static const char *name_of(const struct route_env *env, enum count_side side)
 
 /* ---- the result ---- */
 
-static void clear_result(struct open_parents_result *found)
+static void clear_finding(struct parent_finding *found)
 {
 	for (size_t i = 0; i < found->n_paths; i++) {
 		kv_free(found->paths[i]);
 	}
 	kv_free(found->paths);
 	kv_free(found->warning);
-	*found = (struct open_parents_result){0};
+	*found = (struct parent_finding){0};
 }
 
-void open_parents_clear(struct open_parents *p)
+static void clear_result(struct parent_findings *found)
+{
+	clear_finding(&found->open);
+	clear_finding(&found->outdated);
+}
+
+void parent_check_clear(struct parent_check *p)
 {
 	PRE(p->search == NULL);
 	clear_result(&p->found);
 }
 
-static void count_parent(struct parent_search *s, struct slice key)
+static void count_parent(struct parent_search *s, struct parent_finding *found,
+			 struct slice key)
 {
 	const struct uri *uri = store_uri(store_at(s->env, s->copy));
-	struct open_parents_result *found = &s->found;
 
 	if (key_table_has(&s->counted, key)) {
 		return;
 	}
 	(void)key_table_add(&s->counted, key);
 	if (found->n++ == 0) {
-		found->paths =
-		    kv_calloc(OPEN_PARENTS_NAMED, sizeof *found->paths);
+		found->paths = kv_calloc(PARENTS_NAMED, sizeof *found->paths);
 	}
-	if (found->n_paths < OPEN_PARENTS_NAMED) {
+	if (found->n_paths < PARENTS_NAMED) {
 		found->paths[found->n_paths++] = kv_asprintf(
 		    "%.*s%.*s", (int)uri->prefix_n, uri->prefix,
 		    key.n == 1 ? 0 : (int)key.n, (const char *)key.p);
 	}
 }
 
-static char *warning_of(const struct parent_search *s)
+static void add_warning(const struct parent_search *s,
+			struct parent_finding *found, const char *fault,
+			const char *danger)
 {
-	const struct open_parents_result *found = &s->found;
 	const char *original = name_of(s->env, s->original);
 	const char *copy = name_of(s->env, s->copy);
 	char names[WARNING_PATHS * (SLICE_PRINT_MAX + 2)];
 	char path[SLICE_PRINT_MAX];
 	size_t used = 0;
 
-	PRE(found->n_paths > 0);
+	if (found->n_paths == 0) {
+		return;
+	}
 	for (size_t i = 0; i < found->n_paths && i < WARNING_PATHS; i++) {
 		used += (size_t)snprintf(
 		    names + used, sizeof names - used, "%s%s",
 		    i == 0 ? "" : ", ",
 		    slice_print(slice_str(found->paths[i]), path, sizeof path));
 	}
-	return kv_asprintf(
-	    "%" PRIu64 " %s protected at the %s but open at the %s "
-	    "(%s%s), so everybody can delete and replace %s children: in "
-	    "zkCli.sh, read the %s's ACL with getAcl, and set it at the "
-	    "%s with setAcl, including cdrwa for kvmirror",
-	    found->n, plural(found->n, "parent is", "parents are"), original,
-	    copy, names,
+	found->warning = kv_asprintf(
+	    "at the %s, %" PRIu64 " %s %s (%s%s), so %s: in zkCli.sh, read the "
+	    "%s's ACL with getAcl, and set it at the %s with setAcl, including "
+	    "cdrwa for kvmirror",
+	    copy, found->n, plural(found->n, "parent has", "parents have"),
+	    fault, names,
 	    found->n > WARNING_PATHS ? ", ...; `ctl verify --wait` lists more"
 				     : "",
-	    plural(found->n, "its", "their"), original, copy);
+	    danger, original, copy);
 }
 
 static void end_search(struct parent_search *s)
 {
-	struct open_parents *p = s->owner;
+	struct parent_check *p = s->owner;
 
 	p->search = NULL;
 	p->checked = 0;
 	if (s->err.status == KV_OK && !s->scope->canceled) {
 		clear_result(&p->found);
 		p->found = s->found;
-		p->found.warning = p->found.n > 0 ? warning_of(s) : NULL;
+		add_warning(
+		    s, &p->found.open,
+		    "the open ACL instead of the protected original's",
+		    "everybody can delete and replace the znodes there");
+		add_warning(s, &p->found.outdated,
+			    "an outdated or incomplete ACL",
+			    "applications may be locked out, and revoked "
+			    "logins let in");
 	} else {
 		clear_result(&s->found);
 	}
 	if (!s->scope->canceled) {
 		s->done(s->ctx, &s->err);
 	}
+	store_peek_free(&s->file);
 	key_table_clear(&s->counted);
 	store_parents_free(&s->parents);
 	arena_free(&s->place);
@@ -241,7 +260,9 @@ static void read_page(struct parent_search *s);
 static void ask(struct parent_search *s, enum count_side side,
 		void (*cb)(struct store_backup *req))
 {
-	s->req = (struct store_backup){.action = STORE_CHECK_PARENTS,
+	s->req = (struct store_backup){.action = side == s->copy
+						     ? STORE_COMPARE_PARENTS
+						     : STORE_READ_PARENTS,
 				       .parents = &s->parents,
 				       .cb = cb,
 				       .data = s};
@@ -254,39 +275,35 @@ static void ask(struct parent_search *s, enum count_side side,
 	}
 }
 
-/* Ends a request, and keeps the parents that have this access. False: the
- * search has ended too. */
-static bool keep_parents(struct parent_search *s, enum count_side side,
-			 enum store_access access)
+/* False: the search has ended too. */
+static bool end_request(struct parent_search *s, enum count_side side)
 {
-	struct store_parents *list = &s->parents;
-	size_t n = 0;
-
 	s->err = s->req.err;
 	blame_store(&s->err, side);
 	if (!scope_end(&s->asking) || s->err.status != KV_OK) {
 		end_search(s);
 		return false;
 	}
-	for (size_t i = 0; i < list->n; i++) {
-		if (list->items[i].access == access) {
-			list->items[n++] = list->items[i];
-		}
-	}
-	list->n = n;
 	return true;
 }
 
-static void original_cb(struct store_backup *req)
+static void copy_cb(struct store_backup *req)
 {
 	struct parent_search *s = req->data;
 
-	if (!keep_parents(s, s->original, STORE_PROTECTED)) {
+	if (!end_request(s, s->copy)) {
 		return;
 	}
 	for (size_t i = 0; i < s->parents.n; i++) {
-		count_parent(s, s->parents.items[i].key);
+		const struct store_parent *parent = &s->parents.items[i];
+
+		if (parent->fit == STORE_ACL_OPEN) {
+			count_parent(s, &s->found.open, parent->key);
+		} else if (parent->fit == STORE_ACL_DIFFERS) {
+			count_parent(s, &s->found.outdated, parent->key);
+		}
 	}
+	s->owner->checked += s->parents.n;
 	store_parents_free(&s->parents);
 	if (s->is_last_page) {
 		end_search(s);
@@ -295,24 +312,54 @@ static void original_cb(struct store_backup *req)
 	}
 }
 
-static void copy_cb(struct store_backup *req)
+static void original_cb(struct store_backup *req)
 {
 	struct parent_search *s = req->data;
 
-	s->owner->checked += s->parents.n;
-	if (keep_parents(s, s->copy, STORE_OPEN_TO_ALL)) {
-		ask(s, s->original, original_cb);
+	if (end_request(s, s->original)) {
+		ask(s, s->copy, copy_cb);
 	}
+}
+
+/* STORE_READ_PARENTS for a backup. Its parents are read only once. */
+static int read_from_file(struct parent_search *s, const struct store *file)
+{
+	if (!s->file.with_parents) {
+		s->file.with_parents = true;
+		if (store_peek(file, &s->file, &s->err) != KV_OK) {
+			return s->err.status;
+		}
+	}
+	for (size_t i = 0; i < s->parents.n; i++) {
+		struct store_parent *parent = &s->parents.items[i];
+		const struct store_parent *saved =
+		    store_parents_find(&s->file.parents, parent->key);
+
+		if (saved != NULL) {
+			parent->attrs = saved->attrs;
+		} else {
+			parent->is_gone = true;
+		}
+	}
+	return KV_OK;
 }
 
 static void page_done(void *ctx)
 {
 	struct parent_search *s = ctx;
+	const struct store *original;
 
 	if (s->scope->canceled || s->err.status != KV_OK) {
 		end_search(s);
-	} else {
+		return;
+	}
+	original = store_at(s->env, s->original);
+	if (!store_keeps_backups(original)) {
+		ask(s, s->original, original_cb);
+	} else if (read_from_file(s, original) == KV_OK) {
 		ask(s, s->copy, copy_cb);
+	} else {
+		end_search(s);
 	}
 }
 
@@ -322,14 +369,14 @@ static void read_page(struct parent_search *s)
 		     s);
 }
 
-void open_parents_find(struct open_parents *p, const struct route_env *env,
-		       enum count_side side, struct scope *scope,
-		       void (*done)(void *ctx, const struct kv_err *err),
-		       void *ctx)
+void parent_check_begin(struct parent_check *p, const struct route_env *env,
+			enum count_side side, struct scope *scope,
+			void (*done)(void *ctx, const struct kv_err *err),
+			void *ctx)
 {
 	struct parent_search *s = kv_malloc(sizeof *s);
 
-	PRE(p->search == NULL && open_parents_are_possible(env));
+	PRE(p->search == NULL && parent_check_applies(env));
 	*s = (struct parent_search){.owner = p,
 				    .env = env,
 				    .scope = scope,
