@@ -36,6 +36,9 @@ def copy_family(case, acls):
         case.expect_acl(case.new, key, acls.expected)
     case.expect_acl(case.new, CHILD, acls.child)
 
+    if sorted(acls.expected) == sorted(acls.parent + LOGIN):
+        expect_outdated(case, [])
+
     # kvmirror has not locked itself out.
     case.old.create("/key", b"value", acls.child)
     case.old.delete(CHILD)

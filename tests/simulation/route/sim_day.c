@@ -245,6 +245,19 @@ static void choose_keys(struct sim *sim, struct transactions *t)
 	t->most = KV_MIN(t->n_keys, check_transaction_limit(sim));
 }
 
+/* The burst can overflow a watch. If it has also changed every witness, the
+ * route compares both stores, and `max_delete` may hold what it then infers. */
+static bool has_passed_transactions(struct sim *sim)
+{
+	const struct route_status *st = &sim->agent.status;
+
+	if (st->phase == ROUTE_HELD &&
+	    st->counters.reconciles > sim->reconciles_before) {
+		return st->saved >= sim->source.index;
+	}
+	return has_caught_up(sim);
+}
+
 static void check_busy_source(struct sim *sim)
 {
 	struct transactions *t = &sim->transactions;
@@ -261,6 +274,7 @@ static void check_busy_source(struct sim *sim)
 		return;
 	}
 	sim->sched.hurry = 0; /* no request times out */
+	sim->reconciles_before = sim->agent.status.counters.reconciles;
 	t->shown = sim->source.index;
 	for (int i = 0; i < TRANSACTIONS && !run_failed(); i++) {
 		transactions_make_one(t);
@@ -269,7 +283,7 @@ static void check_busy_source(struct sim *sim)
 			sim_run_for(sim, sim->source.kind.latency);
 		}
 	}
-	await(sim, has_caught_up, "copy the transactions");
+	await(sim, has_passed_transactions, "copy the transactions");
 	if (sim->agent.status.counters.splits > splits) {
 		run_fail("G5: a split is counted that did not happen");
 	}
