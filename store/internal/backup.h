@@ -35,10 +35,8 @@ enum {
 	/* Attributes that are not kept are not reset to the defaults: a guarded
 	 * put keeps the key's Flags, and a new znode inherits its ACL. */
 	STORE_LEAVES_ATTRS = 1 << 18,
-	/* A znode that is deleted while it has children keeps its ACL. */
-	STORE_OPENS_NO_DIRECTORY = 1 << 21, /* limits.h has 19 and 20 */
 	/* KV_DENIED instead of a znode that inherits a partly hidden ACL. */
-	STORE_INHERITS_WHOLE_ACLS = 1 << 22,
+	STORE_INHERITS_WHOLE_ACLS = 1 << 22, /* limits.h has 19 and 20 */
 	/* From this bit on, the flags hold an enum store_kept. */
 	STORE_KEPT_SHIFT = 24
 };

@@ -47,8 +47,7 @@ int refill_open_stores(struct refill *f, struct kv_err *err)
 	    !command_option_is(store_uri(source), "acls", "open")) {
 		flags.source |= STORE_LEAVES_ATTRS;
 	}
-	flags.source |=
-	    STORE_HIDDEN | STORE_OPENS_NO_DIRECTORY | STORE_INHERITS_WHOLE_ACLS;
+	flags.source |= STORE_HIDDEN | STORE_INHERITS_WHOLE_ACLS;
 	uri = command_uri_to_write(f->conf.source);
 	status =
 	    store_open(registry, sched, uri, flags.source, &f->source, err);

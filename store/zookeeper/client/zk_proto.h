@@ -102,11 +102,13 @@ static inline bool zk_is_made_here(const struct zk_stat *s)
 	return s->version == 1 && s->mzxid == s->czxid;
 }
 
-/* For null data: it has a tag, and the ACL that it was created with. */
+/* For null data: it has a tag, and no client has set its ACL since. */
 static inline bool zk_is_own_parent(const struct zk_stat *s)
 {
-	return (zk_is_made_here(s) || zk_is_left_for_children(s)) &&
-	       s->aversion == 0;
+	if (zk_is_left_for_children(s)) {
+		return s->aversion % ZK_TAG_MOD == 0;
+	}
+	return zk_is_made_here(s) && s->aversion == 0;
 }
 
 struct zk_data {

@@ -14,7 +14,7 @@
 #include <zookeeper/zookeeper.h>
 
 #include "store/base/log.h"
-#include "store/internal/backup.h"
+#include "store/zookeeper/client/zk_inherit.h"
 
 /* The installed library may be older than ZooKeeper's quotas. */
 #define ERR_QUOTA_EXCEEDED (-125)
@@ -360,6 +360,42 @@ static bool same_acl(struct zk_writing *x, struct zk_node *node,
 	       zk_attrs_encode(&x->arena, &have, &b) == KV_OK && slice_eq(a, b);
 }
 
+static void set_acl(struct zk_writing *x, struct zk_node *node,
+		    struct zk_attrs acl, int32_t version)
+{
+	struct zk_lib *c =
+	    zk_writing_call(x, ZK_LIB_SET_ACL, node->path, acl_set, node);
+
+	if (c == NULL) {
+		note_acl(node, ZSYSTEMERROR);
+		return;
+	}
+	c->attrs = acl;
+	c->version = version;
+	zk_writing_send(x, c);
+}
+
+/* Sets the znode's ACL again, until zk_is_own_parent() accepts its version. */
+static void tag_acl(struct zk_writing *x, struct zk_node *node,
+		    const struct zk_attrs *read)
+{
+	struct zk_attrs acl;
+	bool is_whole;
+
+	if (zk_acl_inherit(&x->arena, read, (struct zk_heir){0}, &acl,
+			   &is_whole) != KV_OK) {
+		note_acl(node, ZSYSTEMERROR);
+		return;
+	}
+	if (!is_whole || !zk_acl_is_custom(acl.acls, acl.n)) {
+		return;
+	}
+	for (uint32_t version = (uint32_t)node->stat.aversion;
+	     version % ZK_TAG_MOD != 0; version++) {
+		set_acl(x, node, acl, (int32_t)version);
+	}
+}
+
 static void acl_got(struct zk_lib *c)
 {
 	struct zk_writing *x = c->data;
@@ -368,41 +404,35 @@ static void acl_got(struct zk_lib *c)
 	x->pending--;
 	if (c->rc != ZOK || c->memory) {
 		note_acl(node, c->rc == ZOK ? ZSYSTEMERROR : c->rc);
-	} else if (!same_acl(x, node, c) && zk_writing_is_up(x)) {
-		struct zk_lib *s = zk_writing_call(x, ZK_LIB_SET_ACL,
-						   node->path, acl_set, node);
-
-		if (s == NULL) {
-			note_acl(node, ZSYSTEMERROR);
-		} else {
-			s->attrs = node->attrs;
-			zk_writing_send(x, s);
-		}
+	} else if (!zk_writing_is_up(x)) {
+		/* nothing can be sent */
+	} else if (node->fate == ZK_EMPTIED && x->plan.ignores_own_acls) {
+		tag_acl(x, node, &c->attrs);
+	} else if (!same_acl(x, node, c)) {
+		set_acl(x, node, node->attrs, -1);
 	}
 	if (x->pending == 0) {
 		zk_writing_end_done(x);
 	}
 }
 
-/* The znode's key is deleted, and children remain. Would it still be a key if
- * it kept an ACL? */
-static bool acl_makes_key(const struct zk_plan *p, const struct zk_node *node)
-{
-	bool is_own_parent = p->ignores_own_acls && node->stat.aversion == 0;
-
-	return p->dir_keys && node->below && !is_own_parent;
-}
-
 /* Must the ACL be set after the multi? Yes for a znode that existed and got new
- * data, and for one that only the open ACL stops from being a key. */
+ * data, and for one that is no key any more: its ACL is tagged or opened. */
 static bool gets_acl(const struct zk_writing *x, const struct zk_node *node)
 {
-	bool may_open = (x->w->zk->st->flags & STORE_OPENS_NO_DIRECTORY) == 0;
+	const struct zk_plan *p = &x->plan;
 
-	if (node->fate == ZK_EMPTIED) {
-		return may_open && acl_makes_key(&x->plan, node);
+	if (node->fate != ZK_EMPTIED) {
+		return node->fate == ZK_CHANGED;
 	}
-	return node->fate == ZK_CHANGED;
+	if (!node->below) {
+		return false; /* the prefix is a key only by its data */
+	}
+	if (p->ignores_own_acls) {
+		return node->op != NULL &&
+		       node->stat.aversion % ZK_TAG_MOD != 0;
+	}
+	return p->dir_keys;
 }
 
 /* A multi cannot set ACLs of existing znodes, so this follows it. When it

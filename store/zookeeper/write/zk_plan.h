@@ -36,9 +36,9 @@
  *     key, whatever is below it. It is written as it is, and stays when its
  *     last child is deleted. When the key is deleted and children remain, the
  *     znode gets the open ACL again (zk_outcome.c).
- *   - With `ignores_own_acls`, the ACL that a tagged znode was created with
- *     counts like the open one. So it is not opened, and is still deleted with
- *     its last child. An ACL that was set later may be a client's.
+ *   - With `ignores_own_acls`, as in a route, no znode is opened. The ACL that
+ *     a znode had when it got its tag counts like the open one instead, so it
+ *     is still deleted with its last child.
  *   - Whether a znode is ephemeral, and whose, is decided when it is created.
  *     To put a leased key where there is a plain one, or the reverse, or one
  *     of another session, the znode is deleted and created again. An
@@ -58,6 +58,8 @@
  *   - "Only there for its children": when a key with children is deleted, null
  *     is set repeatedly, until the data version is ZK_TAG modulo ZK_TAG_MOD.
  *     A tagged znode that must be set to null again gets this tag, too.
+ *     With `ignores_own_acls`, its unchanged ACL is set repeatedly as well,
+ *     until the version of that is 0 modulo ZK_TAG_MOD.
  * A client that writes the znode removes the tag, and one that gives it an ACL
  * overrides it. A client's znode is mistaken for a tagged one only if the
  * client has set it to null in one of these two ways.

@@ -413,7 +413,6 @@ def emptied_after_update(case):
 
 
 def change_acl_of_key(case):
-    """Afterwards, the copy's ACL cannot be told from one that a client has set."""
     case.old.set_acl(PARENT, LOGIN + TEAM)
     case.reconcile()
     case.expect_acl(case.new, PARENT, LOGIN + TEAM)
@@ -421,27 +420,41 @@ def change_acl_of_key(case):
 
 @row
 def emptied_after_set_acl(case):
-    """A limit: the znode is opened, because it would remain a key otherwise."""
     start_with_key(case)
     change_acl_of_key(case)
     case.new.create(CHILD, b"foreign")
     case.old.delete(PARENT)
     case.wait()
-    expect_emptied(case, PARENT, OPEN)
+    expect_emptied(case, PARENT, LOGIN + TEAM)
     case.expect_fine(foreign=1)
+    case.expect(case.new.stat(PARENT).aversion == 16, "the ACL is not tagged")
 
 
 @rows(**DATA)
-def emptied_after_set_acl_stays(case, options):
-    """With data=, no directory is a key. So the znode keeps its ACL, but outlives its last child."""
+def emptied_after_set_acl_goes(case, options):
     start_with_key(case, *options)
     change_acl_of_key(case)
     stop_being_key(case)
     expect_emptied(case, PARENT, LOGIN + TEAM)
     case.old.delete(PARENT)
     case.wait()
-    expect_emptied(case, PARENT, LOGIN + TEAM)
+    case.expect_gone(case.new, PARENT)
     case.expect_fine()
+
+
+@row
+def emptied_at_old_store(case):
+    """The old store's ACLs were set with setAcl -R, and it keeps a child that the route excludes."""
+    case.settings["exclude"] = [CHILD]
+    start_with_key(case)
+    change_acl_of_key(case)
+    case.old.create(CHILD, b"secret")
+    case.cutover()
+    case.new.delete(PARENT)
+    case.wait("app-back")
+    case.expect_fine("app-back")
+    case.cutover("--back")
+    case.expect_acl(case.old, PARENT, LOGIN + TEAM)
 
 
 @rows(leaves_source={}, leaves_both=LEAVES)
