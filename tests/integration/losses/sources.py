@@ -52,6 +52,10 @@ class Consul(stores.Consul):
     MAX_OPERATIONS = 64
 
     def write(self, tree, changes):
+        # In two transactions, a total loss would be none: the remaining keys witness that the first ones were deleted.
+        if len(changes) > self.MAX_OPERATIONS and set(changes.values()) == {None} and changes.keys() == self.read(tree).keys():
+            self.call("DELETE", f"/v1/kv/{tree}/?recurse")
+            return
         operations = []
         for key, value in changes.items():
             operation = {"Verb": "delete"} if value is None else {"Verb": "set", "Value": encode(value)}
