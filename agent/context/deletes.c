@@ -331,8 +331,19 @@ void delete_clear_pending(struct route_env *env)
 	env->fuse.pending = 0;
 }
 
+bool delete_note_old_loss(struct route_env *env, const struct state_row *row)
+{
+	/* While the source is in doubt, any row may lack its index. */
+	if (row == NULL || row->kind != STATE_ROW_OWNED ||
+	    row->source_index != 0 || env_doubts_source(env)) {
+		return false;
+	}
+	position_edit_hold(env)->replaced = 1;
+	return true;
+}
+
 enum delete_verdict delete_judge(struct route_env *env, enum delete_why why,
-				 bool ours)
+				 const struct state_row *row, bool ours)
 {
 	struct delete_load load = {.ours = ours ? 1 : 0,
 				   .foreign = ours ? 0 : 1,
@@ -345,9 +356,17 @@ enum delete_verdict delete_judge(struct route_env *env, enum delete_why why,
 	case DELETE_REPORTED:
 	case DELETE_SKIPPED:
 	case DELETE_GIVEN:
-	case DELETE_ABSENT:
 	case DELETE_RECOUNTED:
 	case DELETE_RELEASED:
+		return DELETE_GO;
+	case DELETE_ABSENT:
+		/* Only a scan has seen the rows before it asked the fuse. For
+		 * others, upkeep/held.c asks again. */
+		if (!env->pos.cp.hold.reconciling &&
+		    delete_note_old_loss(env, row)) {
+			env->fuse.pending -= env->fuse.pending > 0 ? 1 : 0;
+			return DELETE_HOLD;
+		}
 		return DELETE_GO;
 	case DELETE_DOUBTED:
 		return DELETE_HOLD;

@@ -66,11 +66,16 @@ enum delete_verdict {
 	DELETE_GO    /* delete it */
 };
 
+/* The source lacks the key of this row, which may be NULL. Has it been hidden
+ * ever since a restore, which has taken the row's index? Then the fuse becomes
+ * as strict as it was right after that restore. */
+bool delete_note_old_loss(struct route_env *env, const struct state_row *row);
+
 /* Call this when the source was read by name and lacks the key. `ours`: the
  * ledger says that the target's key is ours. An inferred delete that may go
  * counts as pending until delete_count(). */
 enum delete_verdict delete_judge(struct route_env *env, enum delete_why why,
-				 bool ours);
+				 const struct state_row *row, bool ours);
 
 /* Call this once when an inferred delete was carried out: it counts for the
  * fuse for an hour. One that a person has released does not. */

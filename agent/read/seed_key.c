@@ -246,6 +246,7 @@ static void count_delete(struct seed *s, const struct merge_item *mi)
 	bool ours = reconcile_row_is_at_both(mi->row);
 
 	if (!is_skipped_copy(mi)) {
+		(void)delete_note_old_loss(s->env, mi->row);
 		s->deletes += ours ? 1 : 0;
 		s->foreign_deletes += ours ? 0 : 1;
 		s->lost +=

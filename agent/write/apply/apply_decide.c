@@ -191,7 +191,7 @@ static bool may_delete(const struct apply *a, struct batch_item *it,
 		 * is left to the watch, and that of a client's to the fuse. */
 		it->why = ours ? DELETE_NOT : DELETE_FOUND;
 	}
-	verdict = delete_judge(a->env, it->why, ours);
+	verdict = delete_judge(a->env, it->why, &it->row, ours);
 	if (verdict == DELETE_GO) {
 		if (it->why == DELETE_FOUND) {
 			it->why = DELETE_ABSENT; /* ask the fuse only once */

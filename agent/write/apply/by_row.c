@@ -382,7 +382,7 @@ static void write_guarded(struct route_env *env, struct batch_item *it)
 
 void by_row_judge_absent(struct route_env *env, struct batch_item *it)
 {
-	switch (delete_judge(env, it->why, true)) {
+	switch (delete_judge(env, it->why, &it->row, true)) {
 	case DELETE_GO:
 		write_guarded(env, it);
 		break;

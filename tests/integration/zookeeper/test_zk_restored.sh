@@ -6,6 +6,7 @@
 # Each agent has a route for each reader, which copies /AGENT/READER.
 #
 #   granted    keeps running, and gets the right again
+#   compared   gets the right again while it is paused, and then compares
 #   restarted  is restarted
 #   leader     has `ha`, and hands over to an agent without a state file
 . "$(dirname "$0")/../../fixtures/lib.sh"
@@ -16,9 +17,9 @@ cd "$T" || exit 1
 zk_start z
 etcd_start e
 
-AGENTS=(granted restarted leader)
+AGENTS=(granted compared restarted leader)
 READERS=(fast general)
-LOST=60
+LOST=40 # only after a restore does the default max_delete hold so few
 
 # for_each_team COMMAND...: calls it with the arguments AGENT READER.
 for_each_team() {
@@ -101,6 +102,12 @@ for agent in restarted leader; do
 	agent_start $agent run -c $agent.yaml
 done
 printf 'openup /granted/%s/team\n' "${READERS[@]}" | zk_do z admin:pw
+for reader in "${READERS[@]}"; do
+	check "pause" "$KVMIRROR_RELEASE" ctl pause -c compared.yaml "$reader"
+	zk_do z admin:pw <<<"openup /compared/$reader/team"
+	check "reconcile" "$KVMIRROR_RELEASE" ctl reconcile -c compared.yaml "$reader"
+	check "resume" "$KVMIRROR_RELEASE" ctl resume -c compared.yaml "$reader"
+done
 for_each_team await 90 team_shows ".phase == \"HELD\" and .held_keys == $LOST"
 for_each_team check "the copies wait" team_has_copies $LOST
 for_each_team release_team

@@ -37,7 +37,8 @@ static struct route_env *mirrored(uint64_t keys)
 /* What becomes of a key that the latest list or scan lacks? */
 static enum delete_verdict judge_missing(struct route_env *env)
 {
-	return delete_judge(env, delete_why_of(env, true, true, false), true);
+	return delete_judge(env, delete_why_of(env, true, true, false), NULL,
+			    true);
 }
 
 static bool scan_lacks(struct route_env *env, uint64_t missing)
@@ -98,10 +99,11 @@ static void keys_found_absent_one_by_one_trip_the_fuse(void **state KV_UNUSED)
 	struct route_env *env = mirrored(100);
 
 	for (int i = 0; i < 50; i++) {
-		assert_int_equal(delete_judge(env, DELETE_FOUND, true),
+		assert_int_equal(delete_judge(env, DELETE_FOUND, NULL, true),
 				 DELETE_GO);
 	}
-	assert_int_equal(delete_judge(env, DELETE_FOUND, true), DELETE_HOLD);
+	assert_int_equal(delete_judge(env, DELETE_FOUND, NULL, true),
+			 DELETE_HOLD);
 }
 
 static void a_key_found_absent_waits_with_the_others(void **state KV_UNUSED)
@@ -109,8 +111,10 @@ static void a_key_found_absent_waits_with_the_others(void **state KV_UNUSED)
 	struct route_env *env = mirrored(100);
 
 	env->lists.held = 1;
-	assert_int_equal(delete_judge(env, DELETE_FOUND, true), DELETE_HOLD);
-	assert_int_equal(delete_judge(env, DELETE_REPORTED, true), DELETE_GO);
+	assert_int_equal(delete_judge(env, DELETE_FOUND, NULL, true),
+			 DELETE_HOLD);
+	assert_int_equal(delete_judge(env, DELETE_REPORTED, NULL, true),
+			 DELETE_GO);
 }
 
 static void a_hold_of_an_older_version_stays(void **state KV_UNUSED)
