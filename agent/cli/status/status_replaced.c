@@ -96,6 +96,16 @@ static void warn_of_rehearsal(struct out *o, const json_t *route)
 	}
 }
 
+/* Saved files have no ACLs. A route with a login is likely to need some. */
+static void warn_of_acls(struct out *o, const json_t *file)
+{
+	if (strstr(word(file, "command"), "inherit_acls=") != NULL) {
+		out_text(o,
+			 "  a deleted znode comes back with its parent's ACL; "
+			 "first create any that needs a stricter one\n");
+	}
+}
+
 static void print_commands(struct out *o, const json_t *route)
 {
 	const json_t *replaced = json_object_get(route, "replaced");
@@ -104,6 +114,7 @@ static void print_commands(struct out *o, const json_t *route)
 	char more[SUMMARY_MAX];
 
 	warn_of_rehearsal(o, route);
+	warn_of_acls(o, json_array_get(files, 0));
 	if (n > 0 && json_is_true(json_object_get(replaced, "needs_pause"))) {
 		print_pause(o, route);
 	}

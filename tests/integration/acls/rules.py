@@ -644,3 +644,15 @@ def outdated_prefix(case, acl):
     case.expect("outdated or incomplete ACL" in dry_run, f"the dry run does not warn: {dry_run}")
     case.new.set_acl("", LOGIN + TEAM)  # whatever an administrator chooses
     expect_outdated(case, [])
+
+
+# ---- saved values ----
+
+@row
+def saved_values_lack_acls(case):
+    prepare_family(case)
+    for key in "", PARENT, CHILD:
+        case.new.create(key, b"replaced")
+    case.start()
+    screen = case.command("status", "app")
+    case.expect("comes back with its parent's ACL" in screen, f"status does not warn: {screen}")
