@@ -122,6 +122,8 @@ struct seed {
 	uint64_t bare;	  /* keys that are read again; see bare.h */
 	uint64_t deletes; /* mirrored, missing at the source */
 	uint64_t lost;	  /* of these, neither leased nor held already */
+	/* Copies from before a restore, below keys that the source hides */
+	uint64_t hidden_copies;
 	uint64_t foreign_deletes; /* not mirrored; `delete: all` takes them */
 	bool has_numbered_key;	  /* at the source: see store_name_number() */
 	struct made_persistent made_persistent;

@@ -123,6 +123,13 @@ static void explain_counts(const struct route *r, char *text, size_t cap)
 			       d->deletes);
 	} else if (doubt_awaits_refill(d)) {
 		(void)snprintf(text, cap, "its refill has not finished");
+	} else if (r->seed.hidden_copies > 0) {
+		(void)snprintf(text, cap,
+			       "nothing is written, because %" PRIu64
+			       " mirrored %s cannot be read there, and may be "
+			       "lost; first grant the right to read them",
+			       r->seed.hidden_copies,
+			       plural(r->seed.hidden_copies, "key", "keys"));
 	} else {
 		/* After a restart, lost keys have yet to be counted. */
 		(void)snprintf(text, cap, "nothing is written");
@@ -379,8 +386,10 @@ static bool has_nothing_to_lose(const struct route *r,
 		return d->overwrites + r->scan.lost == 0 || is_refilled(r);
 	}
 	if (d->cause == STATE_DOUBT_ROLLBACK) {
-		return d->overwrites + d->deletes + r->scan.lost == 0 ||
-		       is_refilled(r);
+		uint64_t at_risk = d->overwrites + d->deletes + r->scan.lost +
+				   r->seed.hidden_copies;
+
+		return at_risk == 0 || is_refilled(r);
 	}
 	/* An empty target is taken for a new one. But it may be the primary,
 	 * rebuilt after a loss, and `rollback: hold` leaves that to a person.

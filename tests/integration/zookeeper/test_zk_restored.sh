@@ -71,8 +71,9 @@ edit_teams <<-END
 	openup @/team
 	fill @/team $LOST 8
 	$(seq -f 'put @/team/edited %g' 50)
-	put @/a newer
 END
+# For the other agents, only hidden keys differ. They must wait all the same.
+printf 'put /%s/a newer\n' {restarted,leader}/{fast,general} | zk_do z
 for agent in "${AGENTS[@]}"; do
 	agent_start "$agent" run -c "$agent.yaml"
 done
