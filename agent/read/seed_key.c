@@ -278,7 +278,8 @@ static void skip_hidden(struct seed *s, const struct merge_item *mi)
 
 	log_key(s, mi, DECIDED_SKIP,
 		"the source may have the key below an unreadable one");
-	if (has_old_index && merge_is_mirrored(mi)) {
+	if (env_doubts_source(s->env) && merge_is_mirrored(mi) &&
+	    !mi->row->leased) {
 		s->hidden_copies++;
 	}
 	if (s->dry || (!has_old_index && !has_old_version)) {

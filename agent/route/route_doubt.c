@@ -123,16 +123,23 @@ static void explain_counts(const struct route *r, char *text, size_t cap)
 			       d->deletes);
 	} else if (doubt_awaits_refill(d)) {
 		(void)snprintf(text, cap, "its refill has not finished");
-	} else if (r->seed.hidden_copies > 0) {
-		(void)snprintf(text, cap,
-			       "nothing is written, because %" PRIu64
-			       " mirrored %s cannot be read there, and may be "
-			       "lost; first grant the right to read them",
-			       r->seed.hidden_copies,
-			       plural(r->seed.hidden_copies, "key", "keys"));
 	} else {
 		/* After a restart, lost keys have yet to be counted. */
 		(void)snprintf(text, cap, "nothing is written");
+	}
+}
+
+static void append_hidden(const struct route *r, char *text, size_t cap)
+{
+	uint64_t n = r->seed.hidden_copies;
+	size_t used = strlen(text);
+
+	if (n > 0) {
+		(void)snprintf(text + used, cap - used,
+			       "; %" PRIu64 " unreadable %s may be lost, so "
+			       "first grant the right to read %s",
+			       n, plural(n, "key", "keys"),
+			       plural(n, "it", "them"));
 	}
 }
 
@@ -175,9 +182,10 @@ static void explain_first_copy(const struct route *r, char *text, size_t cap)
 
 static void explain(const struct route *r, char *text, size_t cap)
 {
-	char counts[160];
+	char counts[200];
 
 	explain_counts(r, counts, sizeof counts);
+	append_hidden(r, counts, sizeof counts);
 	if (r->env.pos.cp.doubt.cause == STATE_DOUBT_MARK) {
 		explain_mark(r, counts, text, cap);
 		return;
@@ -373,7 +381,7 @@ static bool is_refilled(const struct route *r)
 	uint64_t hold = r->env.pos.cp.doubt.hold;
 
 	return hold != 0 && state_pause_serial(&r->u.orders) > hold &&
-	       !r->scan.destroys_data;
+	       !r->scan.destroys_data && r->seed.hidden_copies == 0;
 }
 
 static bool has_nothing_to_lose(const struct route *r,

@@ -307,6 +307,8 @@ static void parents_cb(void *ctx, const struct kv_err *err)
 	if (err->status != KV_OK) {
 		if (v->run != NULL) {
 			failed_cb(v, err);
+		} else {
+			step_after(v, RETRY_MS);
 		}
 	} else if (v->parents.side == COUNT_SOURCE &&
 		   found->open.n + found->outdated.n == 0) {

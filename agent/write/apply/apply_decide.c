@@ -113,9 +113,10 @@ static enum save_need save_need_of(const struct route_env *env,
 	}
 	need = decide_save_need(env, &in, out, it->may_be_lost);
 	/* Its row is stale like that of a held delete, but there was no hold.
-	 */
+	 * What a restore has lost is never routine. */
 	if (need == SAVE_REQUIRED && it->why == DELETE_RECOUNTED &&
-	    state_row_is_ours(in.row) && !out->conflict) {
+	    !env->pos.cp.hold.replaced && state_row_is_ours(in.row) &&
+	    !out->conflict) {
 		return SAVE_ROUTINE;
 	}
 	return need;

@@ -5,6 +5,7 @@
 #
 # Each agent has a route for each reader, which copies /AGENT/READER.
 #
+#   generous   has a max_delete that allows the loss, and is restarted
 #   granted    keeps running, and gets the right again
 #   compared   gets the right again while it is paused, and then compares
 #   restarted  is restarted
@@ -17,7 +18,7 @@ cd "$T" || exit 1
 zk_start z
 etcd_start e
 
-AGENTS=(granted compared restarted leader)
+AGENTS=(generous granted compared restarted leader)
 READERS=(fast general)
 LOST=40 # only after a restore does the default max_delete hold so few
 
@@ -41,10 +42,17 @@ team_has_copies() { [ "$(ectl e get --prefix "/$2/$3/team/k" --keys-only | grep 
 release_team() {
 	check "release" "$KVMIRROR_RELEASE" ctl release -c "$1.yaml" "$2" --hold "$(team_shows .hold "$@" | jq -r .)"
 }
+release_held_copies() {
+	[ "$1" != generous ] || return 0
+	await 90 team_shows ".phase == \"HELD\" and .held_keys == $LOST" "$@"
+	check "the copies wait" team_has_copies $LOST "$@"
+	release_team "$@"
+}
 expect_team_saved() {
 	local file
 
-	for file in "$1"*.db-saved-"$2"-*.sqlite; do
+	# The name of a routine save has only a date.
+	for file in "$1"*.db-saved-"$2"-*T*.sqlite; do
 		"$KVMIRROR_RELEASE" store tree "sqlite:$file"
 	done >saved
 	equal "$1, $2: saved copies" $LOST "$(grep -ac '^/team/k' saved)"
@@ -57,6 +65,7 @@ for agent in "${AGENTS[@]}"; do
 			"$(zk_uri z "/$agent/$reader")?reader=$reader" "$(etcd_uri e "/$agent/$reader")"
 	done >>"$agent.yaml"
 done
+sed -i 's/rollback: hold/&, max_delete: 100/' generous.yaml
 echo 'ha: {ttl: 30s}' >>leader.yaml
 
 edit_teams <<-END
@@ -85,6 +94,10 @@ rm -r data-z
 mv backup-z data-z
 zk_restart z
 for_each_team await 60 team_shows '.phase == "HELD" and .doubt.cause == "rollback" and .hold != null'
+for_each_team await 60 team_shows '.held | contains("41 unreadable keys")'
+check "pause" "$KVMIRROR_RELEASE" ctl pause -c granted.yaml fast
+check "resume" "$KVMIRROR_RELEASE" ctl resume -c granted.yaml fast
+await 60 team_shows '.phase == "HELD" and .doubt.cause == "rollback"' granted fast
 for_each_team release_team
 for_each_team await 60 team_has /a older
 for_each_team await 60 team_shows '.doubt == null and (.phase == "FOLLOWING" or .held_keys > 0)'
@@ -95,11 +108,11 @@ for_each_team await 90 team_has /team/edited later
 
 note "the routes find the loss"
 seq -f 'put /elsewhere %g' 800 | zk_do z
-for agent in restarted leader; do
+for agent in generous restarted leader; do
 	stop_cleanly $agent
 done
 sed -i 's/leader.db/leader2.db/' leader.yaml
-for agent in restarted leader; do
+for agent in generous restarted leader; do
 	agent_start $agent run -c $agent.yaml
 done
 printf 'openup /granted/%s/team\n' "${READERS[@]}" | zk_do z admin:pw
@@ -109,9 +122,7 @@ for reader in "${READERS[@]}"; do
 	check "reconcile" "$KVMIRROR_RELEASE" ctl reconcile -c compared.yaml "$reader"
 	check "resume" "$KVMIRROR_RELEASE" ctl resume -c compared.yaml "$reader"
 done
-for_each_team await 90 team_shows ".phase == \"HELD\" and .held_keys == $LOST"
-for_each_team check "the copies wait" team_has_copies $LOST
-for_each_team release_team
+for_each_team release_held_copies
 for_each_team await 30 team_has_copies 0
 for_each_team expect_team_saved
 
