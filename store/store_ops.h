@@ -85,11 +85,14 @@ struct store {
 	bool is_snapshot;	/* it is a view even without the option `at` */
 	uint8_t logins;		/* see store_logins() in rights.h there */
 	uint32_t session_limit; /* see session_limit.h there */
-	const struct store_source *source; /* NULL, or see source.h there */
+	/* NULL, or: is a request waiting while the store loads its keys? That
+	 * time then counts against no timeout. It also sets *percent. */
+	bool (*is_loading)(const struct store *st, unsigned *percent);
 	/* NULL, or see unreadable.h there. */
 	bool (*does_not_parse)(const struct store *st, struct slice key);
 	/* NULL, or see revalidate.h there. */
 	int (*revalidate)(struct store *st, struct store_revalidate *req);
+	const struct store_source *source; /* NULL, or see source.h there */
 };
 
 /* The lock that all writes of a store depend on. Stored keys include the prefix

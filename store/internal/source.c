@@ -31,11 +31,8 @@ bool store_is_loading(const struct store *st, unsigned *percent)
 {
 	unsigned ignored;
 
-	if (st == NULL || st->source == NULL ||
-	    st->source->is_loading == NULL) {
-		return false;
-	}
-	return st->source->is_loading(st, percent != NULL ? percent : &ignored);
+	return st != NULL && st->is_loading != NULL &&
+	       st->is_loading(st, percent != NULL ? percent : &ignored);
 }
 
 char *store_find_full_name(const struct store *st, bool *has_others)

@@ -44,9 +44,8 @@ struct store_original {
  * write does nothing, and fails with that error and KV_TAG_SOURCE. */
 void store_take_acls_from(struct store *copy, struct store_original original);
 
-/* The backend's side of the last three. Each may be NULL. */
+/* The backend's side of the last two. Either may be NULL. */
 struct store_source {
-	bool (*is_loading)(const struct store *st, unsigned *percent);
 	char *(*find_full_name)(const struct store *st, bool *has_others);
 	void (*take_acls_from)(struct store *copy,
 			       struct store_original original);

@@ -14,7 +14,12 @@
 #include "tests/released/cb7039bf/headers.inc"
 #include "tests/released/d5fd5efc/headers.inc"
 
+/* The lists leave out this part of the struct. 0.8 has the first of these
+ * members, and 0.9 the second. */
+MEMBER(store, is_loading, bool (*)(const struct store *, unsigned *));
+MEMBER(store, source, const struct store_source *);
+
 /* A new hook belongs in a table of store/internal. */
 _Static_assert(sizeof(struct store) <=
-		   offsetof(struct store, revalidate) + _Alignof(struct store),
+		   offsetof(struct store, source) + _Alignof(struct store),
 	       "struct store has grown");

@@ -8,10 +8,12 @@ LIBRARY=$(dirname "$KVMIRROR")/store
 need cc
 cd "$T" || exit 1
 
-# layout_program HEADERS.INC: prints where each member is, and the size of each struct.
+# layout_program HEADERS.INC OLD_HEADERS: prints where each member is, and the size of each struct.
 # Only the library allocates a struct store, so that one may grow. headers.inc lacks
 # its later members, of which a backend sets some.
 layout_program() {
+	local member
+
 	grep '^#include' "$1"
 	echo '#include <stdio.h>'
 	echo '#define SHOW(what) printf("%s = %ld\n", #what, (long)(what));'
@@ -20,6 +22,9 @@ layout_program() {
 		s/^CONSTANT\((\w+)\);/SHOW(\1)/p' "$1" | sort -u | grep -vF 'sizeof(struct store)'
 	printf 'SHOW(offsetof(struct store, %s))\n' holds lease past keeps_history has_flags \
 		is_stream only_source drops_extension
+	for member in is_snapshot is_loading does_not_parse revalidate; do
+		! grep -qE "[ *]${member}[;)]" "$2/store/store_ops.h" || echo "SHOW(offsetof(struct store, $member))"
+	done
 	echo '}'
 }
 
@@ -27,7 +32,7 @@ for release in "$HERE"/*/backend.tar.gz; do
 	old=$(mktemp -d -p "$T")
 	check unpack tar -xf "$release" -C "$old"
 
-	layout_program "${release%/*}/headers.inc" >layout.c
+	layout_program "${release%/*}/headers.inc" "$old" >layout.c
 	check "the layout then" cc -D_GNU_SOURCE -I"$old" layout.c -o before
 	check "the layout now" cc -D_GNU_SOURCE -I"$HERE/../.." layout.c -o now
 	check "the layout" ./before

@@ -8,7 +8,6 @@
 
 #include "store/base/worker.h"
 #include "store/file/snapshot/contents.h"
-#include "store/internal/source.h"
 #include "store/traits.h"
 
 #define NAMED_KEYS_MAX 1024
@@ -156,8 +155,6 @@ static bool is_loading(const struct store *st, unsigned *percent)
 	return s->n_jobs > 0 && !s->is_indexed;
 }
 
-static const struct store_source source_calls = {.is_loading = is_loading};
-
 /* ---- opening and closing ------------------------------------------------- */
 
 static void release(struct snapshot *s)
@@ -211,7 +208,7 @@ int snapshot_open(struct store *st, struct kv_err *err)
 		release(s);
 		return err->status;
 	}
-	st->source = &source_calls;
+	st->is_loading = is_loading;
 	st->flags |= STORE_LISTS_ALL_OR_FAILS;
 	st->caps = (struct store_caps){.max_ops = NAMED_KEYS_MAX,
 				       .read_only = true,
