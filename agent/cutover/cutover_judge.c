@@ -55,6 +55,8 @@ static int judge_key(struct cutover *c, struct state *st, struct slice key,
 {
 	struct cutover_judge *j = &c->judge;
 	bool extra = strcmp(kind, "extra") == 0;
+	bool is_missing = strcmp(kind, "missing") == 0 ||
+			  key_table_has(&c->adopt->returned, key);
 	bool is_old_only = extra && c->st.order.back;
 	bool quarantined = false;
 	int status;
@@ -71,8 +73,7 @@ static int judge_key(struct cutover *c, struct state *st, struct slice key,
 				      &c->job_err);
 	if (quarantined || state_row_is_yielded(row)) {
 		finding_add_key(&j->unmirrored, key);
-	} else if (strcmp(kind, "missing") == 0 &&
-		   may_have_expired(c, key, row)) {
+	} else if (is_missing && may_have_expired(c, key, row)) {
 		finding_add_key(&j->expired, key);
 		if (j->restore.n <
 		    UNREPORTED_MAX / 2) { /* the rest: next time */

@@ -180,11 +180,13 @@ static bool item_cb(void *ctx, const struct merge_item *item)
 				   .target_node = item->target_node,
 				   .row = item->row};
 	struct reconcile_in in;
+	bool is_suspect;
 
 	note_progress(w);
 	decide_input(w->env, &read, &in);
-	if (!item->outside &&
-	    client_change_kind(w->env, &in.target, in.row) != NULL) {
+	is_suspect = client_change_kind(w->env, &in.target, in.row) != NULL ||
+		     old_store_is_returned_parent(&in);
+	if (!item->outside && is_suspect) {
 		old_store_enqueue(w, item->key);
 	}
 	w->merge_paused = w->queue.n >= QUEUE_FULL;
@@ -281,6 +283,7 @@ static void end_chunk(struct old_store *w, const struct kv_err *err)
 	c->stage = CHUNK_NONE;
 	c->pos += c->n;
 	named_free(&c->read);
+	named_free(&c->primary);
 	arena_reset(&c->arena);
 	if (err->status != KV_OK) {
 		fail(w, err);
@@ -312,11 +315,15 @@ static void step_chunk(struct old_store *w)
 		end_chunk(w, &c->read.err);
 	} else if (c->stage == CHUNK_READS_STORE) {
 		old_store_read_ledger(w);
+	} else if (c->err.status != KV_OK) {
+		end_chunk(w, &c->err);
+	} else if (c->stage == CHUNK_READS_LEDGER) {
+		old_store_read_primary(w);
 	} else {
-		if (c->err.status == KV_OK) {
+		if (c->primary.err.status == KV_OK) {
 			old_store_judge_chunk(w);
 		}
-		end_chunk(w, &c->err);
+		end_chunk(w, &c->primary.err);
 	}
 }
 
@@ -407,6 +414,7 @@ static void free_all(struct old_store *w)
 	end_turn(w);
 	sched_unpost(&w->step);
 	named_free(&w->chunk.read);
+	named_free(&w->chunk.primary);
 	if (w->store != NULL) {
 		sources_put(&w->back->agent->sources, w->store, NULL, NULL);
 	}

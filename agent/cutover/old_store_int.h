@@ -7,6 +7,7 @@
 #include "agent/cutover/old_store.h"
 #include "agent/process/agent_int.h"
 #include "agent/read/merge/merge.h"
+#include "agent/rules/reconcile.h"
 #include "store/base/scope.h"
 
 #define CHUNK 64	/* keys that are read together */
@@ -19,12 +20,17 @@ struct queue {
 };
 
 /* The part of a round that is being judged. Its keys are read at the store
- * first, and then in the ledger. */
+ * first, then in the ledger, and some at the primary. */
 struct chunk {
-	enum { CHUNK_NONE, CHUNK_READS_STORE, CHUNK_READS_LEDGER } stage;
+	enum {
+		CHUNK_NONE,
+		CHUNK_READS_STORE,
+		CHUNK_READS_LEDGER,
+		CHUNK_READS_PRIMARY
+	} stage;
 	size_t pos, n;	   /* in `round` */
 	bool moved[CHUNK]; /* ROUTE-back has saved the key's row meanwhile */
-	struct named read;
+	struct named read, primary;
 	struct scope_work reading;
 	struct scope_job job;
 	/* The job's results. */
@@ -83,14 +89,17 @@ static inline void old_store_wake(void *ctx)
 
 /* ---- old_store_judge.c ---- */
 
+/* Has a mirrored znode vanished, and returned as the parent of a new copy? */
+bool old_store_is_returned_parent(const struct reconcile_in *in);
 /* Queues `key` for the next round. */
 void old_store_enqueue(struct old_store *w, struct slice key);
 /* ROUTE-back has saved the ledger's row of `key`. */
 void old_store_row_saved_cb(void *ctx, struct slice key);
 
-/* The three steps of a chunk. The first two wake the step when they end. */
+/* The four steps of a chunk. The first three wake the step when they end. */
 void old_store_begin_chunk(struct old_store *w);
 void old_store_read_ledger(struct old_store *w);
+void old_store_read_primary(struct old_store *w);
 void old_store_judge_chunk(struct old_store *w);
 
 #endif /* KV_OLD_STORE_INT_H */

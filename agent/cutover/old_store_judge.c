@@ -1,5 +1,6 @@
 /* old_store_judge.c: reads a chunk of queued keys at the old store and in the
  * ledger, and counts those that another client has changed. */
+#include "agent/context/command_text.h"
 #include "agent/cutover/old_store_int.h"
 #include "agent/write/apply/decide.h"
 #include "agent/write/client_change.h"
@@ -140,6 +141,67 @@ void old_store_read_ledger(struct old_store *w)
 		     old_store_wake, w);
 }
 
+/* Fills `in` for a key of the chunk, and returns its client_change_kind(). */
+static const char *compare_with_row(const struct old_store *w, size_t i,
+				    struct reconcile_in *in)
+{
+	const struct chunk *c = &w->chunk;
+	struct slice key = w->round.keys[c->pos + i];
+	struct decide_read read = {.target = named_find(&c->read, key),
+				   .row = &c->rows[i]};
+
+	read.target_node = named_directory(&c->read, read.target);
+	decide_input(w->env, &read, in);
+	in->target.released = named_is_released(&c->read, key);
+	return client_change_kind(w->env, &in->target, in->row);
+}
+
+/* A missing znode may be a container that the server has removed, if it was
+ * empty. A row's hash cannot show that if it includes an ACL. */
+void old_store_read_primary(struct old_store *w)
+{
+	struct chunk *c = &w->chunk;
+	bool rows_have_acls =
+	    command_option_is(store_uri(w->store), "acls", "copy") &&
+	    w->env->mapping == MAPPING_NONE;
+
+	c->stage = CHUNK_READS_PRIMARY;
+	c->primary =
+	    (struct named){.store = w->env->source, .cb = read_cb, .data = c};
+	for (size_t i = 0; rows_have_acls && i < c->n; i++) {
+		struct reconcile_in in;
+
+		if (compare_with_row(w, i, &in) != NULL &&
+		    client_change_lacks_copy(&in.target, in.row)) {
+			named_add(&c->primary, w->round.keys[c->pos + i]);
+		}
+	}
+	scope_begin(&w->scope, &c->reading, cancel_read, &c->primary);
+	named_start(&c->primary);
+}
+
+static bool is_empty_at_primary(const struct chunk *c, struct slice key)
+{
+	const struct store_pair *pair =
+	    named_has(&c->primary, key) ? named_find(&c->primary, key) : NULL;
+
+	return pair != NULL && !pair->unreadable && pair->value.n == 0;
+}
+
+bool old_store_is_returned_parent(const struct reconcile_in *in)
+{
+	return in->target.present &&
+	       client_change_lacks_copy(&in->target, in->row);
+}
+
+/* A returned parent has null data, and the primary's znode may have empty data.
+ * This happens only between two ZooKeepers, where a key keeps its name. */
+static void copy_again(struct old_store *w, struct slice key)
+{
+	unreported_add(&w->env->unreported, key, key, 0);
+	sched_post(w->env->sched, w->env->watch.task);
+}
+
 /* The ledger was read after the store. A write of ROUTE-back that the store has
  * shown is therefore in the key's row or in an intent, unless a later write has
  * replaced the row. */
@@ -147,15 +209,15 @@ static void judge(struct old_store *w, size_t i)
 {
 	const struct chunk *c = &w->chunk;
 	struct slice key = w->round.keys[c->pos + i];
-	struct decide_read read = {.target = named_find(&c->read, key),
-				   .row = &c->rows[i]};
 	struct reconcile_in in;
-	const char *kind;
+	const char *kind = compare_with_row(w, i, &in);
 
-	read.target_node = named_directory(&c->read, read.target);
-	decide_input(w->env, &read, &in);
-	in.target.released = named_is_released(&c->read, key);
-	kind = client_change_kind(w->env, &in.target, in.row);
+	if (is_empty_at_primary(c, key)) {
+		kind = NULL;
+	}
+	if (kind == NULL && old_store_is_returned_parent(&in)) {
+		copy_again(w, key);
+	}
 	for (size_t k = 0; kind != NULL && k < c->n_intents; k++) {
 		const struct state_intent *it = &c->intents[k];
 

@@ -12,6 +12,7 @@ void adopt_init(struct adopt *a)
 void adopt_clear(struct adopt *a)
 {
 	arena_free(&a->arena);
+	key_table_clear(&a->returned);
 	key_table_clear(&a->empty);
 	key_table_clear(&a->protected_deletes);
 	kv_free(a->leased.keys);
@@ -155,6 +156,19 @@ static bool is_kept(const struct adopt *a, const struct merge_item *item)
 	return unfit_was_refused(a->unfit, item->source_key, old->index);
 }
 
+static void note_if_missing(struct adopt *a, const struct merge_item *item,
+			    const struct reconcile_side *old)
+{
+	bool is_missing = !old->present || old->is_made_parent;
+
+	if (old->is_made_parent) {
+		(void)key_table_add(&a->returned, item->key);
+	}
+	if (is_missing && item->target->value.n == 0) {
+		(void)key_table_add(&a->empty, item->key);
+	}
+}
+
 /* The stores differ in this key, and the switch writes neither of them. */
 static void leave_different(struct adopt *a, const struct merge_item *item,
 			    struct reconcile_in *in, struct reconcile_out *out)
@@ -165,9 +179,8 @@ static void leave_different(struct adopt *a, const struct merge_item *item,
 	a->changed += both ? 1 : 0;
 	a->left += in->source.present && !both ? 1 : 0;
 	a->missing += in->source.present ? 0 : 1;
-	if (!in->source.present && a->since != 0 && item->target != NULL &&
-	    item->target->value.n == 0) {
-		(void)key_table_add(&a->empty, item->key);
+	if (a->since != 0 && item->target != NULL) {
+		note_if_missing(a, item, &in->source);
 	}
 	/* If both have the key, both keep what they have. */
 	if (in->source.present && !both && a->since != 0) {

@@ -78,8 +78,10 @@ struct adopt {
 		size_t n, cap;
 	} leased;
 	struct arena arena;
-	/* On the way back: the missing keys whose value is empty. */
-	struct key_table empty;
+	/* On the way back: the keys that have returned to the old store only as
+	 * the parent of a new copy, and so count as missing; and the missing
+	 * keys whose value is empty. */
+	struct key_table returned, empty;
 	/* The keys of replaced.deleted that have an ACL. */
 	struct key_table protected_deletes;
 };

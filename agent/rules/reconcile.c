@@ -179,6 +179,12 @@ static bool value_is_ours(const struct reconcile_in *in)
 	     kv_hash_eq(&in->row->hash, &in->target.hash))) {
 		return true;
 	}
+	/* The old store has removed a container, and the copy of a child has
+	 * brought it back. */
+	if (in->direction == RUNS_BACK_TO_ZOOKEEPER && row_is_ours(in) &&
+	    in->target.is_made_parent) {
+		return true;
+	}
 	return reconcile_shows_open_put(in) ||
 	       share_was_other_routes(in->share);
 }

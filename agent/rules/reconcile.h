@@ -55,6 +55,7 @@ struct reconcile_side {
 	bool hidden;
 	/* Only between two ZooKeepers; see store/internal/directories.h. */
 	bool is_plain_directory;
+	bool is_made_parent;
 	bool is_remnant;
 	bool is_blank; /* no value or attributes, and no ACL to pass on */
 };

@@ -16,6 +16,16 @@ static bool may_vanish(const struct route_env *env, const struct state_row *row)
 				       kv_hash_eq(&row->hash, &null)));
 }
 
+bool client_change_lacks_copy(const struct reconcile_side *old,
+			      const struct state_row *row)
+{
+	if (!old->present) {
+		return true;
+	}
+	return old->is_made_parent && state_row_is_ours(row) &&
+	       !kv_hash_eq(&old->hash, &row->hash);
+}
+
 const char *client_change_kind(const struct route_env *env,
 			       const struct reconcile_side *old,
 			       const struct state_row *row)
@@ -23,7 +33,7 @@ const char *client_change_kind(const struct route_env *env,
 	enum state_row_kind kind = state_row_base_kind(row);
 	bool mirrored = state_row_is_ours(row);
 
-	if (!old->present) {
+	if (client_change_lacks_copy(old, row)) {
 		/* Under `drift: keep`, a deleted key is yielded. */
 		return (mirrored || kind == STATE_ROW_YIELDED) &&
 			       !may_vanish(env, row)

@@ -11,6 +11,11 @@
  * change. */
 #define CLIENT_CHANGE_NONE_LOST "source wins over an accepted difference"
 
+/* Is the key gone at the old store? It still is if the copy of a child has
+ * brought its znode back as a mere parent. */
+bool client_change_lacks_copy(const struct reconcile_side *old,
+			      const struct state_row *row);
+
 /* Compares what the old store has of a key with its row, which may be NULL.
  * Returns "created", "changed" or "deleted",
  * or NULL if the key shows no client change. It does not consider intents. */

@@ -57,4 +57,10 @@ static inline bool store_is_own_directory(const struct store_pair *pair)
 	return pair->version.a > 1 && pair->index == pair->version.b;
 }
 
+/* ... and has it done so only for a child? The copy of a key is set twice. */
+static inline bool store_is_made_parent(const struct store_pair *pair)
+{
+	return store_is_own_directory(pair) && pair->version.a == 2;
+}
+
 #endif /* KV_STORE_DIRECTORIES_H */

@@ -114,6 +114,8 @@ static void note_directory(struct reconcile_side *side, const struct store *st,
 			   const struct store_node *node)
 {
 	side->is_plain_directory = store_is_plain_directory(st, pair, node);
+	side->is_made_parent =
+	    side->is_plain_directory && store_is_made_parent(pair);
 	side->is_remnant = store_is_remnant(st, pair);
 	if (pair != NULL && !pair->bare && store_has_directory_keys(st)) {
 		side->is_blank = pair->value.n == 0 && pair->attrs.n == 0 &&

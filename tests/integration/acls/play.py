@@ -1,4 +1,4 @@
-"""play.py PATTERN: runs the rows of ways.py and rules.py, for test_acls.sh."""
+"""play.py PATTERN: runs the rows of ways.py, rules.py and containers.py, for test_acls.sh."""
 import concurrent.futures
 import contextlib
 import importlib
@@ -17,6 +17,7 @@ FAULTS_SHOWN = 6
 # Each way, each shape and each rule occurs. The slowest rows come first.
 SAMPLE = """
     silent_source_returns silent_source_failover returning_container emptied_above_foreign_child
+    container_stays_away-protected container_returns-protected container_returns_just_before_switch-open container_is_written-null
     reverse-leaves_source reverse-include rejoin-exclude refill-nonempty_both pair-leaves_both ha-same_prefix
     emptied_reverse-nonempty_source emptied_prefix-after_set_acl open_parents-include open_parents_closed-nonempty_source
     open_parents_closed_after_cutover-leaves_values drained_queue-leaves_source open_parents_in_log outdated_prefix-revoked
@@ -52,7 +53,7 @@ def play(name, case):
 
 
 def main():
-    for module in "ways", "rules":
+    for module in "ways", "rules", "containers":
         importlib.import_module(module)  # it adds its rows
     names = [name for name in ROWS if re.search(sys.argv[1], name)]
     if not names:

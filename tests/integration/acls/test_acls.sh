@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # test_acls.sh: with acls=copy, no znode that kvmirror creates is more open than the
-# same znode at the source. This file starts the servers. ways.py and rules.py have
-# the rows, and play.py runs them side by side. The judge is another client, kazoo.
+# same znode at the source. This file starts the servers. ways.py, rules.py and
+# containers.py have the rows, and play.py runs them side by side.
+# The judge is another client, kazoo.
 #
 # It runs a fixed sample of the rows, and all with KVTEST_LONG=1. An argument, or
 # KVTEST_ROWS, selects among all by a regular expression:

@@ -1,0 +1,82 @@
+"""After a cutover, the old ZooKeeper removes an empty container, which the application still uses at the new one."""
+from case import await_that, rows
+from znodes import OPEN, own_acl
+
+QUEUE, JOB, NEXT_JOB, KEY = "/queue", "/queue/job", "/queue/next", "/key"
+ACLS = {"protected": "copy", "open": "open"}
+
+
+def drain_after_cutover(case, acls):
+    case.settings["conflict"] = "stop"
+    case.old.options["acls"] = case.new.options["acls"] = acls
+    case.old.create("")
+    case.old.create(KEY, b"value")
+    case.old.create_container(QUEUE)
+    case.old.create(JOB, b"job")
+    case.start()
+    case.cutover()
+    case.new.delete(JOB)
+    await_that("the server removes the container", lambda: not case.old.has(QUEUE))
+
+
+def add_job(case):
+    case.new.create(NEXT_JOB, b"job")
+    case.await_znode(case.old, NEXT_JOB)
+
+
+def await_empty_data(case):
+    await_that("the container has its empty data again", lambda: case.old.value(QUEUE) == b"")
+
+
+def reported_keys(case):
+    return [entry["key"] for entry in case.status()["old_store"]["keys"]]
+
+
+def expect_no_report(case):
+    """Once a client's later write is reported, all earlier changes have been judged."""
+    case.old.set(KEY, b"edited")
+    await_that("the edit is reported", lambda: KEY in reported_keys(case))
+    case.expect(reported_keys(case) == [KEY], f"status reports {reported_keys(case)}")
+    case.old.set(KEY, b"value")
+    await_that("the edit is no longer reported", lambda: KEY not in reported_keys(case))
+
+
+def switch_back(case, acls):
+    case.cutover("--back")
+    case.expect(case.old.value(QUEUE) == b"", f"the container has become {case.old.value(QUEUE)}")
+    case.expect_acl(case.old, QUEUE, own_acl(QUEUE) if acls == "copy" else OPEN)
+
+
+@rows(**ACLS)
+def container_stays_away(case, acls):
+    drain_after_cutover(case, acls)
+    expect_no_report(case)
+    switch_back(case, acls)
+
+
+@rows(**ACLS)
+def container_returns(case, acls):
+    drain_after_cutover(case, acls)
+    add_job(case)
+    expect_no_report(case)
+    await_empty_data(case)
+    case.expect_fine("app-back")
+    switch_back(case, acls)
+
+
+@rows(**ACLS)
+def container_returns_just_before_switch(case, acls):
+    drain_after_cutover(case, acls)
+    add_job(case)
+    switch_back(case, acls)
+
+
+@rows(value=b"a client's", null=None)
+def container_is_written(case, data):
+    drain_after_cutover(case, "copy")
+    add_job(case)
+    await_empty_data(case)
+    case.old.set(QUEUE, data)
+    await_that("the write is reported", lambda: reported_keys(case) == [QUEUE])
+    case.command("cutover", "app", "--back", "--dry-run", codes=(1,))
+    case.expect(case.old.value(QUEUE) == data, "the client's write is gone")
