@@ -99,6 +99,9 @@ static void add_orders(json_t *object, const struct route_status *s,
 		part = json_add_object(object, "paused");
 		add_number(part, "since_ms", s->paused_since_ms);
 		add_number(part, "until_ms", known(s->paused_until_ms));
+		if (s->paused_with_open_write) {
+			json_add_bool(part, "outcome_unknown", true);
+		}
 	} else {
 		json_add_text(object, "paused", NULL);
 	}

@@ -169,6 +169,7 @@ struct route_status {
 	struct conf_variables changed_variables;
 	uint64_t extra; /* see struct seed */
 	bool paused; /* by a person; also true while the phase is another one */
+	bool paused_with_open_write; /* its outcome is unknown */
 	uint64_t paused_since_ms;
 	uint64_t paused_until_ms; /* 0: until it is resumed */
 	/* What a person has asked for and what still goes on: "pause",

@@ -224,7 +224,8 @@ struct route_steer {
 	struct kv_err err;
 	struct scope_timer answer_timer; /* see route_maybe_answer() */
 	uint64_t answer_ms;		 /* the latest time for that answer */
-	bool no_intents; /* an earlier run has left no write unanswered */
+	bool has_open_write; /* at the last LOAD; its answer was lost */
+	bool no_intents;     /* an earlier run has left no write unanswered */
 	struct scope_timer until_timer; /* ends the pause */
 	struct route_command end;	/* which that timer gives */
 };

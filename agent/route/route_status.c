@@ -151,6 +151,7 @@ static void add_commands(const struct route *r, struct route_status *out)
 	const struct route_steer *s = &r->steer;
 
 	route_orders_status(&r->u.orders, sched_wall(r->env.sched), out);
+	out->paused_with_open_write = route_is_paused(r) && s->has_open_write;
 	if (s->now != NULL && s->now->order == ROUTE_ORDER_PAUSE &&
 	    !scope_job_is_pending(&s->job)) {
 		out->command = "pause"; /* what is under way is finished */

@@ -256,11 +256,15 @@ static void answer_fire(void *ctx)
 	route_maybe_answer(ctx, false);
 }
 
+static bool has_lost_answer(const struct route *r)
+{
+	return r->env.counts.done.unknown > 0 || !r->steer.no_intents;
+}
+
 bool route_write_may_land(const struct route *r)
 {
-	bool lost = r->env.counts.done.unknown > 0 || !r->steer.no_intents;
-
-	return lost && sched_now(r->env.sched) < r->env.open.lands_until_ms;
+	return has_lost_answer(r) &&
+	       sched_now(r->env.sched) < r->env.open.lands_until_ms;
 }
 
 void route_fail_unshared_pause(const char *name, const char *why,
@@ -310,6 +314,13 @@ static bool is_urgent(struct route *r)
 	return false;
 }
 
+/* Has LOAD yet to show whether the pause leaves a write open? */
+static bool is_loading_open_writes(const struct route *r)
+{
+	return has_lost_answer(r) && route_is_paused(r) &&
+	       IN(STAGE_WAIT, r->stage, STAGE_LOAD);
+}
+
 /* A pause is answered when the target can no longer change. */
 void route_maybe_answer(struct route *r, bool last)
 {
@@ -319,15 +330,17 @@ void route_maybe_answer(struct route *r, bool last)
 	/* The route that a reload replaces by this one may still write. */
 	bool started = r->stage != STAGE_IDLE;
 	bool is_overdue = last || now >= s->answer_ms;
-	bool shared, has_effect;
+	bool shared, is_settled, has_effect;
 	struct kv_err err = {0};
 
 	if (s->now == NULL || scope_job_is_pending(&s->job)) {
 		return;
 	}
 	shared = is_in_journal(r);
+	is_settled = !route_write_may_land(r) &&
+		     (is_overdue || !is_loading_open_writes(r));
 	has_effect = s->now->order != ROUTE_ORDER_PAUSE ||
-		     (rests && started && !route_write_may_land(r));
+		     (rests && started && is_settled);
 	if (shared && has_effect) {
 		answer_ok(r);
 	} else if (!shared && (is_overdue || (rests && is_urgent(r)))) {
@@ -453,6 +466,8 @@ void route_steer_loaded(struct route *r)
 		r->u.orders = r->load.orders;
 		r->steer.no_intents =
 		    r->steer.no_intents || !has_open_writes(&r->load);
+		r->steer.has_open_write =
+		    has_lost_answer(r) && has_open_writes(&r->load);
 		await_end(r); /* also of a pause that ended while nobody ran */
 	} else if (r->p.conf->is_file_pass) {
 		r->u.orders.paused_ms = r->load.orders.paused_ms;

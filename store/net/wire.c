@@ -12,6 +12,7 @@
 #include <uv.h>
 
 #include "store/net/resolve.h"
+#include "store/net/unsent.h"
 
 /* How many unsent bytes may wait in the kernel. On a slow network, later
  * messages must wait for them. They may also still be sent after their sender
@@ -559,4 +560,14 @@ void wire_close(struct wire *w)
 	resolve_cancel(w->lookup);
 	close_tcp(w);
 	maybe_free(w);
+}
+
+void wire_abort(struct wire *w)
+{
+	uv_os_fd_t fd;
+
+	if (w->tcp_open && uv_fileno((uv_handle_t *)&w->tcp, &fd) == 0) {
+		unsent_discard(fd);
+	}
+	wire_close(w);
 }

@@ -11,6 +11,12 @@ static bool is_paused(const json_t *route)
 	return json_is_object(json_object_get(route, "paused"));
 }
 
+static bool has_open_write(const json_t *route)
+{
+	return json_is_true(json_object_get(json_object_get(route, "paused"),
+					    "outcome_unknown"));
+}
+
 static void say_verify(struct out *o, const json_t *route)
 {
 	const char *obstacle = ctl_verify_obstacle(route);
@@ -80,6 +86,10 @@ void ctl_show(struct out *o, const char *command, const json_t *before,
 	}
 	if (strcmp(command, "verify") == 0) {
 		say_verify(o, route);
+	}
+	if (strcmp(command, "pause") == 0 && has_open_write(route)) {
+		out_text(o, "The outcome of a write is unknown: the target did "
+			    "not answer it. A proxy could still deliver it.\n");
 	}
 	status_print_limits(o, route);
 	status_print_left_out(o, route);

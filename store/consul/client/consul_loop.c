@@ -16,6 +16,7 @@
 #include <uv.h>
 
 #include "store/consul/client/consul_failure.h"
+#include "store/net/unsent.h"
 
 /* Bytes that may wait in the kernel for a thin line (see wire.c). */
 #define UNSENT_MAX (128 * 1024)
@@ -233,6 +234,7 @@ static int on_close(void *ctx, curl_socket_t fd)
 		}
 		drop_socket(s);
 	}
+	unsent_discard(fd);
 	return close(fd);
 }
 

@@ -695,5 +695,5 @@ void grpc_close(struct grpc *g)
 	sched_timer_stop(&g->alive);
 	sched_timer_stop(&g->answer);
 	sched_unpost(&g->later);
-	wire_close(g->wire);
+	wire_abort(g->wire);
 }
