@@ -3,8 +3,10 @@
 #include "agent/context/deletes.h"
 
 #include "agent/context/position.h"
+#include "agent/rules/content.h"
 #include "agent/rules/fuse.h"
 #include "store/base/log.h"
+#include "store/internal/directories.h"
 
 const char *delete_why_text(enum delete_why why)
 {
@@ -140,6 +142,7 @@ static enum state_hold_cause judge_load(const struct route_env *env,
 	struct state_fuse fuse = env->pos.cp.fuse;
 	struct fuse_in in = {.rule = env->conf->max_delete,
 			     .deletes = load->ours,
+			     .directories = load->directories,
 			     .foreign = load->foreign,
 			     .ledger = load->keys,
 			     .yielded = load->yielded,
@@ -187,8 +190,8 @@ static bool is_every_key(const struct route_env *env, uint64_t missing)
 /* The list does not name deletes that already wait, so it is judged by itself:
  * a source without reported deletes goes on being mirrored during a hold. The
  * number may be too high, as it also counts excluded, quarantined and yielded
- * keys. So it never begins a hold: upkeep/held.c first counts the copies that
- * would really be deleted. */
+ * keys, and directories. So it never begins a hold: upkeep/held.c first counts
+ * the copies that would really be deleted. */
 static bool may_delete_list(struct route_env *env, uint64_t missing)
 {
 	struct delete_load load = {.ours = missing,
@@ -382,6 +385,48 @@ enum delete_verdict delete_judge(struct route_env *env, enum delete_why why,
 		env->fuse.pending++;
 		return DELETE_GO;
 	}
+}
+
+static bool exempts_directories(const struct route_env *env)
+{
+	return env->conf->max_delete.kind == CONF_FUSE_COUNT &&
+	       store_has_directory_keys(env->target);
+}
+
+uint64_t delete_directories_matter_above(struct route_env *env)
+{
+	uint64_t limit = env->conf->max_delete.n, used;
+
+	if (!exempts_directories(env) ||
+	    fuse_has_lost_data(&env->pos.cp.hold)) {
+		return UINT64_MAX;
+	}
+	used = count_recent(env, env->lists.keys) + env->fuse.pending;
+	return limit - KV_MIN(used, limit);
+}
+
+struct kv_hash delete_directory_hash(const struct route_env *env)
+{
+	return content_hash(content_of(
+	    slice_str(""), store_capabilities(env->target)->null_attrs));
+}
+
+bool delete_may_be_exempt(const struct route_env *env,
+			  const struct state_row *row)
+{
+	struct kv_hash directory;
+
+	if (!exempts_directories(env) || !state_row_is_ours(row)) {
+		return false;
+	}
+	directory = delete_directory_hash(env);
+	return kv_hash_eq(&row->hash, &directory);
+}
+
+void delete_count_exempt(struct route_env *env)
+{
+	env->fuse.unsaved++;
+	env->fuse.pending -= env->fuse.pending > 0 ? 1 : 0;
 }
 
 /* Deletes of foreign keys count only if the user has set `max_delete`. */

@@ -81,12 +81,25 @@ enum delete_verdict delete_judge(struct route_env *env, enum delete_why why,
  * fuse for an hour. One that a person has released does not. */
 void delete_count(struct route_env *env, enum delete_why why, bool ours);
 
+/* A numeric `max_delete` ignores a directory that goes with its children. Up to
+ * how many held deletes does that make no difference? May be UINT64_MAX. */
+uint64_t delete_directories_matter_above(struct route_env *env);
+/* The hash in the row of such a directory: that of null data. */
+struct kv_hash delete_directory_hash(const struct route_env *env);
+/* Is the delete of this row's key exempt if the key has children? `row` may be
+ * NULL. */
+bool delete_may_be_exempt(const struct route_env *env,
+			  const struct state_row *row);
+/* Call this instead of delete_count() for such a directory. */
+void delete_count_exempt(struct route_env *env);
+
 /* Inferred deletes that are to be carried out together. */
 struct delete_load {
-	uint64_t ours;	  /* of keys that are in the ledger */
-	uint64_t foreign; /* of others, which `delete: all` asks for */
-	uint64_t keys;	  /* all keys in the ledger */
-	uint64_t yielded; /* of them, those that the target has won */
+	uint64_t ours;	      /* of keys that are in the ledger */
+	uint64_t directories; /* of them: see gone_directories.h */
+	uint64_t foreign;     /* of others, which `delete: all` asks for */
+	uint64_t keys;	      /* all keys in the ledger */
+	uint64_t yielded;     /* of them, those that the target has won */
 	bool source_empty;
 };
 

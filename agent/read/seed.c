@@ -478,6 +478,7 @@ void seed_start(struct seed *s, bool dry)
 	s->bare = 0;
 	s->deletes = 0;
 	s->lost = 0;
+	s->directories = (struct gone_directories){0};
 	s->hidden_copies = 0;
 	s->foreign_deletes = 0;
 	s->has_numbered_key = false;

@@ -27,6 +27,7 @@
 #include "agent/read/follow/backlog.h"
 #include "agent/read/forecast.h"
 #include "agent/read/made_persistent.h"
+#include "agent/read/merge/gone_directories.h"
 #include "agent/read/merge/merge.h"
 #include "agent/read/pace.h"
 #include "agent/read/prefix/emptiness.h"
@@ -122,6 +123,7 @@ struct seed {
 	uint64_t bare;	  /* keys that are read again; see bare.h */
 	uint64_t deletes; /* mirrored, missing at the source */
 	uint64_t lost;	  /* of these, neither leased nor held already */
+	struct gone_directories directories; /* among `deletes` */
 	/* Copies from before a restore, below keys that the source hides */
 	uint64_t hidden_copies;
 	uint64_t foreign_deletes; /* not mirrored; `delete: all` takes them */

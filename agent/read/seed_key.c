@@ -251,6 +251,11 @@ static void count_delete(struct seed *s, const struct merge_item *mi)
 		s->foreign_deletes += ours ? 0 : 1;
 		s->lost +=
 		    merge_has_row(mi, STATE_ROW_OWNED) && !mi->row->leased;
+		if (ours) {
+			gone_directories_add(
+			    &s->directories, mi->key,
+			    delete_may_be_exempt(s->env, mi->row));
+		}
 	}
 }
 

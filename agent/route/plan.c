@@ -49,6 +49,7 @@ void plan_begin(struct plan *p)
 	clear_queue(p);
 	p->flushing = false;
 	p->ours = 0;
+	p->directories = (struct gone_directories){0};
 	p->foreign = 0;
 	p->keys = p->env->lists.keys;
 	p->yielded = p->env->lists.yielded;
@@ -84,11 +85,16 @@ static void count_row(struct plan *p, const struct reconcile_in *in,
 /* Counts a delete for the fuse. A key of ours that the source has leased
  * (under `leases: skip`) does not count: its delete is not
  * concluded from absence. */
-static void count_delete(struct plan *p, const struct reconcile_in *in)
+static void count_delete(struct plan *p, const struct plan_line *line)
 {
+	const struct reconcile_in *in = line->in;
 	bool ours = in->n_intents > 0 || reconcile_row_is_at_both(in->row);
 
-	p->ours += ours && in->obstacle != OBSTACLE_SKIPPED ? 1 : 0;
+	if (ours && in->obstacle != OBSTACLE_SKIPPED) {
+		p->ours++;
+		gone_directories_add(&p->directories, line->plan.key,
+				     delete_may_be_exempt(p->env, in->row));
+	}
 	p->foreign += ours ? 0 : 1;
 }
 
@@ -212,11 +218,11 @@ static void report_all(struct plan *p)
 
 		if (pair != NULL && filter_skips(p->env->conf, pair->leased)) {
 			line->in->obstacle = OBSTACLE_SKIPPED;
-			count_delete(p, line->in);
+			count_delete(p, line);
 		} else if (pair != NULL) {
 			decide_again(p, line, pair);
 		} else if (line->in != NULL) {
-			count_delete(p, line->in);
+			count_delete(p, line);
 		}
 		if (line->plan.verdict != RECONCILE_NOTHING) {
 			p->report(p, &line->plan);

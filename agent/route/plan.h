@@ -40,6 +40,7 @@ struct plan {
 	 */
 	uint64_t ours;
 	uint64_t foreign;
+	struct gone_directories directories; /* among `ours` */
 	/* Keys that the ledger would have then, and how many of them yielded.
 	 */
 	uint64_t keys;

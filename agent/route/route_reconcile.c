@@ -160,6 +160,7 @@ void route_begin_watch(struct route *r)
 static bool scan_deletes_must_wait(struct route *r, char *reason, size_t cap)
 {
 	struct delete_load load = {.ours = r->seed.deletes,
+				   .directories = r->seed.directories.n,
 				   .foreign = r->seed.foreign_deletes,
 				   .keys =
 				       KV_MAX(r->env.lists.keys, r->scan.keys),
@@ -189,6 +190,7 @@ static void note_loss(struct route *r)
 static void end_dry_run(struct route *r)
 {
 	struct delete_load confirmed = {.ours = r->plan.ours,
+					.directories = r->plan.directories.n,
 					.foreign = r->plan.foreign,
 					.keys = r->plan.keys,
 					.yielded = r->plan.yielded};

@@ -26,6 +26,27 @@ static uint64_t keys_before(const struct fuse_in *in)
 				  : KV_MIN(in->hold.keys, in->ledger);
 }
 
+bool fuse_has_lost_data(const struct state_hold *hold)
+{
+	return hold->replaced || hold->cause == STATE_HOLD_EMPTY;
+}
+
+static bool lacks_every_key(const struct fuse_in *in)
+{
+	return in->deletes + in->yielded >= keys_before(in);
+}
+
+/* The deletes that the limit ignores. A percentage ignores none, because
+ * directories are also part of its whole. */
+static uint64_t exempt_deletes(const struct fuse_in *in)
+{
+	if (in->rule.kind != CONF_FUSE_COUNT || fuse_has_lost_data(&in->hold) ||
+	    lacks_every_key(in)) {
+		return 0;
+	}
+	return KV_MIN(in->directories, in->deletes);
+}
+
 /* `recent`: how many deletes of the last hour count as well. */
 static bool are_too_many(const struct fuse_in *in, uint64_t recent)
 {
@@ -35,14 +56,13 @@ static bool are_too_many(const struct fuse_in *in, uint64_t recent)
 
 	switch (in->rule.kind) {
 	case CONF_FUSE_COUNT:
-		return all > in->rule.n;
+		return all - exempt_deletes(in) > in->rule.n;
 	case CONF_FUSE_PERCENT:
 		return exceeds(all, in->rule.n,
 			       in->ledger + in->foreign + recent);
 	case CONF_FUSE_DEFAULT:
 	default:
-		if (in->deletes >= FUSE_ALL_OF &&
-		    in->deletes + in->yielded >= keys_before(in)) {
+		if (in->deletes >= FUSE_ALL_OF && lacks_every_key(in)) {
 			return true;
 		}
 		return mirrored > least && exceeds(mirrored, FUSE_PERCENT,
@@ -95,10 +115,7 @@ static const char *foreign_text(const struct fuse_in *in, const char *before,
  * Otherwise the absent keys may be new ones themselves. */
 static uint64_t keys_shown(const struct fuse_in *in)
 {
-	bool has_lost_data =
-	    in->hold.replaced || in->hold.cause == STATE_HOLD_EMPTY;
-
-	if (has_lost_data && in->deletes <= keys_before(in)) {
+	if (fuse_has_lost_data(&in->hold) && in->deletes <= keys_before(in)) {
 		return keys_before(in);
 	}
 	return KV_MAX(in->ledger, in->deletes);
@@ -150,8 +167,8 @@ static bool outlasts_fuse(const struct fuse_in *in)
 /* A value of `max_delete` that lets these deletes pass. */
 static const char *enough_text(const struct fuse_in *in, char text[24])
 {
-	uint64_t all =
-	    in->deletes + in->foreign + KV_MAX(in->recent, in->recent_all);
+	uint64_t all = in->deletes - exempt_deletes(in) + in->foreign +
+		       KV_MAX(in->recent, in->recent_all);
 
 	if (in->source_empty) {
 		return "100%";

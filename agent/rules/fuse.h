@@ -10,7 +10,9 @@
  *   - None of at least 10 mirrored keys is left.
  *   - With --max-delete, which replaces these two rules: more keys than it
  *     allows would be deleted. Foreign keys count, too (`delete: all`). A
- *     percentage is one of the mirrored and the foreign keys together.
+ *     percentage is one of the mirrored and the foreign keys together. A number
+ *     does not count ZooKeeper's directories that go with their children,
+ *     unless the source has lost its data.
  *   - The source is empty, and the target is not. Only --max-delete 100% allows
  *     that.
  *
@@ -28,12 +30,13 @@
 
 struct fuse_in {
 	struct conf_max_delete rule;
-	uint64_t deletes;    /* mirrored keys that are missing now */
-	uint64_t foreign;    /* foreign keys that `delete: all` would delete */
-	uint64_t recent;     /* deletes of this kind in the last hour */
-	uint64_t recent_all; /* also those that new keys offset; or 0 */
-	uint64_t ledger;     /* mirrored keys before these deletes */
-	uint64_t yielded;    /* of them, those that the target has won */
+	uint64_t deletes;     /* mirrored keys that are missing now */
+	uint64_t directories; /* of them, those that go with a child */
+	uint64_t foreign;     /* foreign keys that `delete: all` would delete */
+	uint64_t recent;      /* deletes of this kind in the last hour */
+	uint64_t recent_all;  /* also those that new keys offset; or 0 */
+	uint64_t ledger;      /* mirrored keys before these deletes */
+	uint64_t yielded;     /* of them, those that the target has won */
 	bool source_empty;
 	bool follows;	   /* kvmirror ctl reaches the route while it runs */
 	bool is_from_file; /* `run` could start it, and it takes no options */
@@ -45,6 +48,9 @@ struct fuse_in {
  * do. */
 enum state_hold_cause fuse_judge(const struct fuse_in *in, char *reason,
 				 size_t cap);
+
+/* Was the source found empty, restored or replaced? */
+bool fuse_has_lost_data(const struct state_hold *hold);
 
 /* Notes that deletes wait under this rule, so that they go on waiting when the
  * cause is gone. */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "agent/context/topic.h"
+#include "agent/read/merge/gone_directories.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/write/reread.h"
 #include "agent/write/shared.h"
@@ -88,6 +89,56 @@ static bool has_only_yielded_keys(const struct state_list_counts *counts)
 	       counts->held + counts->yielded >= counts->keys;
 }
 
+static int add_directories(struct held *h, const struct state_held *page,
+			   size_t n, struct arena *arena,
+			   struct gone_directories *gone)
+{
+	const struct route_env *env = h->u->env;
+	struct slice *keys = arena_alloc(arena, n * sizeof *keys);
+	struct state_row *rows = arena_alloc(arena, n * sizeof *rows);
+	int rv;
+
+	for (size_t i = 0; i < n; i++) {
+		keys[i] = page[i].key;
+	}
+	rv = state_ledger_get(env->state, env->route, keys, n, rows, &h->err);
+	for (size_t i = 0; i < n && rv == KV_OK; i++) {
+		if (!page[i].foreign) {
+			gone_directories_add(
+			    gone, keys[i],
+			    state_row_is_ours(&rows[i]) &&
+				kv_hash_eq(&rows[i].hash, &h->directory_hash));
+		}
+	}
+	return rv;
+}
+
+/* Counts the directories among all held keys, from the page in h->rows on. */
+static int count_directories(struct held *h)
+{
+	const struct route_env *env = h->u->env;
+	struct gone_directories gone = {0};
+	struct state_held *page = h->rows;
+	struct arena arena = {0};
+	size_t n = h->n;
+	int rv = KV_OK;
+
+	while (rv == KV_OK && n > 0) {
+		struct slice last = slice_dup(&h->arena, page[n - 1].key);
+
+		rv = add_directories(h, page, n, &arena, &gone);
+		arena_reset(&arena);
+		if (rv == KV_OK) {
+			rv = state_held_page(env->state, env->route, last,
+					     h->page_keys, &arena, &page, &n,
+					     &h->err);
+		}
+	}
+	arena_free(&arena);
+	h->directories = gone.n;
+	return rv;
+}
+
 static void judge_work(void *ctx)
 {
 	struct held *h = ctx;
@@ -97,6 +148,7 @@ static void judge_work(void *ctx)
 	arena_reset(&h->arena);
 	h->n = 0;
 	h->n_yielded = 0;
+	h->directories = 0;
 	if (h->saves && save_hold(h) != KV_OK) {
 		return;
 	}
@@ -114,6 +166,10 @@ static void judge_work(void *ctx)
 		h->err.status = state_held_page(
 		    st, h->u->env->route, slice_str(""), h->page_keys,
 		    &h->arena, &h->rows, &h->n, &h->err);
+	}
+	if (!h->released && h->err.status == KV_OK &&
+	    h->counts.held > h->directories_above) {
+		h->err.status = count_directories(h);
 	}
 	if (!h->released && h->err.status == KV_OK) {
 		end_release(h);
@@ -143,6 +199,7 @@ static bool held_may_go(struct held *h, uint64_t present, char *reason,
 {
 	struct delete_load load = {.ours = h->counts.held -
 					   KV_MIN(h->foreign, h->counts.held),
+				   .directories = h->directories,
 				   .foreign = h->foreign,
 				   .keys = h->counts.keys,
 				   .yielded = h->counts.yielded - present};
@@ -372,6 +429,8 @@ static void judge(struct held *h)
 	scope_timer_stop(&h->timer);
 	h->hold = env->pos.cp.hold;
 	h->page_keys = env_delete_page(env);
+	h->directories_above = delete_directories_matter_above(env);
+	h->directory_hash = delete_directory_hash(env);
 	scope_submit(h->u->run, &h->job, env->worker, judge_work, judge_done,
 		     h);
 }

@@ -35,9 +35,14 @@ struct held {
 	uint32_t page_keys;	/* the most rows that the job reads */
 	struct state_hold hold; /* the job saves it first, if `saves` */
 	bool saves;
+	/* If more keys than this are held, the job counts the directories among
+	 * them, whose rows have this hash. */
+	uint64_t directories_above;
+	struct kv_hash directory_hash;
 	/* Read by the job: all counts, and the first rows. */
 	struct state_list_counts counts;
 	uint64_t foreign;
+	uint64_t directories;
 	bool released; /* the rows are those that a person has released */
 	struct state_orders orders; /* read when no such row is left */
 	struct arena arena;

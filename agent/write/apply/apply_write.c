@@ -31,8 +31,8 @@ static void count_written(struct apply *a, struct batch_item *it)
 	if (it->is_delete) {
 		ENV_COUNT(env, deletes);
 		if (delete_is_inferred(it->why) && !it->tries.counted_delete) {
-			delete_count(env, it->why,
-				     reconcile_row_is_at_both(&it->row));
+			tries_count_delete(env, it,
+					   reconcile_row_is_at_both(&it->row));
 		}
 		LOG_DEBUG("deleted", LOG_S("route", env->conf->name),
 			  LOG_B("key", it->key),

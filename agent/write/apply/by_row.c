@@ -384,7 +384,13 @@ void by_row_judge_absent(struct route_env *env, struct batch_item *it)
 {
 	switch (delete_judge(env, it->why, &it->row, true)) {
 	case DELETE_GO:
-		write_guarded(env, it);
+		if (delete_may_be_exempt(env, &it->row)) {
+			it->reason = "max_delete does not count the key if it "
+				     "is a directory";
+			read_both(env, it);
+		} else {
+			write_guarded(env, it);
+		}
 		break;
 	case DELETE_HOLD:
 		it->reason = REASON_HELD;

@@ -257,6 +257,16 @@ bool intents_have_delete(const struct state_intent *intents, size_t n)
 	return false;
 }
 
+void tries_count_delete(struct route_env *env, const struct batch_item *it,
+			bool ours)
+{
+	if (ours && it->tries.is_exempt) {
+		delete_count_exempt(env);
+	} else {
+		delete_count(env, it->why, ours);
+	}
+}
+
 /* Was a delete of ours carried out although its answer was lost? READ takes
  * that for true if the target lacks the key. This does for such a delete what
  * count_written() does for one that is answered. */
@@ -281,12 +291,14 @@ void tries_judge_delete(struct route_env *env, struct batch_item *it,
 	if (target->present) {
 		/* If the key goes, it counts once more. */
 		it->tries.counted_delete = false;
+		it->tries.is_exempt =
+		    target->directory && delete_may_be_exempt(env, row);
 	}
 	/* For the fuse, an open intent to delete a key of ours is enough. */
 	if (gone_unanswered && delete_is_inferred(it->why) &&
 	    !it->tries.counted_delete && reconcile_row_is_at_both(row) &&
 	    intents_have_delete(it->tries.intents, it->tries.n_intents)) {
-		delete_count(env, it->why, true);
+		tries_count_delete(env, it, true);
 		it->tries.counted_delete = true;
 	}
 }

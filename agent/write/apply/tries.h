@@ -58,7 +58,13 @@ struct tries {
 	/* READ has counted the delete in the fuse's hour. If the delete is sent
 	 * again, its answer does not count a second time. */
 	bool counted_delete;
+	/* READ has found a directory whose delete the fuse does not count. */
+	bool is_exempt;
 };
+
+/* Reports the item's inferred delete to the fuse: see delete_count(). */
+void tries_count_delete(struct route_env *env, const struct batch_item *it,
+			bool ours);
 
 /* ---- intents */
 
