@@ -420,6 +420,35 @@ static int warn_of_strict(const struct stores_of_conf *p,
 	return rv;
 }
 
+static bool is_first_of_zookeeper_pair(struct pair_end *end)
+{
+	struct pair_end *partner;
+
+	return store_has_counters(end->target, end->source) &&
+	       pair_find(end, NULL, &partner, NULL) == KV_OK &&
+	       partner != NULL && end < partner;
+}
+
+static int warn_of_sequential_names(const struct stores_of_conf *p,
+				    struct conf_mistakes *warnings,
+				    struct kv_err *err)
+{
+	int rv = KV_OK;
+
+	for (size_t i = 0; i < p->n && rv == KV_OK; i++) {
+		const struct conf_route *r = p->ends[i].conf;
+
+		if (is_first_of_zookeeper_pair(&p->ends[i])) {
+			rv = kv_fail(err, KV_BAD_ARGUMENT,
+				     "%s:%u: warning: route '%s': %s",
+				     warnings->path, r->line, r->name,
+				     SEQUENTIAL_NAMES_COLLIDE);
+			rv = conf_mistake(warnings, rv, err);
+		}
+	}
+	return rv;
+}
+
 int check_routes(const struct store_registry *registry, const struct conf *conf,
 		 struct conf_mistakes *all, char **shared, struct kv_err *err)
 {
@@ -431,6 +460,9 @@ int check_routes(const struct store_registry *registry, const struct conf *conf,
 	}
 	if (rv == KV_OK && all->warnings != NULL) {
 		rv = warn_of_strict(&p, all->warnings, err);
+	}
+	if (rv == KV_OK && all->warnings != NULL) {
+		rv = warn_of_sequential_names(&p, all->warnings, err);
 	}
 	*shared = rv == KV_OK ? find_shared(&p) : NULL;
 	forget_stores(&p);

@@ -48,6 +48,12 @@
 #include "store/history.h"
 #include "store/store.h"
 
+/* The warning for a pair of two ZooKeepers. */
+#define SEQUENTIAL_NAMES_COLLIDE                                           \
+	"in a pair, both ZooKeepers assign the same sequential names, so " \
+	"creates can fail or overwrite each other; make sure that both "   \
+	"routes exclude all sequential znodes, such as queues"
+
 /* What it means if a route does not continue an earlier ledger. */
 #define DELETED_KEYS_STAY \
 	"keys that the source has deleted meanwhile stay at the target"

@@ -237,8 +237,22 @@ static void on_left_out(struct left_out *b)
 	}
 }
 
+/* One route warns for both. It does not look for such names, because a queue is
+ * often empty. */
+static void warn_of_sequential_names(const struct route_env *env)
+{
+	bool is_first_copy = env->pos.cp.index == 0;
+
+	if (is_first_copy && env->pair.active && env->pair.prefer_source &&
+	    store_has_counters(env->target, env->source)) {
+		LOG_WARN("check this route", LOG_S("route", env->conf->name),
+			 LOG_S("reason", SEQUENTIAL_NAMES_COLLIDE));
+	}
+}
+
 void route_begin_seed(struct route *r)
 {
+	warn_of_sequential_names(&r->env);
 	position_scan_begins(&r->env, r->follow.position);
 	r->scan.run = r->check.source.run;
 	r->scan.keys = r->env.lists.keys;

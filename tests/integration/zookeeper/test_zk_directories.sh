@@ -47,6 +47,10 @@ check "a real delete arrives" is_gone /right/queue
 check "a parent that stays for a lock is not copied back" is_gone /left/locks
 expect_command ctl verify back --wait
 end_routes
+equal "only the first copy warns of queues" 1 "$(grep -c 'exclude all sequential' "$T/run.log")"
+check "check" "$KVMIRROR" check "$T/run.yaml"
+said_like "warning: route 'there'.* exclude all sequential"
+not_said "'back'"
 
 note "one way: a held lock does not delete the copy of its parent"
 for leases in drop keep skip; do
@@ -61,6 +65,8 @@ for leases in drop keep skip; do
 	check "leases: $leases" czxid_of /$leases-copy/locks
 done
 end_routes
+check "check" "$KVMIRROR" check "$T/run.yaml"
+not_said sequential
 
 note "a target as 0.8 left it: parents with the tag, or with a client's data"
 client "put /old/"{queue,empty,theirs}"/job 1" "put /new/empty" "put /new/theirs mine"
