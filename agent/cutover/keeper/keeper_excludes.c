@@ -4,6 +4,7 @@
  * Only a new switch takes them from the route's settings. The cut row does not
  * have them, so every later write takes them from a mark or notice of the same
  * switch. If the keeper has seen neither, the mark covers the whole prefix.
+ * The list shrinks only while the route or its reverse route copies.
  */
 #include "agent/cutover/keeper/keeper_int.h"
 
@@ -53,13 +54,25 @@ void keeper_learn_excludes(struct keeper *k)
 	}
 }
 
+static struct excludes still_excluded(struct keeper *k, struct excludes list)
+{
+	return excludes_remaining(list, &k->stores.conf, &k->excludes.of_round);
+}
+
+struct excludes keeper_kept_excludes(struct keeper *k, struct excludes list)
+{
+	if (keeper_may_shrink_list(k)) {
+		return still_excluded(k, list);
+	}
+	return excludes_copy(list, &k->excludes.of_round);
+}
+
 struct excludes keeper_saved_excludes(struct keeper *k)
 {
 	if (k->excludes.generation != k->cut->row.generation) {
 		return (struct excludes){0};
 	}
-	return excludes_remaining(k->excludes.saved, &k->stores.conf,
-				  &k->excludes.of_round);
+	return keeper_kept_excludes(k, k->excludes.saved);
 }
 
 /* A rejoin, --finish or a repeated failover names the primary again. */
@@ -80,13 +93,15 @@ static struct excludes list_for_new_switch(struct keeper *k)
 	const struct mark_findings *found = &k->side[MARK_TARGET].read.found;
 	struct arena *arena = &k->excludes.of_round;
 	struct excludes list = excludes_of_switch(&k->stores.conf, arena);
-	struct excludes never_moved = found->mark.excludes, stayed;
+	struct excludes never_moved = still_excluded(k, found->mark.excludes);
+	struct excludes stayed;
 
 	if (k->ask->side != MARK_TARGET || !found->mark.there ||
 	    found->has_inner_mark) {
 		return list;
 	}
-	stayed = excludes_without(found->notice.excludes, never_moved, arena);
+	stayed = excludes_without(still_excluded(k, found->notice.excludes),
+				  never_moved, arena);
 	return excludes_with(excludes_without(list, stayed, arena), never_moved,
 			     arena);
 }
@@ -98,6 +113,10 @@ void keeper_choose_excludes(struct keeper *k)
 
 	if (is_primary_already(&k->cut->row, k->ask->side)) {
 		list = keeper_saved_excludes(k);
+		/* A rejoin has copied with these filters. */
+		if (k->ask->mark.way == MARK_RUNNING) {
+			list = still_excluded(k, list);
+		}
 	} else {
 		list = list_for_new_switch(k);
 	}

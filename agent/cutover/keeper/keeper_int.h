@@ -189,6 +189,9 @@ void keeper_note_written(struct keeper *k);
 /* Sets k->err: the old store does not take the journal of `ha`. */
 void keeper_refuse_journal(struct keeper *k);
 
+/* May a write drop the excludes that this agent's file does not have? */
+bool keeper_may_shrink_list(const struct keeper *k);
+
 /* ---- keeper_excludes.c ---- */
 
 /* Remembers what the switch of that generation has left out. */
@@ -197,6 +200,8 @@ void keeper_save_excludes(struct keeper *k, uint64_t generation,
 void keeper_free_excludes(struct keeper *k);
 /* Updates k->excludes from what the round has read. */
 void keeper_learn_excludes(struct keeper *k);
+/* What a further write of a mark or notice keeps of its list. */
+struct excludes keeper_kept_excludes(struct keeper *k, struct excludes list);
 /* The excludes for a mark or notice that repeats the cut row. */
 struct excludes keeper_saved_excludes(struct keeper *k);
 /* Sets the excludes of the requested mark. */

@@ -411,6 +411,18 @@ static bool has_filters_in_force(const struct keeper *k)
 	return r == NULL || (!agent_is_stuck(r) && agent_leads(r));
 }
 
+/* After a failover or --finish, nothing is copied and no agent leads, so
+ * nothing shows whose file is the current one. */
+bool keeper_may_shrink_list(const struct keeper *k)
+{
+	const struct state_cut *row = &k->cut->row;
+
+	if (row->waiting || row->finished_ms != 0) {
+		return false;
+	}
+	return k->runs_route && has_filters_in_force(k);
+}
+
 static bool may_amend(const struct keeper *k, enum mark_side side)
 {
 	uint64_t due_ms =
@@ -480,6 +492,7 @@ void keeper_decide(struct keeper *k)
 	    .may_notify = {may_notify(k, MARK_SOURCE),
 			   may_notify(k, MARK_TARGET)},
 	    .may_amend = {may_amend(k, MARK_SOURCE), may_amend(k, MARK_TARGET)},
+	    .keeps_list = !keeper_may_shrink_list(k),
 	    .verdict = k->group.verdict};
 	enum direction_action action;
 

@@ -56,7 +56,8 @@ void keeper_plan_write(struct keeper *k)
 		}
 	} else if (d->action == ACTION_AMEND) {
 		w->previous = w->mark = *d->mark;
-		w->mark.excludes = k->side[k->needed].read.found.mark.excludes;
+		w->mark.excludes = keeper_kept_excludes(
+		    k, k->side[k->needed].read.found.mark.excludes);
 	} else if (d->action == ACTION_COMPLETE) {
 		w->mark = *d->mark;
 		w->mark.way = MARK_RUNNING;

@@ -384,7 +384,7 @@ static bool find_amendment(const struct direction_in *in, struct choice *found)
 	if (is_split(in, in->needed)) {
 		return false;
 	}
-	if (mark->lists_removed_exclude) {
+	if (mark->lists_removed_exclude && !in->keeps_list) {
 		*found = (struct choice){ACTION_AMEND, in->needed, mark};
 		return in->may_amend[in->needed];
 	}
@@ -394,8 +394,7 @@ static bool find_amendment(const struct direction_in *in, struct choice *found)
 	}
 	*found = (struct choice){ACTION_AMEND, old, notice};
 	return in->may_amend[old] &&
-	       (notice->lists_removed_exclude ||
-		!excludes_eq(notice->excludes, mark->excludes));
+	       !excludes_eq(notice->excludes, mark->excludes);
 }
 
 /* The mark comes first, and then the notices. */

@@ -84,6 +84,7 @@ struct direction_in {
 	bool may_restore;   /* a missing mark may be written now */
 	bool may_notify[2]; /* so may a missing notice, at this side */
 	bool may_amend[2];  /* see ACTION_AMEND */
+	bool keeps_list;    /* removed excludes stay in the mark for now */
 	struct direction_verdict verdict;
 };
 

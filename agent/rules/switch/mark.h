@@ -56,10 +56,9 @@ struct mark {
 	/* For writing only: the trees that switch with it, or NULL. See
 	 * mark_add_to_group. */
 	const char *group;
-	/* What remains of its list under the route's filters; see marks.lists.
-	 * A cut row has none. */
+	/* Its list as it is stored; see marks.lists. A cut row has none. */
 	struct excludes excludes;
-	bool lists_removed_exclude; /* the stored list is longer or wider */
+	bool lists_removed_exclude; /* the route leaves out less than that */
 	bool is_inner;		    /* its tree is below the route's prefix */
 	enum mark_kind kind;
 	char key[MARK_KEY_MAX]; /* "": it is a cut row of the state file */

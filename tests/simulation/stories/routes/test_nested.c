@@ -271,6 +271,53 @@ static void a_standby_with_an_older_file_keeps_the_list(void **state KV_UNUSED)
 	assert_int_equal(count_keys(west, MARKS, "exclude"), 0);
 }
 
+/* No agent leads a route that copies nothing. */
+static void assert_older_file_keeps_the_list(void)
+{
+	start_with(host_b, HA APP);
+	pass_time(70 * SECONDS);
+	assert_int_equal(count_keys(west, MARKS, LISTED), 1);
+	assert_int_equal(count_keys(east, NOTICES, LISTED), 1);
+}
+
+static void an_older_file_keeps_the_list_after_finish(void **state KV_UNUSED)
+{
+	begin_nested(HA OUTER INNER);
+	run(host_a, "cutover app", 0, "");
+	run(host_a, "cutover app --finish", 0, "");
+	assert_older_file_keeps_the_list();
+	assert_inner_goes_on();
+}
+
+/* The agent with that file repeats the failover, and writes the late notice. */
+static void
+an_older_file_keeps_the_list_after_a_failover(void **state KV_UNUSED)
+{
+	begin_nested(HA OUTER INNER);
+	take_down(east);
+	run(host_a, "failover app", 0, "");
+	stop_agent(host_a);
+	machine_write_conf(host_b, HA APP);
+	run(host_b, "failover app", 0, "");
+	repair(east);
+	assert_older_file_keeps_the_list();
+	start_agent(host_a);
+	assert_inner_goes_on();
+}
+
+static void a_removed_exclude_leaves_at_the_rejoin(void **state KV_UNUSED)
+{
+	begin_nested(OUTER INNER);
+	run(host_a, "failover app --force", 0, "");
+	reload(host_a, APP);
+	pass_time(70 * SECONDS);
+	assert_int_equal(count_keys(west, MARKS, LISTED), 1);
+	stop_agent(host_a);
+	run(host_a, "failover app --rejoin", 0, "");
+	assert_int_equal(count_keys(east, NOTICES, "exclude"), 0);
+	assert_inner_is_protected();
+}
+
 /* ---- a backup of both trees ---- */
 
 static void
@@ -322,6 +369,9 @@ int main(int argc, char **argv)
 	    STORY(a_start_with_a_refused_file_keeps_the_list),
 	    STORY(a_subtree_that_stayed_outlasts_the_next_cutover),
 	    STORY(a_standby_with_an_older_file_keeps_the_list),
+	    STORY(an_older_file_keeps_the_list_after_finish),
+	    STORY(an_older_file_keeps_the_list_after_a_failover),
+	    STORY(a_removed_exclude_leaves_at_the_rejoin),
 	    STORY(the_inner_way_back_does_not_keep_up_the_outer_tree),
 	    STORY(the_outer_way_back_does_not_keep_up_the_inner_tree),
 	    STORY(the_order_of_the_routes_does_not_matter),
