@@ -140,7 +140,7 @@ char *cutover_rejoin_obstacle(const struct agent_route *r, bool back)
 
 	if (back && is_shared) {
 		return kv_strdup("because it would delete the keys of other "
-				 "routes. Use `cutover --forget` instead");
+				 "routes. Use `failover --forget` instead");
 	}
 	if (back) {
 		return NULL;

@@ -129,7 +129,7 @@ static int refuse_feeder(const struct agent_route *r,
 		    err, KV_BAD_ARGUMENT,
 		    "route %s writes to the source of route %s, from another "
 		    "primary: if the applications use that one, run `kvmirror "
-		    "cutover %s --forget%s` (overwrites this route's target)",
+		    "failover %s --forget%s` (overwrites this route's target)",
 		    o->conf.name, r->conf.name, ROUTE_WORD(r->conf.name),
 		    suggest_switch_options());
 	}
@@ -259,7 +259,7 @@ static int refuse_rejoin_of_shared(const struct cutover *c, struct kv_err *err)
 	return kv_fail(err, KV_BAD_ARGUMENT,
 		       "route %s shares its target with other routes, and a "
 		       "rejoin would delete their keys; to copy the source to "
-		       "the target again, run kvmirror cutover %s --forget%s",
+		       "the target again, run kvmirror failover %s --forget%s",
 		       c->name, ROUTE_WORD(c->name), c->options);
 }
 

@@ -118,11 +118,14 @@ static void next_of_failover(struct agent *a, const struct cutover_status *st,
 			     const char *primary, char *text, size_t cap)
 {
 	if (st->order.kind == CUTOVER_FORGET && st->end == CUTOVER_LOOKED) {
-		(void)snprintf(text, cap,
-			       "to make the source primary: kvmirror cutover "
-			       "%s --forget%s",
-			       LONG_ROUTE_WORD(st->name),
-			       suggest_switch_options());
+		bool has_failed_over =
+		    cutover_wait_reason(a, st->name) != WAIT_NONE;
+
+		(void)snprintf(
+		    text, cap,
+		    "to make the source primary: kvmirror %s %s --forget%s",
+		    has_failed_over ? "failover" : "cutover",
+		    LONG_ROUTE_WORD(st->name), suggest_switch_options());
 	} else if (st->cut_by_other) {
 		(void)snprintf(text, cap,
 			       "route %s still writes nothing, because another "

@@ -114,7 +114,8 @@ static void note_rivals(struct cutover *c, const struct route_list *rivals)
 	} else {
 		advice = kv_asprintf(
 		    "use only one, and rejoin its route. If that is not %s, "
-		    "then run `kvmirror cutover %s --forget%s` (overwrites %s)",
+		    "then run `kvmirror failover %s --forget%s` (overwrites "
+		    "%s)",
 		    c->name, ROUTE_WORD(c->name), c->options,
 		    cutover_new_label(&c->st));
 	}

@@ -262,7 +262,7 @@ static const struct way end_rehearsal_elsewhere = {
 	.when = "If the switch to the previous target was a rehearsal, and {source} is still in use",
 	.effect = WAY_OVERWRITES_TARGET,
 	.needs = FACT_HAS_NEW_TARGET,
-	.steps = {{"kvmirror cutover {route} --forget{switch}", 0}}};
+	.steps = {{"kvmirror failover {route} --forget{switch}", 0}}};
 
 static const struct way rejoin_source = {
 	.name = "rejoin",
@@ -283,7 +283,7 @@ static const struct way resume_shared_target = {
 	.when = "If the applications use {source}, and {target} is back",
 	.effect = WAY_OVERWRITES_TARGET,
 	.needs = FACT_CANNOT_REJOIN,
-	.steps = {{"kvmirror cutover {route} --forget{switch}", 0}}};
+	.steps = {{"kvmirror failover {route} --forget{switch}", 0}}};
 
 static const struct way undo_failover_back = {
 	.name = "failover",

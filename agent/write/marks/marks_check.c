@@ -101,7 +101,8 @@ static char *remedy_for(const struct marks_check *c, const struct mark *mark)
 				 "exclude its tree, or switch that route back");
 	}
 	return kv_asprintf("only if that was a rehearsal, undo it with "
-			   "kvmirror cutover %s --forget%s",
+			   "kvmirror %s %s --forget%s",
+			   mark->way == MARK_WAITING ? "failover" : "cutover",
 			   m->route[0] == '\0' ? "ROUTE" : ROUTE_WORD(m->route),
 			   m->route[0] == '\0' ? "" : suggest_switch_options());
 }

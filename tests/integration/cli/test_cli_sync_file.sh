@@ -247,8 +247,8 @@ write_job "${APP/b.db/c.db}, rollback: hold"
 job_ends 1
 said "app-back: left out: one of the stores was replaced"
 job_ends 1
-said "kvmirror cutover app --forget"
-check "forget" kv_here cutover app --forget
+said "kvmirror failover app --forget"
+check "forget" kv_here failover app --forget
 job_ends 0
 copy_has_keys a.db "/1 /2 /3"
 check "the new target" key_is sqlite:c.db /1 old

@@ -47,7 +47,7 @@ put_in_store b.db /a newer
 put_in_store b.db /sub/x newer
 put_in_store a.db /sub/x older
 refuse "sync" 2 "$KVMIRROR" sync sqlite:a.db sqlite:b.db --state 1.state
-said_like "primary since 20.*/.kvmirror/primary/.*cutover ROUTE --forget"
+said_like "primary since 20.*/.kvmirror/primary/.*failover ROUTE --forget"
 refuse "a part of the tree" 2 "$KVMIRROR" sync 'sqlite:a.db?prefix=/sub' \
 	"sqlite:$PWD/b.db?prefix=/sub" --state 2.state
 refuse "repair" 2 "$KVMIRROR" diff sqlite:a.db sqlite:b.db --repair --state 3.state

@@ -54,6 +54,7 @@ on_route failover --force
 said "kvmirror failover app --forget"
 store_put west /offer/k1 rehearsal
 offers_no_command failover --forget --dry-run
+said "kvmirror failover app --forget"
 check "a dry run changes nothing" target_has /k1 rehearsal
 offers_no_command failover --forget
 on_route wait

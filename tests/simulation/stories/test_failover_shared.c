@@ -353,8 +353,8 @@ static void two_standbys_make_two_primaries(void **state KV_UNUSED)
 	expect_truth("failover app other --force", text, "reads the old store");
 	put(west, "/app/a", "2");
 	run(host_a, "failover app --rejoin", 0, "");
-	run(host_a, "failover other --rejoin", 2, "cutover other --forget");
-	run(host_a, "cutover other --forget", 0, "");
+	run(host_a, "failover other --rejoin", 2, "failover other --forget");
+	run(host_a, "failover other --forget", 0, "");
 	AWAIT(has(west, "/x/a", "2"));
 }
 
