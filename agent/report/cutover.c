@@ -336,15 +336,16 @@ static void add_forgotten(json_t *object, struct agent *a,
 	struct route_status route;
 	char *file;
 
-	json_add_text(object, "restore", NULL);
 	agent_status(r, &route);
 	if (route.replaced.file_ms < st->began_ms || !agent_leads(r)) {
+		add_restore(object, r, st, "FILE");
 		return;
 	}
 	file =
 	    saved_file_path(a->p.state_path, st->name, route.replaced.file_ms);
 	json_add_text(object, "saved_file", file);
 	json_add_uint(object, "saved_keys", route.replaced.file_values);
+	add_restore(object, r, st, file);
 	kv_free(file);
 }
 

@@ -120,6 +120,20 @@ static void print_lines(struct out *o, const struct cli_args *args,
 	}
 }
 
+/* `failover --forget` ends a rehearsal, so it offers no command that would
+ * write a test's values to production. `cutover --forget` has that command
+ * because scripts rely on it. */
+static void print_json(struct out *o, const struct cli_args *args, json_t *c)
+{
+	bool ends_rehearsal =
+	    args->forget && strcmp(args->command->name, "failover") == 0;
+
+	if (ends_rehearsal && json_object_get(c, "restore") != NULL) {
+		json_add_text(c, "restore", NULL);
+	}
+	out_json(o, json_incref(c));
+}
+
 int failover_show(struct out *o, const struct cli_args *args, json_t *c)
 {
 	int code = exit_code_of(c);
@@ -128,7 +142,7 @@ int failover_show(struct out *o, const struct cli_args *args, json_t *c)
 		return code;
 	}
 	if (args->json) {
-		out_json(o, json_incref(c));
+		print_json(o, args, c);
 	} else if (result_is_brief(o, args)) {
 		failover_screen(o, args, c);
 	} else {
