@@ -102,9 +102,10 @@ static int refuse_sharer(const struct agent_route *r,
 	}
 	return kv_fail(
 	    err, KV_BAD_ARGUMENT,
-	    "route %s shares its target with other routes, so kvmirror "
-	    "cannot tell which source a change should be copied back "
-	    "to; give each route its own prefix first, or remove route %s",
+	    "route %s shares its target with route %s, so kvmirror cannot "
+	    "tell which source a change should be copied back to; first give "
+	    "each route its own prefix, and if one lies inside the other, add "
+	    "it to the outer route's `exclude`, as in [/in, /in/**]",
 	    r->conf.name, o->conf.name);
 }
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # test_one_by_one.sh: types "Applications that move one by one" of
 # deploy/docs/migrate-zookeeper.md. Billing is split from the running route, and moves
-# to etcd while the shop keeps writing to ZooKeeper. Nothing that happens to its old
-# znodes, or to the shop's route, may cost it a key.
+# to etcd while the shop keeps writing to ZooKeeper. Search follows. Nothing that
+# happens to billing's old znodes, or to the shop's route, may cost it a key.
 # shellcheck source=tests/fixtures/lib.sh
 . "$(dirname "$0")/../../fixtures/lib.sh"
 # shellcheck source=tests/lib/shell/typed.bash
@@ -53,6 +53,7 @@ etcd_start e
 HERE=$(client_port e)
 check "the znodes" zk_do z <<END
 put /app/shop/db host=db1
+put /app/search/index old
 put /app/billing v1
 $(printf 'put /app/billing/k%s old\n' {1..25})
 END
@@ -80,7 +81,21 @@ check "the reverse route" "$KVMIRROR" wait billing-back -c app.yaml --timeout 30
 equal "billing in ZooKeeper" "$billing" "$(application_in_zk billing)"
 equal "its own znode" v2 "$(zk_do z <<<"get /app/billing")"
 
-note "it returns alone, and moves again"
+note "search moves too, once app excludes it"
+sed "/exclude:/d; s/billing/search/; s/:2181\b/:${ZK_PORT[z]}/" block.yaml >>app.yaml
+check "a reload without the exclude" "$KVMIRROR" ctl reload -c app.yaml
+refuse "the cutover" 2 "$KVMIRROR" cutover search -c app.yaml
+said_like "shares its target with route app.*outer route's .exclude"
+save_block exclude.yaml "$PAGE" "$SECTION" 2 yaml
+sed -i -e '/exclude:/{r exclude.yaml' -e 'd}' app.yaml
+check "wait" "$KVMIRROR" wait app -c app.yaml
+check "reload" "$KVMIRROR" ctl reload -c app.yaml
+switch_quickly search
+check "a change" etcdctl put /app/search/index new
+await 30 application_is_mirrored search
+check "finishing" "$KVMIRROR" cutover search -c app.yaml --finish
+
+note "billing returns alone, and moves again"
 switch_quickly billing --back
 check "a change" zk_do z <<<"put /app/billing/k4 back"
 billing=$(application_in_zk billing)
@@ -103,6 +118,7 @@ restart_with_file
 await 30 application_is_mirrored shop
 play "$PAGE" "5. Switch back or finish" 2 console
 equal "billing in etcd" "$billing" "$(application_in_etcd billing)"
+equal "search in etcd" "/index new" "$(application_in_etcd search)"
 equal "its own key" v2 "$(etcdctl get /app/billing --print-value-only)"
 interrupt_follower
 
