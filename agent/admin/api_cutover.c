@@ -66,8 +66,8 @@ static void finish_done(struct cutover_finish *f)
 		json_t *object = report_cutover(x->api->agent, x->route);
 		char *shared = cutover_warning_at_finish(r);
 		char text[2 * KV_ERR_TEXT_MAX];
-		uint64_t readers = agent_name_readers(r, AGENT_SOURCE, NULL,
-						      NULL, text, sizeof text);
+		uint64_t readers = agent_name_readers(
+		    r, AGENT_SOURCE, NULL, NULL, false, text, sizeof text);
 
 		report_old_store(object, &f->old);
 		json_add_text(object, "shared_target", shared);

@@ -80,7 +80,9 @@ enum cutover_result cutover_check_neighbours(struct cutover *c)
 	if (r != NULL) {
 		left->n = agent_name_readers(
 		    r, c->st.order.back ? AGENT_TARGET : AGENT_SOURCE,
-		    is_left_behind, c, left->text, sizeof left->text);
+		    is_left_behind, c,
+		    c->failover.is_forced && !c->st.order.back, left->text,
+		    sizeof left->text);
 	}
 	return CUTOVER_PROCEED;
 }

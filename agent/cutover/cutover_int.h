@@ -201,8 +201,9 @@ struct cutover_names {
 
 /* failover.c */
 struct cutover_failover {
-	bool repeats; /* the store is primary already */
-	bool adopts;  /* a rejoin takes over the mark that has caused a doubt */
+	bool repeats;	/* the store is primary already */
+	bool is_forced; /* see struct mark */
+	bool adopts; /* a rejoin takes over the mark that has caused a doubt */
 	struct failover_facts facts; /* the result of the job */
 	int64_t ledger;		     /* likewise; 0: there is none */
 	struct forecast_saved saved; /* likewise */

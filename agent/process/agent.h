@@ -227,13 +227,16 @@ enum agent_side { AGENT_SOURCE, AGENT_TARGET };
 const char *agent_uri(const struct agent_route *r, enum agent_side side);
 /* NULL while the route is not open. */
 const struct store *agent_source(const struct agent_route *r);
+/* Has the route's source handed over by another route's forced failover? */
+bool agent_handover_is_forced(const struct agent_route *r);
 /* Counts the other routes that read the route's store at `side`. `text` warns
  * of them, for a switch that makes it the old store.
  * `counts` may rule out a route, or be NULL. */
 uint64_t agent_name_readers(const struct agent_route *r, enum agent_side side,
 			    bool (*counts)(const struct agent_route *reader,
 					   const void *ctx),
-			    const void *ctx, char *text, size_t cap);
+			    const void *ctx, bool may_be_rehearsal, char *text,
+			    size_t cap);
 /* Do two open routes have different trees at this side, or no server in common?
  * False if either is not open. */
 bool agent_store_differs(const struct agent_route *a,

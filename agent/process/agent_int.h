@@ -125,8 +125,15 @@ struct agent_cut {
 	bool was_interrupted;
 	/* Of the last mark at the target that said "running"; 0: none has. */
 	uint64_t running_generation;
+	bool is_forced; /* of the target's mark, as the keeper last saw it */
 	struct keeper *keeper; /* or NULL; see keeper.h */
 };
+
+/* Does the route wait after a forced failover, which may be a rehearsal? */
+static inline bool agent_cut_is_forced(const struct agent_cut *cut)
+{
+	return cut->is_forced && cut->row.waiting && !cut->row.back;
+}
 
 struct agent {
 	struct agent_params p;

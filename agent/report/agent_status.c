@@ -98,6 +98,7 @@ void report_fill_view(const struct agent_route *r, struct report_view *view)
 	view->bulletin = *lead_bulletin(agent_lead(r));
 	catch_up_result(r, &view->proof);
 	view->standby_for_ms = agent_age_ms(r);
+	view->may_be_rehearsal = agent_handover_is_forced(r);
 }
 
 /* A switch and the old store belong to ROUTE, also while it is ROUTE-back that

@@ -89,6 +89,7 @@ void report_as_standby(struct report_status *s, const struct state_live *saved,
 	bool is_behind = v->proof.is_behind && !v->is_unloaded;
 
 	add_bulletin(st, &v->bulletin);
+	st->may_be_rehearsal = v->may_be_rehearsal;
 	/* A lag that is only unknown does not call for a person. */
 	st->lag_ms = is_behind ? bound : KV_MIN(st->lag_ms, bound);
 	st->health = report_health(s, now_ms);

@@ -54,6 +54,7 @@ struct report_view {
 	struct bulletin bulletin;
 	struct lag_proof proof;
 	uint64_t standby_for_ms;
+	bool may_be_rehearsal; /* see struct route_status */
 };
 
 struct report_file {

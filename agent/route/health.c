@@ -164,7 +164,16 @@ static void find_gaps(const struct route_status *s, uint64_t now_ms,
 static void find_abandoned_source(const struct route_status *s,
 				  struct route_health *h)
 {
-	if (s->source_primary != NULL) {
+	if (s->source_primary == NULL) {
+		return;
+	}
+	if (s->may_be_rehearsal) {
+		find(h, true, HEALTH_NEEDS_PERSON, s->source_abandoned_ms,
+		     "the source has handed over to %s; if this is a "
+		     "rehearsal, leave the route as it is; otherwise change it "
+		     "to read the keys below %s from there",
+		     s->source_primary, s->source_tree);
+	} else {
 		find(h, true, HEALTH_NEEDS_PERSON, s->source_abandoned_ms,
 		     "the source has handed over to %s, and its keys below %s "
 		     "are no longer kept "

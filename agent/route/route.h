@@ -207,6 +207,7 @@ struct route_status {
 	const char *source_primary;
 	const char *source_tree; /* the prefix that it has handed over */
 	uint64_t source_abandoned_ms;
+	bool may_be_rehearsal;	/* it has handed over by a forced failover */
 	bool target_may_lack;	/* keys, and its comparison is postponed */
 	bool is_target_doubted; /* by the other route of its pair */
 	bool is_one_tree;	/* its two ends, see write/ends/ends.h */

@@ -331,6 +331,9 @@ enum cutover_result failover_check_facts(struct cutover *c)
 	bool is_held;
 
 	if (c->failover.repeats) {
+		c->failover.is_forced =
+		    cutover_wait_reason(c->agent, c->name) ==
+		    WAIT_FORCED_FAILOVER;
 		return CUTOVER_PROCEED;
 	}
 	*f = c->failover.facts;
@@ -347,6 +350,7 @@ enum cutover_result failover_check_facts(struct cutover *c)
 	c->st.index = f->index;
 	is_held = f->held.n > 0 || f->is_in_doubt || now.phase == ROUTE_HELD;
 	c->st.needs_force = cutover_old_is_alive(&c->st) && !is_held;
+	c->failover.is_forced = c->st.needs_force && promotes_mirror(c);
 	return CUTOVER_PROCEED;
 }
 
@@ -363,8 +367,7 @@ void failover_begin_switch(struct cutover *c)
 {
 	struct mark mark = {.way = MARK_WAITING,
 			    .index = c->st.index,
-			    .is_forced =
-				c->st.needs_force && promotes_mirror(c)};
+			    .is_forced = c->failover.is_forced};
 
 	if (!needs_mark(c)) {
 		return;
@@ -374,8 +377,6 @@ void failover_begin_switch(struct cutover *c)
 
 		mark.time_ms = before.time_ms;
 		mark.index = before.index;
-		mark.is_forced = cutover_wait_reason(c->agent, c->name) ==
-				 WAIT_FORCED_FAILOVER;
 	}
 	cutover_commit(c, &mark);
 	cutover_send(c);

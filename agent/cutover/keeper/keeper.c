@@ -168,7 +168,7 @@ bool agent_primary(const struct agent_route *r, struct primary_status *out)
 	}
 	out->unmarked =
 	    k == NULL || k->unmarked[0] == '\0' ? NULL : k->unmarked;
-	out->is_forced = k != NULL && k->is_forced;
+	out->is_forced = cut->is_forced;
 	out->is_stopped_by_edit = agent_cut_is_stopped_by_edit(cut);
 	out->old_asked = k != NULL && out->way != MARK_FINISHED &&
 			 k->side[mark_other(out->side)].was_asked;

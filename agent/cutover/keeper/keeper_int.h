@@ -122,7 +122,6 @@ struct keeper {
 	bool has_switched; /* by a request */
 	uint64_t highest;  /* of all generations seen */
 	bool old_is_back;  /* after a failover; the log has said so */
-	bool is_forced;	   /* of the target's mark */
 	char unmarked[KV_ERR_TEXT_MAX];
 	uint64_t restore_ms; /* no missing mark is written before this time */
 	struct keeper_group group;
@@ -163,6 +162,8 @@ void keeper_close_stores(struct keeper *k);
 void keeper_begin_read(struct keeper *k);
 /* The round's reads are of no use any more: it ends, and another one begins. */
 void keeper_start_over(struct keeper *k);
+/* May a write drop the excludes that this agent's file does not have? */
+bool keeper_may_shrink_list(const struct keeper *k);
 /* Notes which stores have answered, and sets k->decision. */
 void keeper_decide(struct keeper *k);
 /* A generation above all that the keeper has seen. */
@@ -188,9 +189,6 @@ void keeper_note_unmarked(const struct keeper *k, const char *verb, char *text);
 void keeper_note_written(struct keeper *k);
 /* Sets k->err: the old store does not take the journal of `ha`. */
 void keeper_refuse_journal(struct keeper *k);
-
-/* May a write drop the excludes that this agent's file does not have? */
-bool keeper_may_shrink_list(const struct keeper *k);
 
 /* ---- keeper_excludes.c ---- */
 

@@ -288,10 +288,10 @@ static void note_forced(struct keeper *k)
 	const struct keeper_side *target = &k->side[MARK_TARGET];
 
 	if (keeper_request(k) == PRIMARY_SWITCH) {
-		k->is_forced = k->ask->mark.is_forced;
+		k->cut->is_forced = k->ask->mark.is_forced;
 	} else if (was_read(target) && target->answers &&
 		   target->read.found.mark.there) {
-		k->is_forced = target->read.found.mark.is_forced;
+		k->cut->is_forced = target->read.found.mark.is_forced;
 	}
 }
 
@@ -349,9 +349,9 @@ static void note_old_store(struct keeper *k)
 	if (!k->old_is_back || was_back || k->agent->p.idle) {
 		return;
 	}
-	advice = ways_out_line(k->cut->name,
-			       wait_after_failover(row->back, k->is_forced),
-			       SIZE_MAX);
+	advice = ways_out_line(
+	    k->cut->name, wait_after_failover(row->back, k->cut->is_forced),
+	    SIZE_MAX);
 	LOG_WARN("the old store answers after a failover: keep applications "
 		 "away from it",
 		 LOG_S("route", k->cut->name), LOG_S("advice", advice));

@@ -46,13 +46,14 @@ void keeper_plan_write(struct keeper *k)
 	} else if (d->action == ACTION_RESTORE) {
 		w->mark = agent_cut_mark(k->cut);
 		w->mark.excludes = keeper_saved_excludes(k);
-		w->mark.is_forced = k->is_forced && w->mark.way == MARK_WAITING;
+		w->mark.is_forced = agent_cut_is_forced(k->cut);
 	} else if (d->action == ACTION_NOTIFY) {
 		w->previous = found->notice;
 		w->mark = *d->mark;
 		w->mark.kind = MARK_NOTICE;
 		if (w->mark.way != MARK_FORGOTTEN) {
 			w->mark.excludes = keeper_saved_excludes(k);
+			w->mark.is_forced = agent_cut_is_forced(k->cut);
 		}
 	} else if (d->action == ACTION_AMEND) {
 		w->previous = w->mark = *d->mark;

@@ -24,7 +24,10 @@ static int weight_of(const struct handover *h)
 	if (h->primary[0] == '\0') {
 		return 0;
 	}
-	return h->is_abandoned ? 2 : 1;
+	if (!h->is_abandoned) {
+		return 1;
+	}
+	return h->is_forced ? 2 : 3;
 }
 
 struct handover handovers_conclude(struct handovers *h)

@@ -19,6 +19,7 @@ struct handover {
 	char primary[HANDOVER_TEXT];
 	const char *route; /* whose cut row says so; NULL: a store does */
 	bool is_abandoned; /* no way back keeps the tree up to date */
+	bool is_forced;	   /* of a notice; see struct mark */
 };
 
 /* Fill it with zeros. */

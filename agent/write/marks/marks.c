@@ -198,7 +198,8 @@ static void note_handover(struct mark_read *r, const struct mark *mark,
 {
 	struct handover event = {.generation = mark->generation,
 				 .time_ms = mark->time_ms,
-				 .is_abandoned = mark->way != MARK_RUNNING};
+				 .is_abandoned = mark->way != MARK_RUNNING,
+				 .is_forced = mark->is_forced};
 	bool has_handed_over = mark->kind == MARK_NOTICE &&
 			       mark->way != MARK_FORGOTTEN &&
 			       relation != MARK_EXACT;

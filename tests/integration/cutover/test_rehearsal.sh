@@ -84,6 +84,17 @@ status_offers_no_command
 stop_agent
 equal "the log" '' "$(grep 'kvmirror sync' "$T/agent.log")"
 
+note "a backup can stay as it is"
+route east /kept west /kept
+begin_with_setting /kept 'drift: repair' "- {name: backup, source: \"$SOURCE\", target: \"sqlite:backup.db\"}"
+check "the backup" "$KVMIRROR" wait backup -c app.yaml
+on_route failover --force
+said "if this is a rehearsal, leave it as it is; otherwise change it"
+check "status" "$KVMIRROR" status backup --json -c app.yaml
+said "if this is a rehearsal, leave the route as it is; otherwise change it"
+on_route failover --forget
+stop_agent
+
 for policy in stop target-wins; do
 	note "with conflict: $policy, the route's own old copies are not conflicts"
 	begin_with_setting "/$policy" "conflict: $policy"

@@ -8,6 +8,7 @@
 #define BACKUP FROM("backup", "east:1/app", "west:1/backup")
 #define HANDED_OVER "the source has handed over to fake://west:1/app"
 #define READS "route 'backup' reads the old store"
+#define LEAVE_IT "if this is a rehearsal, leave"
 
 static bool says(struct machine *m, const char *command, const char *text)
 {
@@ -62,12 +63,51 @@ static void another_agent_learns_it_from_the_notice(void **state KV_UNUSED)
 	assert_false(is_left_behind(host_b));
 }
 
+static void a_rehearsal_may_leave_it_as_it_is(void **state KV_UNUSED)
+{
+	begin_mirror(APP BACKUP);
+	machine_write_conf(host_b,
+			   "routes:\n" FROM("all", "east:1/", "west:1/all"));
+	start_agent(host_b);
+	run(host_a, "failover app --force --dry-run", 0, LEAVE_IT);
+	run(host_a, "failover app --force", 0, LEAVE_IT);
+	run(host_a, "status backup", 0, LEAVE_IT);
+	assert_true(is_left_behind(host_b));
+	run(host_b, "status", 0, LEAVE_IT);
+
+	run(host_a, "failover app --rejoin", 0, "");
+	assert_false(says(host_a, "cutover app --finish", LEAVE_IT));
+	assert_true(is_left_behind(host_b));
+	assert_false(says(host_a, "status", LEAVE_IT));
+	assert_false(says(host_b, "status", LEAVE_IT));
+}
+
+static void a_standby_knows_of_the_rehearsal(void **state KV_UNUSED)
+{
+	begin_mirror("ha: true\n" APP BACKUP);
+	start_agent(host_b);
+	run(host_a, "failover app --force", 0, "");
+	assert_true(is_left_behind(host_b));
+	run(host_b, "status backup", 0, LEAVE_IT);
+}
+
+static void a_dead_source_is_no_rehearsal(void **state KV_UNUSED)
+{
+	begin_mirror(APP BACKUP);
+	take_down(east);
+	assert_false(says(host_a, "failover app --force", LEAVE_IT));
+	repair(east);
+	assert_true(is_left_behind(host_a));
+	assert_false(says(host_a, "status", LEAVE_IT));
+}
+
 static void the_cut_row_is_enough(void **state KV_UNUSED)
 {
 	begin_mirror(APP BACKUP);
 	refuse(east, FAKE_WRITES, "/.kvmirror", KV_DENIED);
 	run(host_a, "failover app --force", 0, "");
 	assert_true(is_left_behind(host_a));
+	run(host_a, "status backup", 0, LEAVE_IT);
 	repair(east);
 	run(host_a, "cutover app --forget", 0, "");
 	assert_false(is_left_behind(host_a));
@@ -139,6 +179,9 @@ int main(int argc, char **argv)
 	    STORY(it_is_named_and_needs_a_person_after_finish),
 	    STORY(a_rejoin_keeps_the_source_up_to_date),
 	    STORY(another_agent_learns_it_from_the_notice),
+	    STORY(a_rehearsal_may_leave_it_as_it_is),
+	    STORY(a_standby_knows_of_the_rehearsal),
+	    STORY(a_dead_source_is_no_rehearsal),
 	    STORY(the_cut_row_is_enough),
 	    STORY(a_route_that_leaves_the_tree_out_is_fine),
 	    STORY(an_old_store_may_become_a_mirror),
