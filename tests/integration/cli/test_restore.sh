@@ -75,10 +75,10 @@ expect_sql b.db "DELETE FROM kv WHERE key GLOB '/item/1*';
 fill_series b.db /item/ 10
 expect_sql b.db "DELETE FROM kv WHERE key GLOB '/item/*'"
 equal "runs" "r6-r3005 put /item/** 3000 keys; before: at=r5
-r3006-r6006 delete /item/** 3000 keys
+r3006-r6006 delete /item/** 3000 keys; before: at=r3005
 r4117 put /c
 r6007-r6016 put /item/** 10 keys; before: at=r6006
-r6017-r6026 delete /item/** 10 keys" "$(history_lines sqlite:b.db | tail -n +5)"
+r6017-r6026 delete /item/** 10 keys; before: at=r6016" "$(history_lines sqlite:b.db | tail -n +5)"
 restore_view r3005
 equal "all are back" 3001 "$(sqlite3 live.db 'SELECT count(*) FROM kv')"
 

@@ -164,7 +164,7 @@ a_run_is_found_in_a_busy_folder() {
 		check "the job is done" ectl e del "/busy/app/job$i"
 	done
 	list_on_terminal "$(etcd_uri e /busy)"
-	out_has "the run" "/app/k000**	12 keys, in separate deletes"
+	out_has "the run" "/app/k000**	12 keys, in separate deletes; before: at=r$before"
 	equal "only the earlier delete has a command" 1 "$(grep -v MOMENT out | grep -c '^  [k#]')"
 	put_often /busy/app/count 1000
 	list_on_terminal "$(etcd_uri e /busy)"
