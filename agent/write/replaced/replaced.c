@@ -412,15 +412,14 @@ static void begin_save(struct replaced *r)
 	}
 	r->activity = SAVES;
 	r->room -= r->bytes;
-	r->saving =
-	    (struct saving){.file = r->store,
-			    .aside = REPLACED_EARLIER,
-			    .newest_wins = true,
-			    .skips_repeats = r->occasion == REPLACED_ROUTINE &&
-					     r->is_today_large,
-			    .pairs = r->pairs,
-			    .n = r->n,
-			    .cb = saved_cb};
+	r->saving = (struct saving){
+	    .file = r->store,
+	    .aside = REPLACED_EARLIER,
+	    .newest_wins = true,
+	    .saves_space = r->occasion == REPLACED_ROUTINE && r->is_today_large,
+	    .pairs = r->pairs,
+	    .n = r->n,
+	    .cb = saved_cb};
 	scope_begin(&r->scope, &r->saves, NULL, NULL);
 	saving_start(&r->saving);
 }
@@ -453,7 +452,8 @@ static bool is_shown(const struct replaced *r)
 	return r->occasion != REPLACED_ROUTINE || other_ms <= r->open.time_ms;
 }
 
-static void count_values(struct replaced *r, uint64_t n)
+/* The file has `n` more values, and `again` others were saved in place. */
+static void count_values(struct replaced *r, uint64_t n, uint64_t again)
 {
 	struct route_env *env = r->env;
 	struct state_replaced *known = position_edit_replaced(env);
@@ -463,7 +463,7 @@ static void count_values(struct replaced *r, uint64_t n)
 	if (f->time_ms == r->open.time_ms) {
 		f->values = r->open.values;
 	}
-	env->counts.saved_values += n;
+	env->counts.saved_values += n + again;
 	known->values += n;
 	if (is_shown(r)) {
 		known->file_ms = r->open.time_ms;
@@ -480,8 +480,8 @@ static void count_values(struct replaced *r, uint64_t n)
 		known->rollback_ms = sched_wall(env->sched);
 	}
 	if (r->overrides == r->n) {
-		log_overrides(r, n);
-	} else if (env_log_due(env, &r->logged, n) > 0) {
+		log_overrides(r, n + again);
+	} else if (env_log_due(env, &r->logged, n + again) > 0) {
 		log_file(r);
 	}
 }
@@ -489,6 +489,11 @@ static void count_values(struct replaced *r, uint64_t n)
 static void conclude_save(struct replaced *r)
 {
 	const struct saving *s = &r->saving;
+	/* A single pass reports the values that an earlier one has saved, too,
+	 * so that its result has the command for them. */
+	bool continues_file =
+	    r->occasion == REPLACED_ROUTINE && !r->env->follows;
+	size_t again = continues_file ? s->rewritten : 0;
 
 	if (s->err.status != KV_OK) {
 		close_file(r);
@@ -496,14 +501,14 @@ static void conclude_save(struct replaced *r)
 		return;
 	}
 	POINT("apply.rescued");
-	if (s->skipped > 0) {
-		warn_of_skipped(
-		    r, s->skipped,
-		    "space is short, and today's file has an earlier value of "
-		    "each; exclude keys that are constantly recreated");
+	if (s->dropped > 0) {
+		warn_of_skipped(r, s->dropped,
+				"space is short, so a key's newest value "
+				"overwrites the one before it in today's file; "
+				"exclude keys that are constantly recreated");
 	}
-	if (s->written > 0) {
-		count_values(r, s->written);
+	if (s->written + again > 0) {
+		count_values(r, s->written, again);
 	}
 	answer_group(r, &s->err);
 }

@@ -11,6 +11,7 @@
 #include "store/base/log.h"
 
 #define SUFFIX_BYTES 17 /* "~" and a hash */
+#define LAST_SLOT 0	/* in place of a hash */
 
 int saving_open(const struct store_registry *registry, struct sched *sched,
 		const char *path, struct store **file, struct kv_err *err)
@@ -65,16 +66,14 @@ static void write_next(struct saving *s)
 }
 
 /* The name of a value whose key has another one. */
-static struct slice aside_key(struct saving *s, const struct saved_pair *pair)
+static struct slice aside_key(struct saving *s, struct slice key, uint64_t hash)
 {
 	size_t head = strlen(s->aside);
-	size_t n = head + pair->key.n;
+	size_t n = head + key.n;
 	char *name = arena_alloc(&s->arena, n + SUFFIX_BYTES + 1);
-	uint64_t hash;
 
-	memcpy(&hash, kv_hash(pair->value).b, sizeof hash);
 	memcpy(name, s->aside, head);
-	memcpy(name + head, pair->key.p, pair->key.n);
+	memcpy(name + head, key.p, key.n);
 	(void)snprintf(name + n, SUFFIX_BYTES + 1, "~%016" PRIx64, hash);
 	return slice_of(name, n + SUFFIX_BYTES);
 }
@@ -96,13 +95,51 @@ static bool has_value(const struct saved_pair *pairs, size_t n,
 	return false;
 }
 
-static void put_aside(struct saving *s, const struct saved_pair *pair)
+static int by_bytes(const void *x, const void *y)
+{
+	return slice_cmp(*(const struct slice *)x, *(const struct slice *)y);
+}
+
+static void put_copy(struct saving *s, struct slice key, struct slice value)
 {
 	s->ops[s->n_ops++] =
 	    (struct store_op){.kind = STORE_OP_PUT,
 			      .guard = STORE_GUARD_NONE,
-			      .key = aside_key(s, pair),
-			      .value = slice_dup(&s->arena, pair->value)};
+			      .key = key,
+			      .value = slice_dup(&s->arena, value)};
+}
+
+static void put_aside(struct saving *s, struct slice key, struct slice value)
+{
+	uint64_t hash;
+
+	memcpy(&hash, kv_hash(value).b, sizeof hash);
+	put_copy(s, aside_key(s, key, hash), value);
+}
+
+/* Like plan_key(), for `saves_space` and a key that the file has. */
+static void plan_newest(struct saving *s, const struct saved_pair *pairs,
+			size_t n, const struct store_pair *has)
+{
+	const struct saved_pair *newest = &pairs[n - 1];
+	struct slice slot = aside_key(s, newest->key, LAST_SLOT);
+
+	s->dropped += n - 1;
+	if (slice_eq(has->value, newest->value)) {
+		s->rewritten++;
+	} else if (bsearch(&slot, s->taken_slots, s->n_taken_slots, sizeof slot,
+			   by_bytes) != NULL) {
+		s->rewritten++;
+		s->dropped++;
+	} else {
+		s->written++;
+		put_copy(s, slot, has->value);
+	}
+	s->ops[s->n_ops++] = (struct store_op){.kind = STORE_OP_PUT,
+					       .guard = STORE_GUARD_VERSION,
+					       .expect = has->version,
+					       .key = newest->key,
+					       .value = newest->value};
 }
 
 /* Plans the writes for the `n` values of one key. `has` is the key in the file,
@@ -128,15 +165,20 @@ static void plan_key(struct saving *s, const struct saved_pair *pairs, size_t n,
 		}
 		s->written++;
 		if (!slice_eq(value, put.value)) {
-			put_aside(s, &pairs[i]);
+			put_aside(s, put.key, value);
 		}
 	}
 	if (has != NULL) {
-		if (slice_eq(has->value, put.value)) {
+		if (!s->newest_wins) {
 			return;
 		}
-		put_aside(s, &(struct saved_pair){.key = put.key,
-						  .value = has->value});
+		/* An equal value is put again. With its old index, a `sync
+		 * --drift keep` that has brought it back once would skip it. */
+		if (slice_eq(has->value, put.value)) {
+			s->rewritten++;
+		} else {
+			put_aside(s, put.key, has->value);
+		}
 		put.guard = STORE_GUARD_VERSION;
 		put.expect = has->version;
 	}
@@ -159,8 +201,8 @@ static void plan_writes(struct saving *s, const struct store_page *page)
 		    slice_eq(page->pairs[at].key, s->pairs[first].key)) {
 			has = &page->pairs[at++];
 		}
-		if (has != NULL && s->skips_repeats) {
-			s->skipped += end - first;
+		if (has != NULL && s->saves_space) {
+			plan_newest(s, &s->pairs[first], end - first, has);
 		} else {
 			plan_key(s, &s->pairs[first], end - first, has);
 		}
@@ -203,25 +245,58 @@ static void rename_prefix_key(struct saving *s)
 	}
 }
 
-void saving_start(struct saving *s)
+/* Reads each key in the file, or its last slot. */
+static void read_file(struct saving *s, bool reads_slots,
+		      void (*cb)(struct store_scan *scan))
 {
 	struct slice *keys = arena_alloc(&s->arena, s->n * sizeof *keys);
 	size_t n = 0;
 
+	for (size_t i = 0; i < s->n; i++) {
+		struct slice key = s->pairs[i].key;
+
+		if (!repeats_key(s, i)) {
+			keys[n++] =
+			    reads_slots ? aside_key(s, key, LAST_SLOT) : key;
+		}
+	}
+	qsort(keys, n, sizeof *keys, by_bytes); /* a suffix changes the order */
+	s->scan =
+	    (struct store_scan){.keys = keys, .n_keys = n, .cb = cb, .data = s};
+	if (store_scan(s->file, &s->scan) != KV_OK) {
+		finish(s, &s->scan.err);
+	}
+}
+
+static void slots_cb(struct store_scan *scan)
+{
+	struct saving *s = scan->data;
+
+	if (scan->page == NULL) {
+		finish(s, &scan->err);
+		return;
+	}
+	s->taken_slots = arena_alloc(&s->arena, s->n * sizeof *s->taken_slots);
+	for (size_t i = 0; i < scan->page->n; i++) {
+		s->taken_slots[s->n_taken_slots++] =
+		    slice_dup(&s->arena, scan->page->pairs[i].key);
+	}
+	store_page_free(scan->page);
+	read_file(s, false, read_cb);
+}
+
+void saving_start(struct saving *s)
+{
 	PRE(IN(1, s->n, SAVING_KEYS));
+	PRE(s->newest_wins || !s->saves_space);
 	rename_prefix_key(s);
 	for (size_t i = 0; i < s->n; i++) {
 		s->pairs[i].order = i;
 	}
 	qsort(s->pairs, s->n, sizeof *s->pairs, by_key);
-	for (size_t i = 0; i < s->n; i++) {
-		if (!repeats_key(s, i)) {
-			keys[n++] = s->pairs[i].key;
-		}
-	}
-	s->scan = (struct store_scan){
-	    .keys = keys, .n_keys = n, .cb = read_cb, .data = s};
-	if (store_scan(s->file, &s->scan) != KV_OK) {
-		read_cb(&s->scan);
+	if (s->saves_space) {
+		read_file(s, true, slots_cb);
+	} else {
+		read_file(s, false, read_cb);
 	}
 }

@@ -2,11 +2,14 @@
  * elsewhere. A rejoin (agent/read/rescue.h) and a route (replaced.h) both save
  * in this way.
  *
- *   read the keys in the file --> write those that it lacks --> cb
+ *   read the keys in the file --> write the values --> cb
  *
- * No value in the file is ever lost. If it has a key with another value, one of
- * the two is put at ASIDE KEY~HASH. When `cb` reports success, the values are
- * on the disk.
+ * If the file has a key with another value, one of the two is put at ASIDE
+ * KEY~HASH. When `cb` reports success, the values are on the disk.
+ *
+ * No value in the file is ever lost, except with `saves_space`. Each key may
+ * then put only one more value aside, in its "last slot", whose HASH is zero.
+ * Once that is taken, a new value overwrites the one before it.
  */
 #ifndef KV_SAVING_H
 #define KV_SAVING_H
@@ -31,17 +34,20 @@ struct saving {
 	struct store *file;	  /* [in] */
 	const char *aside;	  /* [in] a prefix, or "" */
 	bool newest_wins;	  /* [in] else a key keeps its first value */
-	bool skips_repeats;	  /* [in] saves only keys that the file lacks */
+	bool saves_space;	  /* [in] needs `newest_wins` */
 	struct saved_pair *pairs; /* [in] oldest first; they get sorted */
 	size_t n;		  /* [in] 1 to SAVING_KEYS */
 	void (*cb)(struct saving *s); /* [in] called once, perhaps at once */
 	struct kv_err err;
-	size_t written; /* values that the file did not have */
-	size_t skipped; /* with `skips_repeats` */
+	size_t written;	  /* values that were added to the file */
+	size_t rewritten; /* values that took the place of one in the file */
+	size_t dropped;	  /* with `saves_space` */
 
 	/* private */
 	struct arena arena;
 	struct store_scan scan;
+	struct slice *taken_slots; /* sorted */
+	size_t n_taken_slots;
 	struct store_op *ops; /* those that are not sent yet */
 	size_t n_ops;
 	struct store_write write;

@@ -36,6 +36,25 @@ check "the warning" grep -q "replaced values are not saved" agent.log
 recreate /setting default
 check "the list" "$KVMIRROR" status --admin "unix:$T/admin.sock" --list replaced
 said /setting
+
+note "the large file brings back each further loss, of the same value or another"
+in_agent() { nsenter --target "$(proc_pid agent)" --user --mount --preserve-credentials "$@"; }
+bring_setting_back() {
+	local command
+
+	command=$("$KVMIRROR" status --admin "unix:$T/admin.sock" --verbose | sed -n 's/.*(overwrites the source): kvmirror //p')
+	XDG_STATE_HOME=$T/xdg check "paste" in_agent sh -c "'$KVMIRROR' $command --include /setting"
+	await 30 is_copied /setting "$1"
+}
+bring_setting_back real
+for value in real second third; do
+	check "edit" ectl e put /app/setting < <(printf '%-200000s' "$value")
+	await 30 is_copied /setting "$value"
+	recreate /setting default
+	bring_setting_back "$value"
+done
+check "the earlier values" in_agent sh -c "sqlite3 '$T'/disk/*-replaced.sqlite \"SELECT rtrim(value) FROM kv WHERE key GLOB '*/setting~*'\""
+equal "only the first one is kept" real "$(cat check.out)"
 stop_agent
 
 note "the error about a file on a full disk mentions no server"

@@ -291,6 +291,28 @@ grep -q 'values are not saved' "$T/check.out" || fail "no warning: $(cat "$T/che
 check "both sides" same
 check "the other file has stayed" rm "$huge"
 
+note "the same values are lost twice"
+store_fill e /twice 1 5 real
+route e /twice f /twice
+printf 'state: %s\nroutes: [{name: r, source: "%s", target: "%s"}]\n' "$STATE" "$SOURCE" "$TARGET" >twice.yaml
+check "first copy" kvmirror sync -c twice.yaml
+before=$(target_dump)
+for round in 1 2; do
+	source_del /k1
+	source_del /k2
+	source_put /k2 default
+	check "the loss" kvmirror sync -c twice.yaml
+	said "kvmirror sync sqlite:"
+	command=$(printed_for source)
+	paste_command "$command"
+	check "the next pass" kvmirror sync -c twice.yaml
+	equal "the values after loss $round" "$before" "$(target_dump)"
+done
+equal "the file has not grown" $'/k1 real-1\n/k2 real-2' "$(saved_in_file "$(saved_paths | tail -n 1)")"
+source_put /k2 edited
+paste_command "$command"
+equal "a later edit" edited "$(store_get e /twice/k2)"
+
 note "after --forget, the route's own copies are saved too"
 store_fill f /forgot 1 3 copied
 route f /forgot z /forgot
