@@ -20,9 +20,8 @@ void filter_log_begin(struct filter_log *l, const struct route_env *env,
 	if (env->adopt == NULL && !env->conf->way_back) {
 		pattern_use_init(&l->patterns, env->conf);
 		l->source = env->source;
-		l->names_unmatched =
-		    (env->lists.keys == 0 || has_new_filters) &&
-		    !restores_znodes;
+		l->names_omissions = env->lists.keys == 0 || has_new_filters;
+		l->names_unmatched = l->names_omissions && !restores_znodes;
 	}
 }
 
@@ -90,7 +89,8 @@ void filter_log_page(struct filter_log *l, const struct store_page *page)
 		return;
 	}
 	for (size_t i = 0; i < page->n; i++) {
-		pattern_use_add(&l->patterns, page->pairs[i].key);
+		pattern_use_add(&l->patterns, page->pairs[i].key,
+				page->pairs[i].value);
 	}
 	(void)filter_log_find_unlisted(l, l->patterns.conf, page);
 }
@@ -175,7 +175,8 @@ void filter_log_changes(struct filter_log *l, const struct store_batch *batch)
 	}
 	for (size_t i = 0; i < batch->n; i++) {
 		if (!change_is_delete(l->patterns.conf, &batch->changes[i])) {
-			pattern_use_add(&l->patterns, batch->changes[i].key);
+			pattern_use_add(&l->patterns, batch->changes[i].key,
+					batch->changes[i].value);
 		}
 	}
 	for (size_t i = 0; i < l->patterns.n; i++) {
@@ -216,6 +217,17 @@ void filter_log_skipped_changes(const struct route_env *env,
 }
 
 /* The other flaws were named when the settings were read. */
+static bool names_flaw(const struct filter_log *l, enum pattern_flaw flaw)
+{
+	if (flaw == PATTERN_OMITS_BELOW || flaw == PATTERN_OMITS_TOP) {
+		return l->names_omissions;
+	}
+	if (flaw == PATTERN_UNMATCHED) {
+		return l->names_unmatched;
+	}
+	return flaw == PATTERN_LEAKS;
+}
+
 void filter_log_end(struct filter_log *l)
 {
 	if (l->patterns.n > 0) {
@@ -223,10 +235,8 @@ void filter_log_end(struct filter_log *l)
 	}
 	for (size_t i = 0; i < l->patterns.n; i++) {
 		struct pattern *p = &l->patterns.patterns[i];
-		enum pattern_flaw flaw = pattern_flaw_of(p);
 
-		if (flaw == PATTERN_LEAKS ||
-		    (flaw == PATTERN_UNMATCHED && l->names_unmatched)) {
+		if (names_flaw(l, pattern_flaw_of(p))) {
 			warn_of_pattern(l, p);
 		}
 	}

@@ -13,6 +13,7 @@
 struct filter_log {
 	struct pattern_use patterns;
 	const struct store *source;
+	bool names_omissions;
 	bool names_unmatched;
 	/* Znodes of forecast_is_unlisted(). Each key is allocated. */
 	struct slice unlisted[FILTER_LOG_UNLISTED];
@@ -21,8 +22,8 @@ struct filter_log {
 	bool has_released;
 };
 
-/* Patterns that match no key are named at a first copy, and with new filters.
- */
+/* Patterns that match no key, or only part of a tree, are named at a first
+ * copy, and with new filters. */
 void filter_log_begin(struct filter_log *l, const struct route_env *env,
 		      bool has_new_filters);
 void filter_log_page(struct filter_log *l, const struct store_page *page);

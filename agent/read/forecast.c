@@ -132,7 +132,7 @@ static void add_pair(struct forecast *f, const struct store_pair *p)
 {
 	bool is_leased = p->leased || p->other_lease;
 
-	pattern_use_add(&f->patterns, p->key);
+	pattern_use_add(&f->patterns, p->key, p->value);
 	if (!filter_pass(f->conf, p->key)) {
 		if (!filter_is_meta(f->conf, p->key)) {
 			finding_add_key(&f->seen[FINDING_EXCLUDED], p->key);

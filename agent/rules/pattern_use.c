@@ -6,21 +6,35 @@
 
 #include "agent/rules/filter.h"
 
+static bool ends_in(const char *glob, const char *end)
+{
+	size_t n = strlen(glob), n_end = strlen(end);
+
+	return n >= n_end && strcmp(glob + n - n_end, end) == 0;
+}
+
+/* NULL: the glob does not name a subtree. */
+static char *glob_top(const char *glob)
+{
+	int n = (int)strlen(glob) - (int)strlen("/**");
+
+	return n > 0 && ends_in(glob, "/**") ? kv_asprintf("%.*s", n, glob)
+					     : NULL;
+}
+
 /* NULL: the glob matches the keys below its matches, too. */
 static char *glob_below(const char *glob)
 {
-	size_t n = strlen(glob);
-
 	if (glob_is_name(glob)) {
 		return kv_asprintf("**/%s/**", glob);
 	}
-	if (n >= 2 && strcmp(glob + n - 2, "**") == 0) {
+	if (ends_in(glob, "**")) {
 		return NULL;
 	}
-	if (n >= 2 && strcmp(glob + n - 2, "/*") == 0) {
+	if (ends_in(glob, "/*")) {
 		return kv_asprintf("%s*", glob);
 	}
-	return kv_asprintf("%s%s", glob, glob[n - 1] == '/' ? "**" : "/**");
+	return kv_asprintf("%s%s", glob, ends_in(glob, "/") ? "**" : "/**");
 }
 
 static bool is_listed(char **globs, size_t n, const char *glob)
@@ -42,6 +56,7 @@ static void add_patterns(struct pattern_use *u, char **globs, size_t n,
 		p->glob = kv_strdup(globs[i]);
 		p->excludes = excludes;
 		p->below = glob_below(globs[i]);
+		p->top = excludes ? NULL : glob_top(globs[i]);
 		/* The two name one tree, whose top need not be a key. */
 		p->has_matched = is_listed(globs, n, p->below);
 	}
@@ -129,17 +144,32 @@ void pattern_use_free(struct pattern_use *u)
 	for (size_t i = 0; i < u->n; i++) {
 		kv_free(u->patterns[i].glob);
 		kv_free(u->patterns[i].below);
+		kv_free(u->patterns[i].top);
 	}
 	kv_free(u->patterns);
 	*u = (struct pattern_use){0};
+}
+
+/* Is the key left out only because no include matches it? */
+static bool lacks_include(const struct conf_route *conf, struct slice key)
+{
+	for (size_t i = 0; i < conf->n_exclude; i++) {
+		if (glob_excludes(conf->exclude[i], key)) {
+			return false;
+		}
+	}
+	return !filter_pass(conf, key) && !filter_is_meta(conf, key);
 }
 
 /* Is the key below the pattern, and treated as if that were not there? */
 static bool misses(const struct pattern_use *u, const struct pattern *p,
 		   struct slice key)
 {
-	return p->below != NULL && glob_match(p->below, key) &&
-	       filter_pass(u->conf, key) == p->excludes;
+	if (p->below == NULL || !glob_match(p->below, key)) {
+		return false;
+	}
+	return p->excludes ? filter_pass(u->conf, key)
+			   : lacks_include(u->conf, key);
 }
 
 void pattern_use_note_exclude(struct pattern_use *u, const char *glob)
@@ -166,7 +196,28 @@ void pattern_use_add_match(struct pattern_use *u, struct slice key)
 	}
 }
 
-void pattern_use_add(struct pattern_use *u, struct slice key)
+static void add_to_include(const struct pattern_use *u, struct pattern *p,
+			   struct slice key, struct slice value)
+{
+	if (p->below != NULL && !p->passes_below) {
+		p->passes_below = glob_match(p->below, key) &&
+				  !glob_match(p->glob, key) &&
+				  filter_pass(u->conf, key);
+	}
+	if (value.n == 0) {
+		return;
+	}
+	if (!p->has_matched_value) {
+		p->has_matched_value = glob_match(p->glob, key);
+	}
+	if (p->top != NULL && p->omitted_top[0] == '\0' &&
+	    glob_match(p->top, key) && lacks_include(u->conf, key)) {
+		(void)slice_print(key, p->omitted_top, sizeof p->omitted_top);
+	}
+}
+
+void pattern_use_add(struct pattern_use *u, struct slice key,
+		     struct slice value)
 {
 	pattern_use_add_match(u, key);
 	for (size_t i = 0; i < u->n; i++) {
@@ -175,7 +226,19 @@ void pattern_use_add(struct pattern_use *u, struct slice key)
 		if (p->example[0] == '\0' && misses(u, p, key)) {
 			(void)slice_print(key, p->example, sizeof p->example);
 		}
+		if (!p->excludes) {
+			add_to_include(u, p, key, value);
+		}
 	}
+}
+
+/* The keys below an include are left out on purpose if another one selects some
+ * of them, or if it asks for one level and finds values there. */
+static bool omits_below(const struct pattern *p)
+{
+	bool wants_one_level = ends_in(p->glob, "/*") && p->has_matched_value;
+
+	return p->example[0] != '\0' && !p->passes_below && !wants_one_level;
 }
 
 enum pattern_flaw pattern_flaw_of(const struct pattern *p)
@@ -189,7 +252,13 @@ enum pattern_flaw pattern_flaw_of(const struct pattern *p)
 	if (p->relative != NULL) {
 		return PATTERN_HAS_PREFIX;
 	}
-	return p->has_matched ? PATTERN_FINE : PATTERN_UNMATCHED;
+	if (p->omitted_top[0] != '\0') {
+		return PATTERN_OMITS_TOP;
+	}
+	if (!p->has_matched) {
+		return PATTERN_UNMATCHED;
+	}
+	return omits_below(p) ? PATTERN_OMITS_BELOW : PATTERN_FINE;
 }
 
 /* The advice must also cover the keys below, or an exclude would still leak. */
@@ -231,6 +300,18 @@ const char *pattern_warning(const struct pattern *p, char text[KV_ERR_TEXT_MAX])
 		    p->glob, p->glob);
 	} else if (flaw == PATTERN_HAS_PREFIX) {
 		explain_prefix(p, setting, text);
+	} else if (flaw == PATTERN_OMITS_BELOW) {
+		(void)snprintf(
+		    text, KV_ERR_TEXT_MAX,
+		    "include '%.130s' leaves out the keys below it, such as "
+		    "%.130s; to copy them, include '%.140s' too",
+		    p->glob, p->example, p->below);
+	} else if (flaw == PATTERN_OMITS_TOP) {
+		(void)snprintf(
+		    text, KV_ERR_TEXT_MAX,
+		    "include '%.130s' leaves out the value of %.130s itself; "
+		    "to copy it, include '%.130s' too",
+		    p->glob, p->omitted_top, p->top);
 	} else if (names_directory) {
 		(void)snprintf(text, KV_ERR_TEXT_MAX,
 			       "%s '%.180s' matches no key of the source; "

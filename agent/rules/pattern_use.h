@@ -1,6 +1,6 @@
 /* pattern_use.h: finds the patterns of `include` and `exclude` that do not do
  * what they seem to: they match no key, or they name a directory but not the
- * keys in it. */
+ * keys in it, or the reverse. */
 #ifndef KV_PATTERN_USE_H
 #define KV_PATTERN_USE_H
 
@@ -13,7 +13,10 @@ enum pattern_flaw {
 	PATTERN_UNMATCHED,
 	PATTERN_NEVER_MATCHES, /* an include without a slash */
 	PATTERN_HAS_PREFIX,    /* it repeats the source's prefix */
-	PATTERN_LEAKS	       /* an exclude, below which keys pass */
+	PATTERN_OMITS_BELOW, /* an include of a directory, but none of its keys
+			      */
+	PATTERN_OMITS_TOP, /* an include of those keys, but not of its value */
+	PATTERN_LEAKS	   /* an exclude, below which keys pass */
 };
 
 struct pattern {
@@ -26,6 +29,12 @@ struct pattern {
 	char *below;	/* the glob for the keys below it, or NULL */
 	char
 	    example[SLICE_PRINT_MAX]; /* such a key that it has missed, or "" */
+
+	/* Only for an include: */
+	bool has_matched_value; /* one that is not empty */
+	bool passes_below;	/* the filters pass a key of `below` */
+	char *top; /* the glob for the key whose subtree it names, or NULL */
+	char omitted_top[SLICE_PRINT_MAX]; /* such a key with a value, or "" */
 };
 
 /* A zero-filled one has no patterns. */
@@ -42,7 +51,8 @@ struct slice pattern_base(const struct uri *u);
 void pattern_use_init(struct pattern_use *u, const struct conf_route *conf);
 void pattern_use_free(struct pattern_use *u);
 /* Call this for each key of the source, whether it passes or not. */
-void pattern_use_add(struct pattern_use *u, struct slice key);
+void pattern_use_add(struct pattern_use *u, struct slice key,
+		     struct slice value);
 /* For an exclude that matches a file. */
 void pattern_use_note_exclude(struct pattern_use *u, const char *glob);
 /* For a key of an excluded file: only notes which patterns match. */

@@ -60,6 +60,25 @@ equal "*.key" 1 "$(saved_as_name)"
 copy_afresh --exclude '**.key'
 equal "**.key" 0 "$(saved_as_name)"
 
+note "an include that covers only part of a tree"
+has_no_pattern_warning() {
+	copy_afresh "$@"
+	not_said "this pattern"
+}
+for key in /teams/billing /ui/; do put_key sqlite:from.db "$key" ''; done
+for key in /teams/billing/{a,b} /ui/a /orders /orders/1; do put_key sqlite:from.db "$key" v; done
+warns "include '/teams/billing/**' too" --include /teams/billing
+warns "include '/ui/**' too" --include /ui/
+warns "include '/teams/**' too" --include '/teams/*'
+warns "value of /orders itself; to copy it, include '/orders' too" --include '/orders/**' --include /ui/
+equal "keys" "/orders/1 /ui/" "$(copied_keys)"
+check "the next pass" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --include '/orders/**' --include /ui/
+not_said "this pattern"
+has_no_pattern_warning --include '/*' --stateless
+has_no_pattern_warning --include '/teams/billing/**' --include '/orders/**' --include /orders
+has_no_pattern_warning --include /teams/billing --include /teams/billing/a
+has_no_pattern_warning --include /orders --exclude '/orders/**'
+
 note "a pattern that repeats the source's prefix"
 WEB='sqlite:from.db?prefix=/web'
 for dry in --dry-run --quiet; do
