@@ -20,5 +20,6 @@ foreach(script ${RELEASED_TESTS})
   kv_test(released/${name} integration ${BASH_PROGRAM} ${script})
   set_property(TEST released/${name} APPEND PROPERTY ENVIRONMENT
     "KVMIRROR=$<TARGET_FILE:kvmirror>" "REHOME=$<TARGET_FILE:rehome>"
+    "ZKHAND=$<TARGET_FILE:zkhand>"
     "KVTEST_CONSUL=${CMAKE_BINARY_DIR}/consul-bin/consul")
 endforeach()
