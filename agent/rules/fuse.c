@@ -10,6 +10,8 @@
 #define FUSE_PERCENT 20
 #define FUSE_COUNT 50
 #define FUSE_ALL_OF 10
+/* After a wipe, applications soon create some parents and defaults again. */
+#define FUSE_WIPED_PERCENT 80
 
 /* Is `part` more than `percent` % of `whole`? Cannot overflow for numbers of
  * keys. */
@@ -41,7 +43,8 @@ static bool lacks_every_key(const struct fuse_in *in)
 static uint64_t exempt_deletes(const struct fuse_in *in)
 {
 	if (in->rule.kind != CONF_FUSE_COUNT || fuse_has_lost_data(&in->hold) ||
-	    lacks_every_key(in)) {
+	    exceeds(in->deletes + in->yielded, FUSE_WIPED_PERCENT,
+		    keys_before(in))) {
 		return 0;
 	}
 	return KV_MIN(in->directories, in->deletes);

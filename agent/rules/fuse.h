@@ -12,7 +12,7 @@
  *     allows would be deleted. Foreign keys count, too (`delete: all`). A
  *     percentage is one of the mirrored and the foreign keys together. A number
  *     does not count ZooKeeper's directories that go with their children,
- *     unless the source has lost its data.
+ *     unless the source has lost its data, or over 80 % of its keys.
  *   - The source is empty, and the target is not. Only --max-delete 100% allows
  *     that.
  *

@@ -38,15 +38,15 @@ check "3 deletes" limited_pass members 3
 edit_znodes "del /members/m2"
 refuse "the fourth" 1 limited_pass members 3
 
-note "a wiped source is held, although it has a new key"
-edit_znodes "put /wiped/"{1..8}"/data x"
+note "a wiped source is held, although a new key has brought a parent back"
+edit_znodes "put /wiped/jobs/"{1..8}"/data x"
 check "first copy" limited_pass wiped 10
-edit_znodes "delall /wiped/"{1..8} "put /wiped/new x"
+edit_znodes "delall /wiped/jobs" "put /wiped/jobs/new x"
 refuse "the deletes wait" 1 limited_pass wiped 10
 check "the copies stay" has_copied_values wiped 9
 
 note "a resumed watch, with several batches and exactly the limit"
-edit_znodes "put /many/"{1..420}"/deep/data x"
+edit_znodes "put /many/"{1..520}"/deep/data x"
 follow=(sync "$(zk_uri a /many)" "$(zk_uri a /many-copy)" --state many.db --max-delete 400 --follow)
 agent_start agent "${follow[@]}"
 check "first copy" "$KVMIRROR" wait --state many.db
@@ -55,7 +55,7 @@ edit_znodes "delall /many/"{1..400}
 zk_stop a # so that the deletes are inferred
 zk_restart a
 agent_start agent "${follow[@]}"
-await 15 has_copied_values many 20
+await 15 has_copied_values many 120
 stop_agent
 edit_znodes "delall /many/401"
 refuse "the hour is used up" 1 limited_pass many 400
