@@ -217,8 +217,13 @@ void filter_log_skipped_changes(const struct route_env *env,
 }
 
 /* The other flaws were named when the settings were read. */
-static bool names_flaw(const struct filter_log *l, enum pattern_flaw flaw)
+static bool names_flaw(const struct filter_log *l, const struct pattern *p)
 {
+	enum pattern_flaw flaw = pattern_flaw_of(p);
+
+	if (flaw == PATTERN_OMITS_BELOW && pattern_names_empty_folder(p)) {
+		return true;
+	}
 	if (flaw == PATTERN_OMITS_BELOW || flaw == PATTERN_OMITS_TOP) {
 		return l->names_omissions;
 	}
@@ -236,7 +241,7 @@ void filter_log_end(struct filter_log *l)
 	for (size_t i = 0; i < l->patterns.n; i++) {
 		struct pattern *p = &l->patterns.patterns[i];
 
-		if (names_flaw(l, pattern_flaw_of(p))) {
+		if (names_flaw(l, p)) {
 			warn_of_pattern(l, p);
 		}
 	}

@@ -241,6 +241,11 @@ static bool omits_below(const struct pattern *p)
 	return p->example[0] != '\0' && !p->passes_below && !wants_one_level;
 }
 
+bool pattern_names_empty_folder(const struct pattern *p)
+{
+	return !ends_in(p->glob, "*") && !p->has_matched_value;
+}
+
 enum pattern_flaw pattern_flaw_of(const struct pattern *p)
 {
 	if (p->excludes && p->example[0] != '\0') {

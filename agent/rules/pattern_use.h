@@ -59,6 +59,9 @@ void pattern_use_note_exclude(struct pattern_use *u, const char *glob);
 void pattern_use_add_match(struct pattern_use *u, struct slice key);
 
 enum pattern_flaw pattern_flaw_of(const struct pattern *p);
+/* Does the include end in a name, and match no value? With PATTERN_OMITS_BELOW,
+ * that is hardly ever meant. */
+bool pattern_names_empty_folder(const struct pattern *p);
 /* Writes the warning, and returns `text`. PRE: it has a flaw. */
 const char *pattern_warning(const struct pattern *p,
 			    char text[KV_ERR_TEXT_MAX]);

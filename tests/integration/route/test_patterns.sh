@@ -73,7 +73,8 @@ warns "include '/teams/**' too" --include '/teams/*'
 warns "value of /orders itself; to copy it, include '/orders' too" --include '/orders/**' --include /ui/
 equal "keys" "/orders/1 /ui/" "$(copied_keys)"
 check "the next pass" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --include '/orders/**' --include /ui/
-not_said "this pattern"
+not_said "/orders itself"
+said "include '/ui/**' too"
 has_no_pattern_warning --include '/*' --stateless
 has_no_pattern_warning --include '/teams/billing/**' --include '/orders/**' --include /orders
 has_no_pattern_warning --include /teams/billing --include /teams/billing/a
