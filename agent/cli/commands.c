@@ -222,7 +222,7 @@ static const struct cli_command commands[] = {
 	 "When the old store is back, --rejoin saves the values that only it has,\n"
 	 "makes it equal to the new primary, and keeps it so as ROUTE-back.\n"
 	 "\n"
-	 "End a rehearsal with --forget, which is the same as `cutover --forget`.\n"
+	 "End a rehearsal with --forget, which works like `cutover --forget`.\n"
 	 "--rejoin would overwrite the store that the applications still use.\n",
 	 .exit_codes =
 	 "  0  success\n"

@@ -195,7 +195,8 @@ bool old_store_is_returned_parent(const struct reconcile_in *in)
 }
 
 /* A returned parent has null data, and the primary's znode may have empty data.
- * This happens only between two ZooKeepers, where a key keeps its name. */
+ * This happens only between two ZooKeepers, where a key keeps its name. The
+ * stream rereads each key of `unreported`, whether or not it was deleted. */
 static void copy_again(struct old_store *w, struct slice key)
 {
 	unreported_add(&w->env->unreported, key, key, 0);

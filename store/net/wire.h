@@ -51,7 +51,8 @@ void wire_send(struct wire *w, const uint8_t *p, size_t n);
 /* Closes the connection and frees the wire. Only `closed` is called after this.
  */
 void wire_close(struct wire *w);
-/* The same, but the kernel also drops what it has yet to deliver. */
+/* The same, but the kernel also drops what it has yet to deliver. That is not
+ * for ZooKeeper, whose last request ends the session. */
 void wire_abort(struct wire *w);
 
 #endif /* KV_WIRE_H */

@@ -345,8 +345,9 @@ static void make_room(struct replaced *r)
 }
 
 /* Runs on the worker. Have today's routine files used half of all that the
- * files may take? The rest is then kept for keys that they lack, so that a key
- * which is constantly recreated leaves room for a lost tree. */
+ * files may take? The rest is then kept for keys that they lack, and for one
+ * more value of each other key (saving.h). So a key which is constantly
+ * recreated leaves room for a lost tree. */
 static bool is_today_large(struct replaced *r)
 {
 	struct arena arena = {0};

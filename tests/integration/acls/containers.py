@@ -71,6 +71,13 @@ def container_returns_just_before_switch(case, acls):
     switch_back(case, acls)
 
 
+@rows(**ACLS)
+def value_is_deleted(case, acls):
+    drain_after_cutover(case, acls)
+    case.old.delete(KEY)
+    await_that("the delete is reported", lambda: reported_keys(case) == [KEY])
+
+
 @rows(value=b"a client's", null=None)
 def container_is_written(case, data):
     drain_after_cutover(case, "copy")
