@@ -270,6 +270,25 @@ static struct state_row *edit_row(struct seed *s, const struct merge_item *mi)
 	return &it->row;
 }
 
+/* Gives the row the version that a restored target has for our value. A row
+ * with neither an index nor a version would not show that the copy is ours. */
+static void renew_version(struct state_row *row, const struct merge_item *mi)
+{
+	struct reconcile_side copy = decide_side_of(mi->target, 0);
+	bool has_our_value = copy.present && !copy.unreadable &&
+			     !copy.other_lease && !mi->target_is_bare &&
+			     kv_hash_eq(&copy.hash, &row->hash);
+
+	/* Either kind makes an audit copy the key once it is listed. */
+	state_row_set_base_kind(row,
+				copy.present ? STATE_ROW_STALE : STATE_ROW_NONE);
+	if (has_our_value) {
+		state_row_set_version(row, copy.version.a, copy.version.b);
+	} else {
+		state_row_forget_version(row);
+	}
+}
+
 /* Nothing can be decided below an unreadable key. But an index of an ended
  * history would hide the key's next changes, and let its loss pass for a
  * client's delete. An old version would prove the target's restore again. */
@@ -295,10 +314,7 @@ static void skip_hidden(struct seed *s, const struct merge_item *mi)
 		state_row_set_index(row, 0);
 	}
 	if (has_old_version) {
-		/* Either kind makes an audit copy the key once it is listed. */
-		state_row_set_base_kind(
-		    row, mi->target != NULL ? STATE_ROW_STALE : STATE_ROW_NONE);
-		state_row_forget_version(row);
+		renew_version(row, mi);
 	}
 }
 

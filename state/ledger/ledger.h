@@ -105,7 +105,7 @@ static inline bool state_row_is_ours(const struct state_row *row)
 	       state_row_is_stale(row);
 }
 
-/* Use these three setters, because a change can affect the row's kind. A STALE
+/* Use these setters, because a change can affect the row's kind. A STALE
  * row that is left with neither index nor version becomes a CLAIM. A CLAIM that
  * gets an index becomes STALE. */
 
@@ -113,8 +113,9 @@ static inline bool state_row_is_ours(const struct state_row *row)
  * OVERRIDDEN row that is set to YIELDED stays OVERRIDDEN. */
 void state_row_set_base_kind(struct state_row *row, enum state_row_kind kind);
 void state_row_set_index(struct state_row *row, uint64_t source_index);
-/* For a target that was replaced: sets the version to 0. An OVERRIDDEN or
- * REVIVED row, which describes the old target, gets its base kind. */
+/* These two are for a target that was replaced. An OVERRIDDEN or REVIVED row,
+ * which describes the old target, gets its base kind. */
+void state_row_set_version(struct state_row *row, uint64_t a, uint64_t b);
 void state_row_forget_version(struct state_row *row);
 
 /* Combines the hash of a value with its version. */

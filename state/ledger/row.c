@@ -31,13 +31,18 @@ void state_row_set_index(struct state_row *row, uint64_t source_index)
 	update_claim(row);
 }
 
-void state_row_forget_version(struct state_row *row)
+void state_row_set_version(struct state_row *row, uint64_t a, uint64_t b)
 {
 	row->kind = state_row_base_kind(row);
-	row->version_a = 0;
-	row->version_b = 0;
+	row->version_a = a;
+	row->version_b = b;
 	row->revived_index = 0;
 	update_claim(row);
+}
+
+void state_row_forget_version(struct state_row *row)
+{
+	state_row_set_version(row, 0, 0);
 }
 
 struct kv_hash state_claim_hash(struct kv_hash value, uint64_t version_a,

@@ -134,6 +134,25 @@ static void a_restored_target_gets_the_keys_later(void **state KV_UNUSED)
 	assert_true(has(west, "/app/team/added", "1"));
 }
 
+/* The rows lose both their indexes and their versions. */
+static void copies_stay_ours_if_both_are_restored(void **state KV_UNUSED)
+{
+	uint64_t source_backup = mirror_team(APP), target_backup = west->index;
+
+	put(east, "/app/a", "3");
+	run(host_a, "wait app", 0, "");
+	stop_agent(host_a);
+	fake_restore(east, source_backup, false);
+	fake_restore(west, target_backup, false);
+	hide_team();
+	start_agent(host_a);
+	AWAIT(has(west, "/app/a", "1"));
+	pass_time(MINUTE);
+	show_team();
+	expect_held_and_then_saved(host_a);
+	run(host_a, "status --json", 0, "\"foreign\":0,");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -142,6 +161,7 @@ int main(int argc, char **argv)
 	    STORY(lost_keys_wait_when_the_right_returns),
 	    STORY(an_undone_edit_is_saved),
 	    STORY(a_restored_target_gets_the_keys_later),
+	    STORY(copies_stay_ours_if_both_are_restored),
 	};
 
 	story_take_arguments(argc, argv);
