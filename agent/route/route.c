@@ -338,8 +338,9 @@ int route_open(const struct route_params *p, struct route **out,
 	store_take_acls_from(
 	    p->target, (struct store_original){
 			   .store = p->source,
-			   .parents = &r->files.restore.file.parents,
-			   .is_restore = r->files.restore.result.has_file});
+			   .restored = r->files.restore.result.has_file
+					   ? &r->files.restore.file.parents
+					   : NULL});
 	r->p = *p;
 	route_fingerprint(p->conf, p->source, p->target, &r->load.stores,
 			  &r->load.filters);

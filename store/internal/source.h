@@ -32,16 +32,17 @@ char *store_find_full_name(const struct store *st,
 /* Where the keys come from that are written to a store. */
 struct store_original {
 	const struct store *store;
-	/* If that is a backup: the parents that it has saved (backup.h). */
-	const struct store_parents *parents;
-	/* STORE_PROTECT_PARENTS follows the writes. */
-	bool is_restore;
+	/* NULL, or the parents of a backup that is being restored (backup.h).
+	 * STORE_PROTECT_PARENTS then follows the writes. */
+	const struct store_parents *restored;
 };
 
 /* If `copy` copies ACLs, each parent that its writes have to create gets the
  * ACL that it has in the original. That includes the prefix. The original's
  * store and parents must outlive those writes. If its store does not answer, a
- * write does nothing, and fails with that error and KV_TAG_SOURCE. */
+ * write does nothing, and fails with that error and KV_TAG_SOURCE. If it has
+ * deleted such a parent, the puts below that fail with KV_KEY_MODIFIED, so that
+ * the caller reads those keys again. */
 void store_take_acls_from(struct store *copy, struct store_original original);
 
 /* The backend's side of the last two. Either may be NULL. */

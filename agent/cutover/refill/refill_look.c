@@ -58,11 +58,11 @@ int refill_open_stores(struct refill *f, struct kv_err *err)
 	}
 	if (status == KV_OK) {
 		store_take_acls_from(
-		    f->source,
-		    (struct store_original){
-			.store = f->target,
-			.parents = &f->restore.file.parents,
-			.is_restore = store_keeps_backups(f->target)});
+		    f->source, (struct store_original){
+				   .store = f->target,
+				   .restored = store_keeps_backups(f->target)
+						   ? &f->restore.file.parents
+						   : NULL});
 	}
 	if (status == KV_OK && f->st.saved_file != NULL) {
 		status = saving_open(registry, sched, f->st.saved_file,

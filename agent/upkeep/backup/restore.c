@@ -193,18 +193,6 @@ static void describe_file(struct restore *r, const struct store *target)
 	}
 }
 
-/* A route that follows a backup needs only the ACLs of its parents. */
-static int read_parent_acls(struct restore *r, const struct store *source,
-			    struct kv_err *err)
-{
-	if (!store_keeps_backups(source) ||
-	    store_kept(source) != STORE_KEPT_ACLS) {
-		return KV_OK;
-	}
-	r->file.with_parents = true;
-	return store_peek(source, &r->file, err);
-}
-
 int restore_open(struct restore *r, const struct conf_route *conf,
 		 const struct store *source, const struct store *target,
 		 struct kv_err *err)
@@ -214,7 +202,7 @@ int restore_open(struct restore *r, const struct conf_route *conf,
 
 	if (!conf->is_once || !store_keeps_backups(source)) {
 		r->result.is_on = store_is_past(source);
-		return read_parent_acls(r, source, err);
+		return KV_OK;
 	}
 	r->file.with_parents = store_kept_has_parents(store_kept(source));
 	rv = store_peek(source, &r->file, err);

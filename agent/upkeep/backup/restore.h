@@ -38,9 +38,8 @@ struct restore {
 	struct scope_work asking;
 };
 
-/* Reads the file, if the route is a restore or copies ACLs from it. After an
- * error, there is nothing to clear. KV_BAD_ARGUMENT, and the errors of
- * store_peek(). */
+/* Reads the file, if the route is a restore. After an error, there is nothing
+ * to clear. KV_BAD_ARGUMENT, and the errors of store_peek(). */
 int restore_open(struct restore *r, const struct conf_route *conf,
 		 const struct store *source, const struct store *target,
 		 struct kv_err *err) KV_MUSTCHECK;

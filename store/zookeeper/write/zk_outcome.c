@@ -184,8 +184,9 @@ static bool is_of_store(const struct zk_writing *x, const struct zk_step *s)
 		!x->plan.nodes[s->node->parent].below);
 }
 
-/* Denies the puts that need a znode which may not be created. */
-static void deny_puts_from(struct zk_plan *p, const struct zk_node *top)
+/* Fails the puts that need a znode which is not created. */
+static void fail_puts_from(struct zk_plan *p, const struct zk_node *top,
+			   int status)
 {
 	for (size_t i = 0; i < p->n_nodes; i++) {
 		struct store_op *op = p->nodes[i].op;
@@ -196,10 +197,26 @@ static void deny_puts_from(struct zk_plan *p, const struct zk_node *top)
 		for (size_t up = i; up != ZK_NO_NODE;
 		     up = p->nodes[up].parent) {
 			if (&p->nodes[up] == top) {
-				op->status = KV_DENIED;
+				op->status = status;
 			}
 		}
 	}
+}
+
+void zk_writing_end_outdated(struct zk_writing *x)
+{
+	struct zk_plan *p = &x->plan;
+
+	zk_set_ops(x->req, KV_CANCELED);
+	for (size_t i = 0; i < p->n_nodes; i++) {
+		if (p->nodes[i].is_gone_at_original) {
+			fail_puts_from(p, &p->nodes[i], KV_KEY_MODIFIED);
+		}
+	}
+	zk_origin(x->w->zk, &x->req->origin);
+	(void)kv_fail(&x->req->err, KV_KEY_MODIFIED,
+		      "zookeeper: a key has been deleted at the source");
+	zk_writing_end(x);
 }
 
 /* The server stops at the first step that it denies. But the parent's ACL
@@ -219,7 +236,7 @@ static void deny_siblings(struct zk_writing *x)
 			continue;
 		}
 		if (s->kind == ZK_STEP_CREATE) {
-			deny_puts_from(p, s->node);
+			fail_puts_from(p, s->node, KV_DENIED);
 		} else {
 			struct store_op *op = op_of_step(x, i);
 
@@ -232,6 +249,14 @@ static void deny_siblings(struct zk_writing *x)
 					x->rc);
 		}
 	}
+}
+
+/* Does the server refuse the ACL that a new parent has taken from its original?
+ */
+static bool refuses_copied_acl(const struct zk_writing *x)
+{
+	return x->rc == ZINVALIDACL && x->failed != ZK_NO_NODE &&
+	       x->plan.steps[x->failed].node->copied_acl != NULL;
 }
 
 void zk_writing_end_failed(struct zk_writing *x)
@@ -248,6 +273,15 @@ void zk_writing_end_failed(struct zk_writing *x)
 		return;
 	}
 	zk_set_ops(x->req, KV_CANCELED);
+	if (refuses_copied_acl(x)) {
+		char text[SLICE_PRINT_MAX];
+
+		(void)kv_fail(&x->req->err, status,
+			      "zookeeper: the server refuses the source's ACL "
+			      "for the parent %s, perhaps for an unknown "
+			      "scheme; create that znode at the target first",
+			      slice_print(path, text, sizeof text));
+	}
 	if (status == KV_DENIED && x->failed != ZK_NO_NODE &&
 	    is_of_store(x, &x->plan.steps[x->failed])) {
 		zk_advise_on_prefix(x->w->zk, &x->req->err);

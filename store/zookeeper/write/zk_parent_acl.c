@@ -4,7 +4,8 @@
  *   the original                     the new parent gets
  *   shows the parent's ACL           that ACL
  *   hides or denies it               the entries that are shown, if any
- *   does not have the parent         the ACL of a key that is put below it
+ *   has deleted the parent           nothing: the puts below it are outdated
+ *   is a backup that lacks it        the ACL of a key that is put below it
  *   does not answer                  nothing: the write fails
  *
  * Our login is added, unless the ACL is known to grant it everything. Without a
@@ -18,6 +19,9 @@
 #include "store/zookeeper/client/zk_login.h"
 #include "store/zookeeper/write/zk_nodes.h"
 #include "store/zookeeper/write/zk_write.h"
+
+/* Reading a backup's parents then takes about a tenth of the time at most. */
+#define BACKUP_PARENTS_PER_MS 100
 
 /* One parent. It is in the write's arena. */
 struct new_parent {
@@ -80,6 +84,20 @@ static void warn_of_no_login(const struct new_parent *parent)
 	w->has_warned_of_login = true;
 }
 
+static void warn_of_unsaved(const struct new_parent *parent)
+{
+	struct zk_writer *w = parent->x->w;
+
+	if (!w->has_warned_of_backup) {
+		LOG_WARN(
+		    "zookeeper: a new parent gets the ACL of a key below "
+		    "it, because the backup has not saved its own yet; "
+		    "`ctl verify --wait` names such parents if they differ",
+		    LOG_B("parent", parent->node->path));
+	}
+	w->has_warned_of_backup = true;
+}
+
 /* Sets parent->acl. `wanted` is NULL if the original denies its ACL. */
 static void choose_acl(struct new_parent *parent, const struct zk_attrs *wanted)
 {
@@ -100,7 +118,7 @@ static void choose_acl(struct new_parent *parent, const struct zk_attrs *wanted)
 	}
 	if (zk_has_login(zk)) {
 		zk_acl_add_login(acl);
-	} else if (zk->original.is_restore) {
+	} else if (zk->original.restored != NULL) {
 		acl->n = 0; /* the restore closes it when all is written */
 	} else if (!is_whole || !has_owners_of(acl, parent->key_acl)) {
 		*acl = *parent->key_acl;
@@ -129,19 +147,67 @@ static struct slice key_of(const struct new_parent *parent)
 	return slice_of(path.p + prefix_n, path.n - prefix_n);
 }
 
-/* A restore lists every parent of its tree, so others are above that tree. */
-static void take_from_backup(struct new_parent *parent)
+static const struct store_parent *find_saved(const struct new_parent *parent,
+					     const struct store_parents *saved)
 {
-	const struct store_original *original = &parent->x->w->zk->original;
 	struct slice key = key_of(parent);
-	const struct store_parent *saved = store_parents_find(
-	    original->parents, key.n == 0 ? slice_str("/") : key);
+
+	return store_parents_find(saved, key.n == 0 ? slice_str("/") : key);
+}
+
+/* A restore lists every parent of its tree, so others are above that tree. */
+static void take_from_restore(struct new_parent *parent)
+{
+	const struct store_parent *saved =
+	    find_saved(parent, parent->x->w->zk->original.restored);
 
 	if (saved != NULL) {
 		choose_from_attrs(parent, saved->attrs);
-	} else if (!original->is_restore) {
-		choose_acl(parent, parent->key_acl);
 	}
+}
+
+/* Reading the parents blocks, so a long list is used for a while. */
+static void reread_backup(struct zk_writing *x)
+{
+	struct zk_writer *w = x->w;
+	uint64_t now = sched_now(w->zk->st->sched);
+
+	if (now < w->backup_until_ms || x->err.status != KV_OK) {
+		return;
+	}
+	store_peek_free(&w->backup);
+	w->backup = (struct store_peek){.with_parents = true};
+	if (store_peek(w->zk->original.store, &w->backup, &x->err) != KV_OK) {
+		x->err.tags |= KV_TAG_SOURCE;
+		return;
+	}
+	w->backup_until_ms =
+	    now + 1 + w->backup.parents.n / BACKUP_PARENTS_PER_MS;
+}
+
+/* A backup that is still running saves a new parent later than its keys. */
+static void take_from_followed_backup(struct new_parent *parent)
+{
+	struct zk_writing *x = parent->x;
+	const struct store_parent *saved;
+	struct slice attrs;
+
+	reread_backup(x);
+	if (x->err.status != KV_OK) {
+		return;
+	}
+	saved = find_saved(parent, &x->w->backup.parents);
+	if (saved == NULL) {
+		warn_of_unsaved(parent);
+		choose_acl(parent, parent->key_acl);
+		return;
+	}
+	attrs = slice_dup(&x->arena, saved->attrs); /* outlives the next read */
+	if (attrs.p == NULL) {
+		note_no_memory(x);
+		return;
+	}
+	choose_from_attrs(parent, attrs);
 }
 
 static void take_answer(struct new_parent *parent)
@@ -153,7 +219,7 @@ static void take_answer(struct new_parent *parent)
 	struct slice attrs;
 
 	if (is_answered && call->error == ZNONODE) {
-		choose_acl(parent, parent->key_acl);
+		parent->node->is_gone_at_original = true;
 	} else if (is_answered && call->error == ZNOAUTH) {
 		choose_acl(parent, NULL);
 	} else if (zk_call_status(call, parent->original_path, &x->err) !=
@@ -169,12 +235,29 @@ static void take_answer(struct new_parent *parent)
 	}
 }
 
+static bool has_gone_parent(const struct zk_plan *p)
+{
+	for (size_t i = 0; i < p->n_nodes; i++) {
+		if (p->nodes[i].is_gone_at_original) {
+			return true;
+		}
+	}
+	return false;
+}
+
 static void maybe_plan_again(struct zk_writing *x)
 {
-	if (list_empty(&x->acl_reads) || x->err.status != KV_OK) {
-		zk_writing_start_deadline(x);
-		zk_writing_reads_done(x);
+	bool has_failed = x->err.status != KV_OK;
+
+	if (!has_failed && !list_empty(&x->acl_reads)) {
+		return;
 	}
+	if (!has_failed && has_gone_parent(&x->plan)) {
+		zk_writing_end_outdated(x);
+		return;
+	}
+	zk_writing_start_deadline(x);
+	zk_writing_reads_done(x);
 }
 
 static void answered_cb(struct zk_query *q)
@@ -211,6 +294,7 @@ static void ask_original(struct new_parent *parent)
 static void find_acl(struct zk_writing *x, struct zk_node *node,
 		     const struct zk_attrs *key_acl)
 {
+	const struct store_original *original = &x->w->zk->original;
 	struct new_parent *parent = arena_alloc(&x->arena, sizeof *parent);
 
 	if (parent == NULL) {
@@ -219,17 +303,22 @@ static void find_acl(struct zk_writing *x, struct zk_node *node,
 	}
 	*parent = (struct new_parent){.x = x, .node = node, .key_acl = key_acl};
 	node->copied_acl = &parent->acl;
-	if (store_keeps_backups(x->w->zk->original.store)) {
-		take_from_backup(parent);
-	} else {
+	if (original->restored != NULL) {
+		take_from_restore(parent);
+	} else if (!store_keeps_backups(original->store)) {
 		ask_original(parent);
+	} else if (store_kept(original->store) == STORE_KEPT_ACLS) {
+		take_from_followed_backup(parent);
+	} else {
+		choose_acl(parent, key_acl);
 	}
 }
 
 /* ---- which parents ------------------------------------------------------- */
 
 /* For a node above a key. Those above the prefix have no original. */
-static bool lacks_acl(const struct zk_plan *p, const struct zk_node *node)
+static bool needs_original_acl(const struct zk_plan *p,
+			       const struct zk_node *node)
 {
 	return node->fate == ZK_CREATED && !is_put(node) &&
 	       node->copied_acl == NULL && node->path.n >= p->root.n;
@@ -251,7 +340,7 @@ static size_t find_above_keys(struct zk_writing *x, bool are_protected)
 		}
 		for (struct zk_node *up = parent_of(p, key); up != NULL;
 		     up = parent_of(p, up)) {
-			if (lacks_acl(p, up)) {
+			if (needs_original_acl(p, up)) {
 				find_acl(x, up, &key->attrs);
 				n++;
 			}

@@ -117,6 +117,7 @@ struct zk_node {
 	/* For a parent that no op puts: NULL, or the ACL to create it with. The
 	 * caller sets it, and makes the plan again. */
 	const struct zk_attrs *copied_acl;
+	bool is_gone_at_original; /* so it has no ACL to copy */
 	/* For a node that the plan creates: its existing parent, if it inherits
 	 * a partial ACL from that; otherwise NULL. */
 	struct zk_node *partial_parent;

@@ -17,6 +17,7 @@
 #ifndef KV_ZK_WRITE_H
 #define KV_ZK_WRITE_H
 
+#include "store/internal/backup.h"
 #include "store/zookeeper/tree/zk_impl.h"
 #include "store/zookeeper/write/zk_lease.h"
 
@@ -42,7 +43,10 @@ struct zk_writer {
 	bool primed; /* `seen` includes what the reads know about the prefix */
 	/* The user may create znodes below one whose ACL is partly hidden. */
 	bool accepts_partial_acls;
-	bool has_warned_of_login; /* zk_parent_acl.c */
+	/* zk_parent_acl.c */
+	bool has_warned_of_login, has_warned_of_backup;
+	struct store_peek backup; /* the parents of a followed backup */
+	uint64_t backup_until_ms; /* then they are read again */
 	struct zk_note_acl {
 		struct arena arena;
 		struct slice parent; /* the path of the notes' directory */
@@ -173,6 +177,8 @@ void zk_writing_end_done(struct zk_writing *x);
 void zk_writing_end_large(struct zk_writing *x);
 /* The plan refuses it, as a guard does not hold. */
 void zk_writing_end_refused(struct zk_writing *x);
+/* It would create parents that the original has deleted, with their keys. */
+void zk_writing_end_outdated(struct zk_writing *x);
 /* The server refuses it: x->rc, x->failed. */
 void zk_writing_end_failed(struct zk_writing *x);
 /* The deadline is over: ends the write according to its phase. */

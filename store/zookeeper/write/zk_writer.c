@@ -425,6 +425,7 @@ void zk_write_close(struct zk *zk)
 		zk_lib_forget(w->sync);
 	}
 	arena_free(&w->note_acl.arena);
+	store_peek_free(&w->backup);
 	kv_free(w->fence);
 	kv_free(w->stand_ins);
 	kv_free(w);

@@ -24,7 +24,7 @@ SAMPLE = """
     first_copy-plain first_copy-leaves_target following-general_reader following-nonempty_source wiped_target-counters
     single_pass-prefix_value single_pass-prefix_null single_pass-nonempty_target restore-plain followed_backup
     last_child-include delete_all-leaves_source closed_by_client_delete_all-include
-    login-read_only no_login_at_target-granted no_login_at_target-not_granted hidden_digests_of_prefix
+    login-read_only no_login_at_target-granted no_login_at_target-not_granted no_login_prefers_protected_key hidden_digests_of_prefix
     above_prefix existing_parent-protected without_acls_copy-default quarantined_parent leases-keep saved_values_lack_acls
     source_denies source_lacks_parent emptied-leaves_both emptied_after_set_acl_goes-leaves_both emptied_at_old_store shared_prefix-below
 """.split()

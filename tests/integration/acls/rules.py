@@ -85,6 +85,15 @@ def no_login_at_target(case, acls):
     copy_family(case, acls)
 
 
+@row
+def no_login_prefers_protected_key(case):
+    del case.new.options["digest"]
+    prepare_family(case, LOGIN, OPEN)
+    case.old.create(f"{CHILD}2", b"value", LOCAL)
+    case.start()
+    case.expect_acl(case.new, PARENT, LOCAL)
+
+
 PARTLY_HIDDEN = user("kvmirror", "r") + TEAM + READERS  # without `a`, the server hides the digests
 
 
@@ -256,11 +265,12 @@ def followed_backup(case):
     back_up(case)
     case.start(case.route("app", BACKUP, case.new.uri()) | INCLUDE)
     expect_trees(case, "/first")
-    case.old.create_all([(PARENT, None, own_acl(PARENT)), (CHILD, b"value", own_acl(CHILD))])
+    case.old.create_all([(PARENT, None, own_acl(PARENT)), (CHILD, b"value", OPEN)])
+    case.command("ctl", "pause", "app")  # the backup saves the parent after the key
     back_up(case)
+    case.command("ctl", "resume", "app")
     case.await_znode(case.new, CHILD)
-    case.expect_acl(case.new, PARENT, own_acl(CHILD))
-    expect_outdated(case, [PARENT])
+    case.expect_acl(case.new, PARENT, own_acl(PARENT))
     case.expect_fine()
 
 
@@ -300,12 +310,20 @@ def source_denies(case):
 
 @row
 def source_lacks_parent(case):
-    case.settings["delete"] = "never"  # so that the copies stay to be judged
+    """Nothing shows how protected the parent was, so it is not created."""
+    case.settings["delete"] = "never"  # so that any copy stays to be judged
     relay = start_behind_relay(case)
     relay.before_next_request = lambda: case.old.delete(PARENT)
-    case.old.create(CHILD, b"value")
+    case.old.create_all([(CHILD, b"value", OPEN), ("/key2", b"value", OPEN)])
+    await_that("the parent is deleted", lambda: not case.old.has(PARENT))
+    case.wait()
+    case.expect_gone(case.new, PARENT)
+    case.expect(case.new.has("/key2"), "the other key of the write is missing")
+
+    case.old.create_all([(PARENT, None, own_acl(PARENT)), (CHILD, b"value", OPEN)])
     case.await_znode(case.new, CHILD)
-    case.expect_acl(case.new, PARENT, own_acl(CHILD))
+    case.expect_acl(case.new, PARENT, own_acl(PARENT))
+    case.expect_fine()
 
 
 def stall_write(case):
