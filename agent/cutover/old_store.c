@@ -14,7 +14,6 @@
 #include "store/base/log.h"
 
 #define ROUND_MS 1000	 /* between rounds, unless the queue is full */
-#define RETRY_MS 15000	 /* the longest wait after an error */
 #define LOAD_POLL_MS 100 /* while ROUTE-back loads its state */
 #define PATIENCE_MS 3000 /* --finish tolerates errors for this long */
 #define SILENCE_MS 20000 /* ... and a store that does not answer */
@@ -81,6 +80,15 @@ static void note_progress(struct old_store *w)
 	}
 }
 
+/* Why a round that has ended may have missed changes, or "". */
+static const char *why_incomplete(const struct old_store *w)
+{
+	return w->postponed.n == 0
+		   ? ""
+		   : "missing znodes cannot be compared with the primary, "
+		     "which does not answer";
+}
+
 static void publish(struct old_store *w)
 {
 	char keys[KV_ERR_TEXT_MAX];
@@ -100,7 +108,8 @@ static void publish(struct old_store *w)
 	copy_status(&w->shown, &w->found);
 	w->back->client_changes = w->shown.changed.n;
 	if (w->watch != NULL) {
-		w->shown.unchecked[0] = '\0';
+		(void)snprintf(w->shown.unchecked, sizeof w->shown.unchecked,
+			       "%s", why_incomplete(w));
 	}
 }
 
@@ -266,6 +275,7 @@ static void begin_scan(struct old_store *w)
 	cutover_clear_keys(&w->found.changed);
 	w->found.overwritten = 0;
 	w->seq = 0;
+	old_store_end_postponement(w); /* the scan finds those keys again */
 	w->queue.n = 0;
 	w->in_round = w->rescan = false;
 	w->stage = SCANNING;
@@ -298,7 +308,7 @@ static void end_chunk(struct old_store *w, const struct kv_err *err)
 	if (w->stage == LAST_ROUND) {
 		w->stage = COMPLETE;
 		backoff_reset(&w->backoff);
-		answer(w, UINT64_MAX, "");
+		answer(w, UINT64_MAX, why_incomplete(w));
 	}
 }
 
@@ -320,10 +330,8 @@ static void step_chunk(struct old_store *w)
 	} else if (c->stage == CHUNK_READS_LEDGER) {
 		old_store_read_primary(w);
 	} else {
-		if (c->primary.err.status == KV_OK) {
-			old_store_judge_chunk(w);
-		}
-		end_chunk(w, &c->primary.err);
+		old_store_judge_chunk(w);
+		end_chunk(w, &c->err);
 	}
 }
 
@@ -421,9 +429,11 @@ static void free_all(struct old_store *w)
 	store_close(w->empty, NULL, NULL);
 	arena_free(&w->queue.arena);
 	arena_free(&w->round.arena);
+	arena_free(&w->postponed.arena);
 	arena_free(&w->chunk.arena);
 	kv_free(w->queue.keys);
 	kv_free(w->round.keys);
+	kv_free(w->postponed.keys);
 	key_table_clear(&w->counted);
 	cutover_clear_keys(&w->found.changed);
 	cutover_clear_keys(&w->shown.changed);

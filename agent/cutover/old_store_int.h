@@ -12,6 +12,7 @@
 
 #define CHUNK 64	/* keys that are read together */
 #define QUEUE_FULL 4096 /* the watch and the scan pause at this length */
+#define RETRY_MS 15000	/* the longest wait after an error */
 
 struct queue {
 	struct arena arena;
@@ -51,7 +52,7 @@ struct old_store {
 
 	struct sched_task step;
 	struct scope scope; /* canceled by old_store_close */
-	struct scope_timer timer, silence;
+	struct scope_timer timer, silence, postponement;
 	struct backoff backoff;
 	uint64_t retry_ms, round_ms; /* the next retry, and the next round */
 
@@ -70,6 +71,9 @@ struct old_store {
 	struct list looks; /* struct old_store_look, the oldest first */
 
 	struct queue queue, round;
+	/* Keys that only the primary can explain, while it does not answer.
+	 * Meanwhile they count as they did before. */
+	struct queue postponed;
 	bool in_round;
 	struct chunk chunk;
 	int64_t seq; /* of the last conflict that was counted */
@@ -93,6 +97,8 @@ static inline void old_store_wake(void *ctx)
 bool old_store_is_returned_parent(const struct reconcile_in *in);
 /* Queues `key` for the next round. */
 void old_store_enqueue(struct old_store *w, struct slice key);
+/* Queues the postponed keys again. */
+void old_store_end_postponement(void *ctx);
 /* ROUTE-back has saved the ledger's row of `key`. */
 void old_store_row_saved_cb(void *ctx, struct slice key);
 

@@ -49,15 +49,39 @@ static bool counts_as_overwritten(const struct old_store *w,
 	return strcmp(c->decision, STATE_SOURCE_WINS) == 0;
 }
 
-void old_store_enqueue(struct old_store *w, struct slice key)
+static void push(struct queue *q, struct slice key)
 {
-	struct queue *q = &w->queue;
-
 	mem_grow((void **)&q->keys, &q->cap, q->n + 1, sizeof *q->keys);
 	q->keys[q->n++] = slice_dup(&q->arena, key);
-	if (q->n == 1 || q->n == QUEUE_FULL) {
+}
+
+void old_store_enqueue(struct old_store *w, struct slice key)
+{
+	push(&w->queue, key);
+	if (w->queue.n == 1 || w->queue.n == QUEUE_FULL) {
 		old_store_wake(w);
 	}
+}
+
+void old_store_end_postponement(void *ctx)
+{
+	struct old_store *w = ctx;
+
+	scope_timer_stop(&w->postponement);
+	for (size_t i = 0; i < w->postponed.n; i++) {
+		old_store_enqueue(w, w->postponed.keys[i]);
+	}
+	w->postponed.n = 0;
+	arena_reset(&w->postponed.arena);
+}
+
+static void postpone(struct old_store *w, struct slice key)
+{
+	if (w->postponed.n == 0) {
+		scope_timer_start(&w->scope, &w->postponement, RETRY_MS,
+				  old_store_end_postponement, w);
+	}
+	push(&w->postponed, key);
 }
 
 /* A saved row can settle a client change without any event at the old store:
@@ -158,21 +182,28 @@ static const char *compare_with_row(const struct old_store *w, size_t i,
 
 /* A missing znode may be a container that the server has removed, if it was
  * empty. A row's hash cannot show that if it includes an ACL. */
+static bool needs_primary(const struct old_store *w,
+			  const struct reconcile_in *in, const char *kind)
+{
+	return kind != NULL && client_change_lacks_copy(&in->target, in->row) &&
+	       command_option_is(store_uri(w->store), "acls", "copy") &&
+	       w->env->mapping == MAPPING_NONE;
+}
+
+/* A primary that has just failed is not asked, or each chunk would wait for it.
+ */
 void old_store_read_primary(struct old_store *w)
 {
 	struct chunk *c = &w->chunk;
-	bool rows_have_acls =
-	    command_option_is(store_uri(w->store), "acls", "copy") &&
-	    w->env->mapping == MAPPING_NONE;
 
 	c->stage = CHUNK_READS_PRIMARY;
 	c->primary =
 	    (struct named){.store = w->env->source, .cb = read_cb, .data = c};
-	for (size_t i = 0; rows_have_acls && i < c->n; i++) {
+	for (size_t i = 0; w->postponed.n == 0 && i < c->n; i++) {
 		struct reconcile_in in;
+		const char *kind = compare_with_row(w, i, &in);
 
-		if (compare_with_row(w, i, &in) != NULL &&
-		    client_change_lacks_copy(&in.target, in.row)) {
+		if (needs_primary(w, &in, kind)) {
 			named_add(&c->primary, w->round.keys[c->pos + i]);
 		}
 	}
@@ -180,10 +211,14 @@ void old_store_read_primary(struct old_store *w)
 	named_start(&c->primary);
 }
 
+static bool was_read_at_primary(const struct chunk *c, struct slice key)
+{
+	return c->primary.err.status == KV_OK && named_has(&c->primary, key);
+}
+
 static bool is_empty_at_primary(const struct chunk *c, struct slice key)
 {
-	const struct store_pair *pair =
-	    named_has(&c->primary, key) ? named_find(&c->primary, key) : NULL;
+	const struct store_pair *pair = named_find(&c->primary, key);
 
 	return pair != NULL && !pair->unreadable && pair->value.n == 0;
 }
@@ -213,8 +248,14 @@ static void judge(struct old_store *w, size_t i)
 	struct reconcile_in in;
 	const char *kind = compare_with_row(w, i, &in);
 
-	if (is_empty_at_primary(c, key)) {
-		kind = NULL;
+	if (needs_primary(w, &in, kind)) {
+		if (!was_read_at_primary(c, key)) {
+			postpone(w, key);
+			return;
+		}
+		if (is_empty_at_primary(c, key)) {
+			kind = NULL;
+		}
 	}
 	if (kind == NULL && old_store_is_returned_parent(&in)) {
 		copy_again(w, key);

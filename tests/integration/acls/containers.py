@@ -1,5 +1,6 @@
 """After a cutover, the old ZooKeeper removes an empty container, which the application still uses at the new one."""
-from case import await_that, rows
+from case import await_that, row, rows
+from relay import Relay
 from znodes import OPEN, own_acl
 
 QUEUE, JOB, NEXT_JOB, KEY = "/queue", "/queue/job", "/queue/next", "/key"
@@ -76,6 +77,25 @@ def value_is_deleted(case, acls):
     drain_after_cutover(case, acls)
     case.old.delete(KEY)
     await_that("the delete is reported", lambda: reported_keys(case) == [KEY])
+
+
+@row
+def primary_is_down(case):
+    """Only the primary can show that a missing znode was empty. The other keys are judged without it."""
+    relay = Relay(case.new.address, "/")
+    case.new.address = relay.address
+    case.new.options |= {"timeout_ms": 2000}
+    drain_after_cutover(case, "copy")
+    case.agent.stop()
+    relay.is_down = True
+    case.agent.start()
+    case.old.set(KEY, b"edited")
+    await_that("the edit is reported", lambda: reported_keys(case) == [KEY])
+    case.expect("primary" in str(case.status()["old_store"]["unchecked"]), "status does not say what is unchecked")
+
+    relay.is_down = False
+    await_that("the container is judged", lambda: case.status()["old_store"]["unchecked"] is None)
+    case.expect(reported_keys(case) == [KEY], f"status reports {reported_keys(case)}")
 
 
 @rows(value=b"a client's", null=None)

@@ -22,6 +22,7 @@ class Relay:
         self.server_address = tuple(server_address.split(",")[0].split(":"))
         self.request = struct.pack(">ii", GET_ACL, len(path)) + path.encode()
         self.withholds = False
+        self.is_down = False  # it closes new connections
         self.before_next_request = None  # a function
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
@@ -30,6 +31,9 @@ class Relay:
     def accept(self):
         while True:
             client, _ = self.listener.accept()
+            if self.is_down:
+                client.close()
+                continue
             server = socket.create_connection(self.server_address)
             in_background(self.forward, self.requests(client), server)
             in_background(self.forward, frames(server), client)
