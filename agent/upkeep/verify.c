@@ -659,6 +659,7 @@ void verifier_init(struct verifier *v, struct verify_turns *turns)
 				       .expired = stop,
 				       .ctx = v};
 	scope_attach(v->u->run, &v->comparing, stop, is_busy, v);
+	v->owes_parent_check = parent_check_applies(v->u->env);
 }
 
 void verifier_clear(struct verifier *v)

@@ -55,7 +55,7 @@ struct verifier {
 	uint64_t repair;      /* see upkeep_is_reread() */
 	bool repaired;
 	struct parent_check parents; /* are checked with the last part */
-	bool owes_parent_check;	     /* ... and after a reconcile */
+	bool owes_parent_check;	     /* ... after a start or a reconcile */
 
 	/* The job, and what it saves. */
 	struct scope_job job;

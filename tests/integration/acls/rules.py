@@ -640,6 +640,10 @@ def open_parents_in_log(case):
     """Nobody has asked for a verify."""
     start_over_open_parents(case, SHAPES["include"])
     await_that("the log warns", lambda: "3 parents have the open ACL" in case.agent.log.read_text())
+    case.agent.stop()
+    case.agent.log.unlink()
+    case.agent.start()
+    await_that("it warns after a restart", lambda: "3 parents have the open ACL" in case.agent.log.read_text())
 
 
 # ---- parents whose ACL is outdated ----
