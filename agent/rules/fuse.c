@@ -153,6 +153,18 @@ static const char *recent_text(const struct fuse_in *in, char text[64])
 	return text;
 }
 
+static const char *exempt_text(const struct fuse_in *in, char text[96])
+{
+	uint64_t n = exempt_deletes(in);
+
+	if (n == 0) {
+		return "";
+	}
+	(void)snprintf(text, 96, ", including %" PRIu64 " %s not count", n,
+		       plural(n, "directory that does", "directories that do"));
+	return text;
+}
+
 static bool is_off(const struct fuse_in *in)
 {
 	return in->rule.kind == CONF_FUSE_PERCENT && in->rule.n >= 100;
@@ -213,7 +225,7 @@ static const char *advice(const struct fuse_in *in, enum state_hold_cause cause,
 static void explain(const struct fuse_in *in, enum state_hold_cause cause,
 		    char *reason, size_t cap)
 {
-	char what[320], foreign[96], recent[64], missing[160],
+	char what[400], foreign[96], recent[64], missing[160], exempt[96],
 	    how[KV_ERR_TEXT_MAX];
 
 	if (in->source_empty) {
@@ -239,13 +251,13 @@ static void explain(const struct fuse_in *in, enum state_hold_cause cause,
 			       missing_text(in, missing));
 	} else {
 		(void)snprintf(
-		    what, sizeof what, "%s%s %s absent at the source%s",
+		    what, sizeof what, "%s%s %s absent at the source%s%s",
 		    in->hold.replaced
 			? "the source was replaced or rolled back, and "
 			: "",
 		    missing_text(in, missing),
 		    plural(in->deletes + in->foreign, "is", "are"),
-		    recent_text(in, recent));
+		    exempt_text(in, exempt), recent_text(in, recent));
 	}
 	(void)snprintf(reason, cap, "%s; the deletes are held: %s", what,
 		       advice(in, cause, how));

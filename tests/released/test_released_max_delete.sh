@@ -18,7 +18,7 @@ edit_znodes "put /jobs/"{a..h}{,-old}"/deep/data x"
 check "first copy" limited_pass jobs 10
 edit_znodes "delall /jobs/"{a..d}{,-old}
 refuse "a dry run below the number" 1 limited_pass jobs 7 --dry-run
-said_like "max-delete 8"
+said_like "including 16 directories that do not count.*max-delete 8"
 check "a dry run" limited_pass jobs 8 --dry-run
 check "8 deletes" limited_pass jobs 10
 edit_znodes "delall /jobs/"{e,f}
