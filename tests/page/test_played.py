@@ -343,6 +343,11 @@ class OneRoute(Played):
         self.see("#r-health", "a conflict at /x")
         self.assertEqual(self.texts("[data-order=release]"), [])
 
+    def test_pause_with_open_write(self) -> None:
+        paused = {"since_ms": 1, "until_ms": None, "outcome_unknown": True}
+        self.open(route("a", "PAUSED", paused=paused), at="#route=a")
+        self.see("#r-means", "the outcome of an earlier write is unknown")
+
     def test_commands(self):
         self.open(route("a"), at="#route=a")
         self.click("[data-order=pause]")
