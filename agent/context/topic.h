@@ -13,7 +13,10 @@ enum topic {
 	/* What a single pass reports at its end: a hold, saved
 	 * values, and what was left out or has arrived changed. */
 	TOPIC_OUTCOME = 1 << 4,
-	TOPIC_FAILURE = 1 << 5 /* an error that ends a single pass */
+	TOPIC_FAILURE = 1 << 5, /* an error that ends a single pass */
+	/* A first copy's warning of a pattern that may well be deliberate.
+	 * Without a state file, every pass would repeat it. */
+	TOPIC_DOUBTFUL_PATTERN = 1 << 6
 };
 
 /* Mutes these topics, and no others, in the whole process. */

@@ -2,6 +2,7 @@
  */
 #include "agent/read/filter_log.h"
 
+#include "agent/context/topic.h"
 #include "agent/read/change.h"
 #include "agent/read/forecast.h"
 #include "agent/write/apply/decision_log.h"
@@ -91,6 +92,10 @@ void filter_log_page(struct filter_log *l, const struct store_page *page)
 	for (size_t i = 0; i < page->n; i++) {
 		pattern_use_add(&l->patterns, page->pairs[i].key,
 				page->pairs[i].value);
+		if (l->gets_only_names || page->pairs[i].bare) {
+			pattern_use_note_unread(&l->patterns,
+						page->pairs[i].key);
+		}
 	}
 	(void)filter_log_find_unlisted(l, l->patterns.conf, page);
 }
@@ -223,6 +228,10 @@ static bool names_flaw(const struct filter_log *l, const struct pattern *p)
 
 	if (flaw == PATTERN_OMITS_BELOW && pattern_names_empty_folder(p)) {
 		return true;
+	}
+	if (flaw == PATTERN_OMITS_BELOW && pattern_names_one_level(p) &&
+	    (topic_muted() & TOPIC_DOUBTFUL_PATTERN) != 0) {
+		return false;
 	}
 	if (flaw == PATTERN_OMITS_BELOW || flaw == PATTERN_OMITS_TOP) {
 		return l->names_omissions;

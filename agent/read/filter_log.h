@@ -13,6 +13,7 @@
 struct filter_log {
 	struct pattern_use patterns;
 	const struct store *source;
+	bool gets_only_names; /* the scan sets it */
 	bool names_omissions;
 	bool names_unmatched;
 	/* Znodes of forecast_is_unlisted(). Each key is allocated. */

@@ -488,6 +488,9 @@ void seed_start(struct seed *s, bool dry)
 	s->emptiness = (struct emptiness){0};
 	dropped_begin(&s->dropped);
 	begin_findings(s);
+	s->filters.gets_only_names =
+	    p.skip_values &&
+	    store_capabilities(env->source)->names_tell_versions;
 	s->progress = (struct merge_progress){0};
 	/* An aborted pass may have left the rescue full. */
 	s->merge_state = SEED_MERGE_PAUSED;

@@ -280,8 +280,8 @@ static void renew_version(struct state_row *row, const struct merge_item *mi)
 			     kv_hash_eq(&copy.hash, &row->hash);
 
 	/* Either kind makes an audit copy the key once it is listed. */
-	state_row_set_base_kind(row,
-				copy.present ? STATE_ROW_STALE : STATE_ROW_NONE);
+	state_row_set_base_kind(row, copy.present ? STATE_ROW_STALE
+						  : STATE_ROW_NONE);
 	if (has_our_value) {
 		state_row_set_version(row, copy.version.a, copy.version.b);
 	} else {

@@ -232,11 +232,28 @@ void pattern_use_add(struct pattern_use *u, struct slice key,
 	}
 }
 
+void pattern_use_note_unread(struct pattern_use *u, struct slice key)
+{
+	for (size_t i = 0; i < u->n; i++) {
+		struct pattern *p = &u->patterns[i];
+
+		if (!p->excludes && !p->has_matched_value) {
+			p->has_matched_value = glob_match(p->glob, key);
+		}
+	}
+}
+
+bool pattern_names_one_level(const struct pattern *p)
+{
+	return ends_in(p->glob, "/*");
+}
+
 /* The keys below an include are left out on purpose if another one selects some
  * of them, or if it asks for one level and finds values there. */
 static bool omits_below(const struct pattern *p)
 {
-	bool wants_one_level = ends_in(p->glob, "/*") && p->has_matched_value;
+	bool wants_one_level =
+	    pattern_names_one_level(p) && p->has_matched_value;
 
 	return p->example[0] != '\0' && !p->passes_below && !wants_one_level;
 }

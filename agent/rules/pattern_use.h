@@ -13,10 +13,9 @@ enum pattern_flaw {
 	PATTERN_UNMATCHED,
 	PATTERN_NEVER_MATCHES, /* an include without a slash */
 	PATTERN_HAS_PREFIX,    /* it repeats the source's prefix */
-	PATTERN_OMITS_BELOW, /* an include of a directory, but none of its keys
-			      */
-	PATTERN_OMITS_TOP, /* an include of those keys, but not of its value */
-	PATTERN_LEAKS	   /* an exclude, below which keys pass */
+	PATTERN_OMITS_BELOW,   /* an include of a directory without its keys */
+	PATTERN_OMITS_TOP,     /* an include of those keys without its value */
+	PATTERN_LEAKS	       /* an exclude, below which keys pass */
 };
 
 struct pattern {
@@ -53,12 +52,15 @@ void pattern_use_free(struct pattern_use *u);
 /* Call this for each key of the source, whether it passes or not. */
 void pattern_use_add(struct pattern_use *u, struct slice key,
 		     struct slice value);
+/* The key was listed without its value, so it may have one. */
+void pattern_use_note_unread(struct pattern_use *u, struct slice key);
 /* For an exclude that matches a file. */
 void pattern_use_note_exclude(struct pattern_use *u, const char *glob);
 /* For a key of an excluded file: only notes which patterns match. */
 void pattern_use_add_match(struct pattern_use *u, struct slice key);
 
 enum pattern_flaw pattern_flaw_of(const struct pattern *p);
+bool pattern_names_one_level(const struct pattern *p);
 /* Does the include end in a name, and match no value? With PATTERN_OMITS_BELOW,
  * that is hardly ever meant. */
 bool pattern_names_empty_folder(const struct pattern *p);

@@ -28,6 +28,7 @@ void oneshot_mute_log(const struct oneshot *o)
 	}
 	if (o->is_stateless) {
 		topics |= TOPIC_QUARANTINE; /* see `not_copied` */
+		topics |= TOPIC_DOUBTFUL_PATTERN;
 	}
 	topic_set_muted(topics);
 }

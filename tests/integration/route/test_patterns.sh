@@ -76,9 +76,20 @@ check "the next pass" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --include '/o
 not_said "/orders itself"
 said "include '/ui/**' too"
 has_no_pattern_warning --include '/*' --stateless
+has_no_pattern_warning --include '/teams/*' --stateless
 has_no_pattern_warning --include '/teams/billing/**' --include '/orders/**' --include /orders
 has_no_pattern_warning --include /teams/billing --include /teams/billing/a
 has_no_pattern_warning --include /orders --exclude '/orders/**'
+
+note "a pass that lists only names does not take a value for an empty folder"
+need_etcd
+etcd_start names
+NAMES=etcd://127.0.0.1:${ETCD_PORTS[names]%% *}/app
+for key in /orders /orders/1; do put_key "$NAMES" "$key" v; done
+check "the first copy" "$KVMIRROR" sync "$NAMES" sqlite:names.db --include /orders
+said_once "include '/orders/**' too"
+check "the next pass" "$KVMIRROR" sync "$NAMES" sqlite:names.db --include /orders
+not_said "this pattern"
 
 note "a pattern that repeats the source's prefix"
 WEB='sqlite:from.db?prefix=/web'
