@@ -73,6 +73,13 @@ enum count_side { COUNT_SOURCE, COUNT_TARGET, COUNT_AGENT, COUNT_SIDES };
 	X(UINT64_MAX, "+Inf")
 #define COUNT_AGES 8
 
+/* Values of missing keys that are in no saved file, see replaced.h. */
+struct not_saved {
+	uint64_t skipped; /* they could not be written */
+	uint64_t dropped; /* a newer value of their key has taken their place */
+	uint64_t last_ms; /* wall clock; 0: there are none */
+};
+
 struct route_counts {
 	/* The same as the checkpoint's, see ENV_COUNT. */
 	struct state_counters done;
@@ -82,6 +89,7 @@ struct route_counts {
 	/* Writes that wait for room or rights at the target, or for room for
 	 * the value that they would replace. */
 	uint64_t no_room;
+	struct not_saved not_saved;
 	uint64_t saved_values; /* see replaced.h */
 	uint64_t batches;      /* writes that the target has answered */
 	uint64_t scanned;      /* keys that reconciles have compared */

@@ -288,6 +288,20 @@ static void add_stray_servers(json_t *object, const struct route_status *s)
 	}
 }
 
+static json_t *not_saved_json(const struct not_saved *values)
+{
+	json_t *object;
+
+	if (values->last_ms == 0) {
+		return json_null();
+	}
+	object = json_object();
+	json_add_uint(object, "skipped", values->skipped);
+	json_add_uint(object, "overwritten", values->dropped);
+	json_add_uint(object, "last_ms", values->last_ms);
+	return object;
+}
+
 void status_json_replaced(json_t *object, const struct report_status *s)
 {
 	struct report_replaced r = {.values = s->route.replaced.values,
@@ -310,6 +324,8 @@ void status_json_replaced(json_t *object, const struct report_status *s)
 	}
 	(void)json_object_set_new(object, "replaced", replaced);
 	json_add_text(object, "replaced_command", command);
+	(void)json_object_set_new(object, "not_saved",
+				  not_saved_json(&s->route.not_saved));
 	kv_free(command);
 }
 

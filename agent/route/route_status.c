@@ -236,6 +236,7 @@ void route_status(const struct route *r, struct route_status *out)
 	out->changed_variables = r->scan.changed_variables;
 	out->extra = r->seed.extra;
 	out->saved_values = r->env.counts.saved_values;
+	out->not_saved = r->env.counts.not_saved;
 	if (r->p.dry_run && conf_keep_ms(r->p.conf) != 0) {
 		out->would_save = r->scan.rescues;
 	}

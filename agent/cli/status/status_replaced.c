@@ -106,6 +106,36 @@ static void warn_of_acls(struct out *o, const json_t *file)
 	}
 }
 
+static void warn_of_not_saved(struct out *o, const json_t *route)
+{
+	const json_t *not_saved = json_object_get(route, "not_saved");
+	uint64_t skipped = number(not_saved, "skipped");
+	uint64_t overwritten = number(not_saved, "overwritten");
+	char values[SUMMARY_MAX], when[TIME_TEXT_MAX];
+
+	if (skipped + overwritten == 0) {
+		return;
+	}
+	out_text(o,
+		 "  no command brings back these values (the last at %s; "
+		 "see the log):\n",
+		 time_text(number(not_saved, "last_ms"), when));
+	if (skipped > 0) {
+		out_text(o,
+			 "    %s that could not be saved; such a key gets "
+			 "an older value back, or none\n",
+			 summary_count(values, sizeof values, skipped, "value",
+				       "values"));
+	}
+	if (overwritten > 0) {
+		out_text(o,
+			 "    %s overwritten by a newer one of the same key, "
+			 "because space is short\n",
+			 summary_count(values, sizeof values, overwritten,
+				       "saved value", "saved values"));
+	}
+}
+
 static void print_commands(struct out *o, const json_t *route)
 {
 	const json_t *replaced = json_object_get(route, "replaced");
@@ -113,6 +143,7 @@ static void print_commands(struct out *o, const json_t *route)
 	size_t n = json_array_size(files);
 	char more[SUMMARY_MAX];
 
+	warn_of_not_saved(o, route);
 	warn_of_rehearsal(o, route);
 	warn_of_acls(o, json_array_get(files, 0));
 	if (n > 0 && json_is_true(json_object_get(replaced, "needs_pause"))) {
@@ -242,6 +273,7 @@ void status_print_rollback(struct out *o, const json_t *route)
 			      SAVED_FILE_REHEARSAL_MS) {
 			warn_of_rehearsal(o, route);
 		}
+		warn_of_not_saved(o, route);
 		print_way_back(o, route, files);
 	} else {
 		print_commands(o, route);

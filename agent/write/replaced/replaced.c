@@ -13,19 +13,32 @@
 #include "store/base/scope.h"
 
 #define STREAM_FILE_MS (3600U * 1000)
-#define IDLE_MS 1000 /* until the file is closed */
+#define IDLE_MS 1000   /* until the file is closed */
+#define QUIET_MS 10000 /* until the log gets the rest of a tally */
 /* The free space is measured again after this many bytes, or this part of the
  * room. On disk, a pair can take five times its estimated size. */
 #define ROOM_MAX ((uint64_t)8 << 20)
 #define ROOM_PARTS 8
-/* A pair takes about this much more than its value and four times its key. */
-#define PAIR_OVERHEAD 64
+#define NO_ROOM                                                               \
+	"the saved files would take more than half of the free space beside " \
+	"the state file"
 
 struct file {
 	uint64_t time_ms;  /* in its name; 0: it is not begun */
 	uint64_t began_ms; /* the same by sched_now() */
 	uint64_t values;
 	bool is_lost; /* see saved_files.h */
+};
+
+/* What may happen to routine values so often that the log only counts it. */
+enum tally_kind { TALLY_SKIPPED, TALLY_DROPPED, TALLY_KINDS };
+
+struct tally {
+	enum tally_kind kind;
+	const struct route_env *env;
+	struct env_log_limit limit;
+	struct scope_timer quiet;
+	char *detail; /* of the latest values */
 };
 
 struct replaced {
@@ -38,11 +51,11 @@ struct replaced {
 	uint64_t newest_ms; /* of their names, except for routine files */
 	bool gave_up;	    /* see replaced_place.is_optional */
 	struct kv_err err;  /* of the last group that was not routine */
-	struct env_log_limit skipped; /* routine values that were not saved */
+	struct tally tallies[TALLY_KINDS];
 	struct env_log_limit overridden;
 
 	/* ---- the group of requests under way */
-	enum { IDLE, MEASURES, SAVES } activity;
+	enum { IDLE, MEASURES, CLOSES, SAVES } activity;
 	struct list group;
 	enum replaced_occasion occasion;
 	struct saved_pair *pairs;
@@ -55,7 +68,7 @@ struct replaced {
 	uint64_t room;	     /* the job's result, less what was saved since */
 	bool is_today_large; /* likewise; see is_today_large() */
 	struct saving saving;
-	struct scope_work saves;
+	struct scope_work saves, closes;
 
 	/* ---- the open file */
 	struct store *store; /* NULL: none */
@@ -64,6 +77,61 @@ struct replaced {
 	struct scope_timer idle;
 	struct env_log_limit logged;
 };
+
+/* ---- tallies ---- */
+
+static void log_tally(const struct tally *t, uint64_t values)
+{
+	const char *route = t->env->conf->name;
+
+	if (values == 0) {
+		return;
+	}
+	if (t->kind == TALLY_SKIPPED) {
+		LOG_WARN("replaced values are not saved", LOG_S("route", route),
+			 LOG_U("values", values), LOG_S("reason", t->detail));
+	} else {
+		LOG_WARN("saved values are overwritten by newer ones",
+			 LOG_S("route", route), LOG_U("values", values),
+			 LOG_S("file", t->detail),
+			 LOG_S("reason", "space is short; exclude keys that "
+					 "are constantly recreated"));
+	}
+}
+
+static void flush_tally(void *ctx)
+{
+	struct tally *t = ctx;
+
+	log_tally(t, t->limit.unlogged);
+	t->limit.unlogged = 0;
+}
+
+static void tally(struct replaced *r, enum tally_kind kind, uint64_t values,
+		  const char *detail)
+{
+	struct tally *t = &r->tallies[kind];
+
+	kv_free(t->detail);
+	t->detail = kv_strdup(detail);
+	log_tally(t, env_log_due(r->env, &t->limit, values));
+	scope_timer_start(&r->scope, &t->quiet, QUIET_MS, flush_tally, t);
+}
+
+static void count_skipped(struct replaced *r, uint64_t values,
+			  const char *reason)
+{
+	r->env->counts.not_saved.skipped += values;
+	r->env->counts.not_saved.last_ms = sched_wall(r->env->sched);
+	tally(r, TALLY_SKIPPED, values, reason);
+}
+
+static void count_dropped(struct replaced *r, uint64_t values)
+{
+	r->env->counts.not_saved.dropped += values;
+	r->env->counts.not_saved.last_ms = sched_wall(r->env->sched);
+	tally(r, TALLY_DROPPED, values, r->path);
+}
 
 /* ---- the open file ---- */
 
@@ -108,10 +176,10 @@ static void close_file(void *ctx)
 {
 	struct replaced *r = ctx;
 
+	if (r->logged.unlogged > 0) {
+		log_file(r);
+	}
 	if (r->store != NULL) {
-		if (r->logged.unlogged > 0) {
-			log_file(r);
-		}
 		store_close(r->store, NULL, NULL);
 	}
 	kv_free(r->path);
@@ -209,13 +277,15 @@ static int open_file(struct replaced *r, struct kv_err *err)
 {
 	const struct file *f = file_of_group(r);
 
-	if (r->store != NULL && r->open.time_ms == f->time_ms) {
+	if (r->path == NULL || r->open.time_ms != f->time_ms) {
+		close_file(r);
+		r->open = *f;
+		r->path = saved_file_name(r->place.state, r->env->conf->name,
+					  f->time_ms, f->is_lost);
+	}
+	if (r->store != NULL) {
 		return KV_OK;
 	}
-	close_file(r);
-	r->open = *f;
-	r->path = saved_file_name(r->place.state, r->env->conf->name,
-				  f->time_ms, f->is_lost);
 	return saving_open(r->place.registry, r->env->sched, r->path, &r->store,
 			   err);
 }
@@ -227,22 +297,11 @@ static struct replaced_request *request_of(struct list *link)
 	return kv_container_of(link, struct replaced_request, link);
 }
 
-static uint64_t bytes_of(const struct replaced_request *q)
-{
-	uint64_t bytes = 0;
-
-	for (size_t i = 0; i < q->n; i++) {
-		bytes +=
-		    q->pairs[i].value.n + 4 * q->pairs[i].key.n + PAIR_OVERHEAD;
-	}
-	return bytes;
-}
-
 static bool fits_group(const struct replaced *r,
 		       const struct replaced_request *q)
 {
 	return q->occasion == r->occasion && r->n + q->n <= SAVING_KEYS &&
-	       r->bytes + bytes_of(q) <= SAVING_BYTES;
+	       r->bytes + saving_bytes(q->pairs, q->n) <= SAVING_BYTES;
 }
 
 /* Requests that have waited together share one sync of the disk. */
@@ -260,23 +319,11 @@ static void take_group(struct replaced *r)
 		memcpy(r->pairs + r->n, q->pairs, q->n * sizeof *r->pairs);
 		r->n += q->n;
 		r->overrides += q->overrides;
-		r->bytes += bytes_of(q);
+		r->bytes += saving_bytes(q->pairs, q->n);
 		list_remove(first);
 		list_push_back(&r->group, first);
 		first = list_first(&r->queue);
 	} while (first != NULL && fits_group(r, request_of(first)));
-}
-
-static void warn_of_skipped(struct replaced *r, size_t values,
-			    const char *reason)
-{
-	uint64_t n = env_log_due(r->env, &r->skipped, values);
-
-	if (n > 0) {
-		LOG_WARN("replaced values are not saved",
-			 LOG_S("route", r->env->conf->name), LOG_U("values", n),
-			 LOG_S("reason", reason));
-	}
 }
 
 /* The applies go on in a task of their own, so `r` stays valid. */
@@ -289,7 +336,7 @@ static void answer_group(struct replaced *r, const struct kv_err *err)
 	if (r->occasion != REPLACED_ROUTINE) {
 		r->err = answer = *err;
 	} else if (err->status != KV_OK) {
-		warn_of_skipped(r, r->n, err->text);
+		count_skipped(r, r->n, err->text);
 	}
 	while ((first = list_pop_front(&r->group)) != NULL) {
 		request_of(first)->err = answer;
@@ -396,6 +443,40 @@ static void wake(void *ctx)
 	scope_wake(&r->scope);
 }
 
+static bool is_space_short(const struct replaced *r)
+{
+	return r->is_today_large || r->room < r->bytes;
+}
+
+static void begin_measure(struct replaced *r)
+{
+	r->activity = MEASURES;
+	r->today_ms = saved_file_day(sched_wall(r->env->sched));
+	scope_submit(&r->scope, &r->measuring, r->env->worker, measure_work,
+		     wake, r);
+}
+
+/* ---- CLOSES ---- */
+
+static void closed_cb(void *ctx)
+{
+	struct replaced *r = ctx;
+
+	(void)scope_end(&r->closes);
+}
+
+/* The WAL of an open file takes up to 4 MiB of the room, even if values are
+ * only overwritten. So close the file, and measure again. */
+static void begin_close(struct replaced *r)
+{
+	struct store *store = r->store;
+
+	r->activity = CLOSES;
+	r->store = NULL;
+	scope_begin(&r->scope, &r->closes, NULL, NULL);
+	store_close(store, closed_cb, r);
+}
+
 /* ---- SAVES ---- */
 
 static void saved_cb(struct saving *s)
@@ -412,15 +493,16 @@ static void begin_save(struct replaced *r)
 		return;
 	}
 	r->activity = SAVES;
-	r->room -= r->bytes;
 	r->saving = (struct saving){
 	    .file = r->store,
 	    .aside = REPLACED_EARLIER,
 	    .newest_wins = true,
-	    .saves_space = r->occasion == REPLACED_ROUTINE && r->is_today_large,
+	    .saves_space = r->occasion == REPLACED_ROUTINE && is_space_short(r),
+	    .room = r->room,
 	    .pairs = r->pairs,
 	    .n = r->n,
 	    .cb = saved_cb};
+	r->room -= KV_MIN(r->bytes, r->room);
 	scope_begin(&r->scope, &r->saves, NULL, NULL);
 	saving_start(&r->saving);
 }
@@ -431,15 +513,17 @@ static void conclude_measure(struct replaced *r)
 
 	if (r->measure_err.status != KV_OK) {
 		fail_group(r, &r->measure_err);
-	} else if (r->room < r->bytes) {
-		(void)kv_fail(&err, KV_NO_SPACE,
-			      "the saved files would take more than half of "
-			      "the free space beside the state file");
-		answer_group(r, &err);
-	} else {
+	} else if (is_space_short(r) && r->store != NULL) {
+		begin_close(r);
+	} else if (r->room >= r->bytes) {
 		r->room =
 		    KV_MAX(KV_MIN(r->room / ROOM_PARTS, ROOM_MAX), r->bytes);
 		begin_save(r);
+	} else if (r->occasion == REPLACED_ROUTINE) {
+		begin_save(r); /* of the values that need little or no room */
+	} else {
+		(void)kv_fail(&err, KV_NO_SPACE, NO_ROOM);
+		answer_group(r, &err);
 	}
 }
 
@@ -503,10 +587,10 @@ static void conclude_save(struct replaced *r)
 	}
 	POINT("apply.rescued");
 	if (s->dropped > 0) {
-		warn_of_skipped(r, s->dropped,
-				"space is short, so a key's newest value "
-				"overwrites the one before it in today's file; "
-				"exclude keys that are constantly recreated");
+		count_dropped(r, s->dropped);
+	}
+	if (s->skipped > 0) {
+		count_skipped(r, s->skipped, NO_ROOM);
 	}
 	if (s->written + again > 0) {
 		count_values(r, s->written, again);
@@ -525,10 +609,7 @@ static void begin_group(struct replaced *r)
 	} else if (r->store != NULL && r->bytes <= r->room) {
 		begin_save(r);
 	} else {
-		r->activity = MEASURES;
-		r->today_ms = saved_file_day(sched_wall(r->env->sched));
-		scope_submit(&r->scope, &r->measuring, r->env->worker,
-			     measure_work, wake, r);
+		begin_measure(r);
 	}
 }
 
@@ -538,6 +619,8 @@ static void step(struct sched_task *task)
 
 	if (r->activity == MEASURES && !scope_job_is_pending(&r->measuring)) {
 		conclude_measure(r);
+	} else if (r->activity == CLOSES && !scope_is_pending(&r->closes)) {
+		begin_measure(r);
 	} else if (r->activity == SAVES && !scope_is_pending(&r->saves)) {
 		conclude_save(r);
 	}
@@ -563,6 +646,9 @@ struct replaced *replaced_open(struct route_env *env,
 	scope_init(&r->scope, env->sched, &r->step);
 	list_init(&r->queue);
 	list_init(&r->group);
+	for (enum tally_kind kind = 0; kind < TALLY_KINDS; kind++) {
+		r->tallies[kind] = (struct tally){.kind = kind, .env = env};
+	}
 	return r;
 }
 
@@ -575,6 +661,10 @@ void replaced_close(struct replaced *r)
 	close_file(r);
 	scope_cancel(&r->scope);
 	sched_unpost(&r->step);
+	for (enum tally_kind kind = 0; kind < TALLY_KINDS; kind++) {
+		flush_tally(&r->tallies[kind]);
+		kv_free(r->tallies[kind].detail);
+	}
 	kv_free(r->pairs);
 	kv_free(r);
 }

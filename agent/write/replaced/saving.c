@@ -12,6 +12,8 @@
 
 #define SUFFIX_BYTES 17 /* "~" and a hash */
 #define LAST_SLOT 0	/* in place of a hash */
+/* A pair takes about this much more than its value and four times its key. */
+#define PAIR_OVERHEAD 64
 
 int saving_open(const struct store_registry *registry, struct sched *sched,
 		const char *path, struct store **file, struct kv_err *err)
@@ -23,6 +25,16 @@ int saving_open(const struct store_registry *registry, struct sched *sched,
 	kv_free(escaped);
 	kv_free(uri);
 	return status;
+}
+
+uint64_t saving_bytes(const struct saved_pair *pairs, size_t n)
+{
+	uint64_t bytes = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		bytes += pairs[i].value.n + 4 * pairs[i].key.n + PAIR_OVERHEAD;
+	}
+	return bytes;
 }
 
 static void finish(struct saving *s, const struct kv_err *err)
@@ -117,18 +129,44 @@ static void put_aside(struct saving *s, struct slice key, struct slice value)
 	put_copy(s, aside_key(s, key, hash), value);
 }
 
-/* Like plan_key(), for `saves_space` and a key that the file has. */
+static bool take_room(struct saving *s, uint64_t bytes)
+{
+	if (bytes > s->room) {
+		return false;
+	}
+	s->room -= bytes;
+	return true;
+}
+
+/* How much the file grows if `value` overwrites `old`. */
+static uint64_t growth(struct slice old, struct slice value)
+{
+	return value.n > old.n ? value.n - old.n : 0;
+}
+
+/* Like plan_key(), for `saves_space` and a key that the file has. Without room
+ * for the last slot, the file keeps its value: that may be the only real one,
+ * and the newest an application's default. */
 static void plan_newest(struct saving *s, const struct saved_pair *pairs,
 			size_t n, const struct store_pair *has)
 {
 	const struct saved_pair *newest = &pairs[n - 1];
 	struct slice slot = aside_key(s, newest->key, LAST_SLOT);
+	bool is_equal = slice_eq(has->value, newest->value);
+	bool is_slot_taken = bsearch(&slot, s->taken_slots, s->n_taken_slots,
+				     sizeof slot, by_bytes) != NULL;
+	uint64_t bytes = is_equal || is_slot_taken
+			     ? growth(has->value, newest->value)
+			     : saving_bytes(newest, 1);
 
+	if (!take_room(s, bytes)) {
+		s->skipped += n;
+		return;
+	}
 	s->dropped += n - 1;
-	if (slice_eq(has->value, newest->value)) {
+	if (is_equal) {
 		s->rewritten++;
-	} else if (bsearch(&slot, s->taken_slots, s->n_taken_slots, sizeof slot,
-			   by_bytes) != NULL) {
+	} else if (is_slot_taken) {
 		s->rewritten++;
 		s->dropped++;
 	} else {
@@ -192,19 +230,23 @@ static void plan_writes(struct saving *s, const struct store_page *page)
 
 	s->ops = arena_alloc(&s->arena, 2 * s->n * sizeof *s->ops);
 	for (size_t end = 1; end <= s->n; end++) {
+		const struct saved_pair *pairs = &s->pairs[first];
 		const struct store_pair *has = NULL;
+		size_t n = end - first;
 
 		if (end < s->n && repeats_key(s, end)) {
 			continue;
 		}
-		if (at < page->n &&
-		    slice_eq(page->pairs[at].key, s->pairs[first].key)) {
+		if (at < page->n && slice_eq(page->pairs[at].key, pairs->key)) {
 			has = &page->pairs[at++];
 		}
 		if (has != NULL && s->saves_space) {
-			plan_newest(s, &s->pairs[first], end - first, has);
+			plan_newest(s, pairs, n, has);
+		} else if (!s->saves_space ||
+			   take_room(s, saving_bytes(pairs, n))) {
+			plan_key(s, pairs, n, has);
 		} else {
-			plan_key(s, &s->pairs[first], end - first, has);
+			s->skipped += n;
 		}
 		first = end;
 	}

@@ -9,7 +9,8 @@
  *
  * No value in the file is ever lost, except with `saves_space`. Each key may
  * then put only one more value aside, in its "last slot", whose HASH is zero.
- * Once that is taken, a new value overwrites the one before it.
+ * Once that is taken, a new value overwrites the one before it. A key that
+ * would add more than `room` to the file is skipped.
  */
 #ifndef KV_SAVING_H
 #define KV_SAVING_H
@@ -35,13 +36,15 @@ struct saving {
 	const char *aside;	  /* [in] a prefix, or "" */
 	bool newest_wins;	  /* [in] else a key keeps its first value */
 	bool saves_space;	  /* [in] needs `newest_wins` */
+	uint64_t room;		  /* [in] with `saves_space`; counts down */
 	struct saved_pair *pairs; /* [in] oldest first; they get sorted */
 	size_t n;		  /* [in] 1 to SAVING_KEYS */
 	void (*cb)(struct saving *s); /* [in] called once, perhaps at once */
 	struct kv_err err;
 	size_t written;	  /* values that were added to the file */
 	size_t rewritten; /* values that took the place of one in the file */
-	size_t dropped;	  /* with `saves_space` */
+	size_t dropped;	  /* values that a newer one of their key displaced */
+	size_t skipped;	  /* values that did not fit into `room` */
 
 	/* private */
 	struct arena arena;
@@ -57,6 +60,9 @@ struct saving {
 int saving_open(const struct store_registry *registry, struct sched *sched,
 		const char *path, struct store **file,
 		struct kv_err *err) KV_MUSTCHECK;
+
+/* About how much the pairs add to a file that lacks their keys. */
+uint64_t saving_bytes(const struct saved_pair *pairs, size_t n);
 
 void saving_start(struct saving *s);
 
