@@ -408,7 +408,9 @@ int saved_file_keys(const char *path, struct slice after, size_t limit,
 	return status;
 }
 
-uint64_t saved_file_count(const char *path)
+/* 0 if the file cannot be read at once. `argument` is for ?1, or NULL. */
+static uint64_t select_number(const char *path, const char *sql,
+			      const char *argument)
 {
 	sqlite3 *db = NULL;
 	sqlite3_stmt *s = NULL;
@@ -417,8 +419,10 @@ uint64_t saved_file_count(const char *path)
 
 	if (rc == SQLITE_OK) {
 		(void)sqlite3_busy_timeout(db, COUNT_BUSY_MS);
-		rc = sqlite3_prepare_v2(db, "SELECT count(*) FROM kv", -1, &s,
-					NULL);
+		rc = sqlite3_prepare_v2(db, sql, -1, &s, NULL);
+	}
+	if (rc == SQLITE_OK && argument != NULL) {
+		rc = sqlite3_bind_text(s, 1, argument, -1, SQLITE_STATIC);
 	}
 	if (rc == SQLITE_OK && sqlite3_step(s) == SQLITE_ROW) {
 		n = (uint64_t)sqlite3_column_int64(s, 0);
@@ -426,4 +430,21 @@ uint64_t saved_file_count(const char *path)
 	(void)sqlite3_finalize(s);
 	(void)sqlite3_close(db);
 	return n;
+}
+
+uint64_t saved_file_count(const char *path)
+{
+	return select_number(path, "SELECT count(*) FROM kv", NULL);
+}
+
+bool saved_file_has_below(const char *path, const char *dir)
+{
+	/* '0' is the byte after '/'. */
+	return select_number(
+		   path,
+		   "SELECT 1 FROM kv"
+		   " WHERE CAST(key AS BLOB) > CAST(?1 || '/' AS BLOB)"
+		   " AND CAST(key AS BLOB) < CAST(?1 || '0' AS BLOB)"
+		   " LIMIT 1",
+		   dir) != 0;
 }

@@ -97,6 +97,9 @@ int saved_file_keys(const char *path, struct slice after, size_t limit,
 /* The number of its values; 0 if it cannot be read at once. */
 uint64_t saved_file_count(const char *path);
 
+/* Has it a key below `dir`? False if it cannot be read at once. */
+bool saved_file_has_below(const char *path, const char *dir);
+
 int saved_file_remove(const char *path, struct kv_err *err) KV_MUSTCHECK;
 
 #endif /* KV_STATE_SAVED_FILES_H */

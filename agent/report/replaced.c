@@ -95,6 +95,7 @@ static json_t *describe(const struct files *f, uint64_t time_ms)
 	char *command = bring_back_command(&r->stores, f->way, path);
 	char *restore =
 	    bring_back_command(&r->stores, BRING_BACK_TO_TARGET, path);
+	char *show_earlier = bring_back_show_earlier(path);
 	json_t *object = json_object();
 
 	json_add_uint(object, "file_ms", time_ms);
@@ -102,10 +103,12 @@ static json_t *describe(const struct files *f, uint64_t time_ms)
 	json_add_text(object, "file", path);
 	json_add_text(object, "restore", restore);
 	json_add_text(object, "command", command);
+	json_add_text(object, "show_earlier", show_earlier);
 	json_add_bool(object, "of_loss", is_of_loss(f, time_ms));
 	kv_free(path);
 	kv_free(command);
 	kv_free(restore);
+	kv_free(show_earlier);
 	return object;
 }
 

@@ -43,6 +43,24 @@ static void print_extent(const char *command, const json_t *files, uint64_t n)
 	}
 }
 
+static void warn_of_earlier(const char *command, const json_t *files)
+{
+	for (size_t i = 0; i < json_array_size(files); i++) {
+		const char *show =
+		    json_text_of(json_array_get(files, i), "show_earlier");
+
+		if (show[0] != '\0') {
+			(void)cli_complain(
+			    CLI_OK,
+			    "%s: some keys were saved more than once, and only "
+			    "their newest value would come back. To see the "
+			    "earlier values:",
+			    command);
+			(void)fprintf(stderr, "  %s\n", show);
+		}
+	}
+}
+
 static void say_what_happened(uint64_t n, uint64_t deleted, bool has_refusals,
 			      char buf[PART_MAX])
 {
@@ -86,6 +104,7 @@ void replaced_out(const char *command, const json_t *replaced, uint64_t deleted,
 		return;
 	}
 	print_extent(command, files, n);
+	warn_of_earlier(command, files);
 	if (strcmp(json_text_of(replaced, "overwrites"), "source") == 0) {
 		(void)cli_complain(CLI_OK,
 				   "%s: %s. If the source should have %s too "

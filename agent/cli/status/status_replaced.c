@@ -47,6 +47,21 @@ const char *status_saved_time(uint64_t file_ms, char *when)
 	return when;
 }
 
+/* After two losses, the newest value of a key may be an application's default.
+ */
+static void warn_of_earlier(struct out *o, const json_t *file)
+{
+	if (text(file, "show_earlier") == NULL) {
+		return;
+	}
+	out_text(o, "  some keys were saved more than once, and the command "
+		    "brings back only their newest value\n");
+	print_line(o, "  ",
+		   "to see the earlier values (\"Earlier values\" in "
+		   "replaced-values.md brings them back)",
+		   file, "show_earlier");
+}
+
 static void print_file(struct out *o, const json_t *route, const json_t *file)
 {
 	const char *store =
@@ -66,6 +81,7 @@ static void print_file(struct out *o, const json_t *route, const json_t *file)
 			   "the target)",
 			   file, "restore");
 	}
+	warn_of_earlier(o, file);
 }
 
 static void print_pause(struct out *o, const json_t *route)
@@ -231,6 +247,9 @@ static void print_way_back(struct out *o, const json_t *route,
 	out_text(o, "      # Add --exclude for keys that applications have "
 		    "changed since.\n");
 	print_each(o, files, "");
+	for (size_t i = 0; i < json_array_size(files); i++) {
+		warn_of_earlier(o, json_array_get(files, i));
+	}
 	out_text(o,
 		 "  This is shown for an hour, even if the values are back.\n");
 	kv_free(source);

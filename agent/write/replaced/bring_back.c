@@ -5,6 +5,7 @@
 
 #include "agent/context/command_text.h"
 #include "agent/context/escape.h"
+#include "agent/write/replaced/replaced.h"
 #include "state/saved_files.h"
 
 static bool has_scheme(const char *uri, const char *scheme)
@@ -85,6 +86,23 @@ char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 		kv_free(words[i]);
 	}
 	kv_free(escaped);
+	return command;
+}
+
+char *bring_back_show_earlier(const char *file)
+{
+	char *escaped, *uri, *word, *command;
+
+	if (!saved_file_has_below(file, REPLACED_EARLIER)) {
+		return NULL;
+	}
+	escaped = escape_bytes(slice_str(file));
+	uri = kv_asprintf("sqlite:%s", escaped);
+	word = command_word(uri);
+	command = kv_asprintf("kvmirror store tree %s " REPLACED_EARLIER, word);
+	kv_free(escaped);
+	kv_free(uri);
+	kv_free(word);
 	return command;
 }
 

@@ -35,6 +35,9 @@ const char *bring_back_overwrites(enum bring_back_way way);
 /* The `kvmirror sync` command, for kv_free. */
 char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 			 const char *file) KV_MUSTCHECK;
+/* The command that shows the file's earlier values, which `sync` leaves out.
+ * For kv_free; NULL if it has none. It reads the file. */
+char *bring_back_show_earlier(const char *file) KV_MUSTCHECK;
 
 /* For mapping_choose(): are the keys of `source` paths of znodes? A saved file
  * has the names of its route's target, so `--escape percent` says that they are

@@ -313,6 +313,36 @@ source_put /k2 edited
 paste_command "$command"
 equal "a later edit" edited "$(store_get e /twice/k2)"
 
+note "a clean-up runs twice before anybody notices"
+store_fill e /unnoticed 1 2 real
+route e /unnoticed f /unnoticed
+follow --delete never
+# lose_key KEY DEFAULT
+lose_key() {
+	source_del "$1"
+	check "the delete is seen" kvmirror wait --state "$STATE"
+	source_put "$1" "$2"
+	await 30 target_is "$1" "$2"
+}
+lose_key /k1 first-default
+lose_key /k2 first-default
+check "status" kvmirror status --state "$STATE"
+not_said "earlier values"
+lose_key /k1 second-default
+lose_key /k2 second-default
+follow_stop
+follow --delete never
+check "status" kvmirror status --state "$STATE"
+said "brings back only their newest value"
+paste_command "$(sed -n 's/^  to see the earlier values.*): //p' "$T/check.out")"
+said real-1
+kvmirror store list "sqlite:$(saved_paths)" /.kvmirror/earlier >"$T/elsewhere/names"
+paste_command "$(sed -n "/^while read/,/^done/{s#FILE#$(saved_paths)#; s#STORE#'$SOURCE'#; p}" \
+	"$FIXTURES/../../deploy/docs/replaced-values.md")"
+await 30 same
+equal "what the manual's loop brings back" $'/k1 real-1\n/k2 real-2' "$(target_dump)"
+follow_stop
+
 note "after --forget, the route's own copies are saved too"
 store_fill f /forgot 1 3 copied
 route f /forgot z /forgot
