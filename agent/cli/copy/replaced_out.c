@@ -19,16 +19,21 @@ static void print_commands(const json_t *files, const char *member)
 	}
 }
 
-/* Warns if the files do not have exactly the `n` values of this run. */
-static void print_extent(const char *command, const json_t *files, uint64_t n)
+/* Warns if the files do not have exactly the `n` values of this run. A value
+ * that was lost twice counts twice in `n`, but is saved once. */
+static void print_extent(const char *command, const json_t *replaced,
+			 uint64_t n)
 {
+	const json_t *files = json_object_get(replaced, "bring_back");
+	bool has_more =
+	    json_number_of(replaced, "files") > json_array_size(files);
 	uint64_t shown = 0;
 
 	for (size_t i = 0; i < json_array_size(files); i++) {
 		shown +=
 		    json_number_of(json_array_get(files, i), "file_values");
 	}
-	if (shown < n) {
+	if (shown < n && has_more) {
 		(void)cli_complain(CLI_OK,
 				   "%s: the saved values are in several files; "
 				   "`status --list replaced` names those that "
@@ -103,7 +108,7 @@ void replaced_out(const char *command, const json_t *replaced, uint64_t deleted,
 				   json_text_of(replaced, "file"));
 		return;
 	}
-	print_extent(command, files, n);
+	print_extent(command, replaced, n);
 	warn_of_earlier(command, files);
 	if (strcmp(json_text_of(replaced, "overwrites"), "source") == 0) {
 		(void)cli_complain(CLI_OK,

@@ -31,7 +31,7 @@ struct file {
 };
 
 /* What may happen to routine values so often that the log only counts it. */
-enum tally_kind { TALLY_SKIPPED, TALLY_DROPPED, TALLY_KINDS };
+enum tally_kind { TALLY_SKIPPED, TALLY_DROPPED, TALLY_AGAIN, TALLY_KINDS };
 
 struct tally {
 	enum tally_kind kind;
@@ -90,6 +90,10 @@ static void log_tally(const struct tally *t, uint64_t values)
 	if (t->kind == TALLY_SKIPPED) {
 		LOG_WARN("replaced values are not saved", LOG_S("route", route),
 			 LOG_U("values", values), LOG_S("reason", t->detail));
+	} else if (t->kind == TALLY_AGAIN) {
+		LOG_INFO("replaced values are saved again",
+			 LOG_S("route", route), LOG_U("values", values),
+			 LOG_S("file", t->detail));
 	} else {
 		LOG_WARN("saved values are overwritten by newer ones",
 			 LOG_S("route", route), LOG_U("values", values),
@@ -566,19 +570,22 @@ static void count_values(struct replaced *r, uint64_t n, uint64_t again)
 	}
 	if (r->overrides == r->n) {
 		log_overrides(r, n + again);
-	} else if (env_log_due(env, &r->logged, n + again) > 0) {
+		return;
+	}
+	if (n > 0 && env_log_due(env, &r->logged, n) > 0) {
 		log_file(r);
+	}
+	if (again > 0) {
+		tally(r, TALLY_AGAIN, again, r->path);
 	}
 }
 
 static void conclude_save(struct replaced *r)
 {
 	const struct saving *s = &r->saving;
-	/* A single pass reports the values that an earlier one has saved, too,
-	 * so that its result has the command for them. */
-	bool continues_file =
-	    r->occasion == REPLACED_ROUTINE && !r->env->follows;
-	size_t again = continues_file ? s->rewritten : 0;
+	/* A day's file gets an equal value at a second loss. Other files mostly
+	 * get one when a write is retried. */
+	size_t again = r->occasion == REPLACED_ROUTINE ? s->rewritten : 0;
 
 	if (s->err.status != KV_OK) {
 		close_file(r);

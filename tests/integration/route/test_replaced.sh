@@ -343,6 +343,23 @@ await 30 same
 equal "what the manual's loop brings back" $'/k1 real-1\n/k2 real-2' "$(target_dump)"
 follow_stop
 
+note "a following route reports repeated losses of one value, but not each in a line"
+store_put e /repeated/k real
+route e /repeated f /repeated
+follow --delete never
+began=$SECONDS
+for round in 1 2 3 4 5 6; do
+	lose_key /k default
+	source_put /k real
+	await 30 target_is /k real
+done
+equal "the count" 6 "$(socket_metric kvmirror_route_saved_values_total)"
+follow_stop
+grep 'replaced values are saved again' "$T/$AGENT.log" >again.log
+equal "the values in the log" 5 "$(jq -s 'map(.values) | add' again.log)"
+check "a line in ten seconds" test "$(wc -l <again.log)" -le $((2 + (SECONDS - began) / 10))
+equal "a warning of other files" "" "$(grep 'several files' "$T/$AGENT.log")"
+
 note "after --forget, the route's own copies are saved too"
 store_fill f /forgot 1 3 copied
 route f /forgot z /forgot
