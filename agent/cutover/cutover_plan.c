@@ -96,6 +96,8 @@ static const struct cutover_stage rejoin_stages[] = {
     {CUTOVER_LOOK,   QUEUES, rejoin_begin_preview,   rejoin_check_preview},
     {CUTOVER_LOOK,   AWAITS, rejoin_begin_acls,      rejoin_check_acls},
     {CUTOVER_LOOK,   AWAITS, cutover_drop_ledger,    cutover_check_job},
+    /* Late, so that an agent that has just started has read the cards. */
+    {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_check_team},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
     {CUTOVER_LOOK,   AWAITS, rejoin_begin_adopt,     cutover_check_marks},
     /* The keeper may have followed a newer mark meanwhile. */
@@ -106,6 +108,7 @@ static const struct cutover_stage rejoin_stages[] = {
     {CUTOVER_DRAIN,  AWAITS, NULL,                   rejoin_await_file},
     {CUTOVER_DRAIN,  POLLS,  NULL,                   rejoin_await_client},
     {CUTOVER_DRAIN,  AWAITS, NULL,                   cutover_recheck_settings},
+    {CUTOVER_DRAIN,  AWAITS, NULL,                   cutover_check_team},
     {CUTOVER_DRAIN,  QUEUES, rejoin_begin_copy,      cutover_check_pass},
     {CUTOVER_SWITCH, AWAITS, rejoin_begin_switch,    cutover_check_switch},
 };

@@ -1,5 +1,5 @@
-/* nested_routes.c: finds out whether a cutover or a failover would harm the
- * route of a subtree. */
+/* nested_routes.c: finds out whether a cutover, a failover or a rejoin would
+ * harm the route of a subtree. */
 #include "agent/cutover/cutover_int.h"
 #include "agent/cutover/failover/route_relation.h"
 
@@ -35,21 +35,35 @@ static bool has_nested_route(const struct agent_route *r)
 }
 
 /* An agent that lacks the exclude would copy the nested tree in the wrong
- * direction as soon as it leads. */
+ * direction as soon as it leads. A route that is cut stays on the cards, so the
+ * agents can be compared after a failover, too. */
 enum cutover_result cutover_check_team(struct cutover *c)
 {
 	const struct agent_route *r = agent_find(c->agent, c->name);
 	struct seat_peer peer;
 
-	if (r == NULL || agent_differences(c->live, &peer, 1) == 0 ||
-	    !has_nested_route(r)) {
+	if (r == NULL ||
+	    agent_differences(c->live != NULL ? c->live : r, &peer, 1) == 0) {
 		return CUTOVER_PROCEED;
 	}
-	return cutover_abort(
-	    c, CUTOVER_ABORTED,
-	    "agent %s has another configuration of this route, and may not "
-	    "exclude the routes inside it; update or stop that agent first",
-	    peer.name);
+	/* No agent leads before a rejoin, so any of them may be outdated. */
+	if (keeper_has_lost_exclude(r)) {
+		return cutover_abort(
+		    c, CUTOVER_ABORTED,
+		    "this agent would copy a subtree that the route excluded "
+		    "at the switch, and agent %s has another configuration of "
+		    "this route; first give all agents the same configuration",
+		    peer.name);
+	}
+	if (has_nested_route(r)) {
+		return cutover_abort(
+		    c, CUTOVER_ABORTED,
+		    "agent %s has another configuration of this route, and may "
+		    "not exclude the routes inside it; update or stop that "
+		    "agent first",
+		    peer.name);
+	}
+	return CUTOVER_PROCEED;
 }
 
 /* An exclude that is added after the switch would come too late. */

@@ -153,6 +153,10 @@ uint64_t keeper_next_generation_of(struct agent *a, const char *name);
 /* The switch of this generation is off: removes the route's pending mark. */
 void keeper_withdraw(struct agent *a, const char *name, uint64_t generation);
 
+/* Does the route's mark list a subtree that its filters no longer leave out?
+ * The keeper must have read the marks. */
+bool keeper_has_lost_exclude(const struct agent_route *r);
+
 /* Makes the route's keeper read the marks soon. */
 void keeper_read_marks(struct agent_route *r);
 /* The same, but only in the agent of `run`. */

@@ -75,6 +75,25 @@ struct excludes keeper_saved_excludes(struct keeper *k)
 	return keeper_kept_excludes(k, k->excludes.saved);
 }
 
+bool keeper_has_lost_exclude(const struct agent_route *r)
+{
+	const struct agent_cut *cut =
+	    agent_find_cut_row(r->agent, r->conf.name);
+	struct arena arena = {0};
+	struct excludes list;
+	bool is_whole;
+
+	if (cut == NULL || cut->keeper == NULL ||
+	    cut->keeper->excludes.generation != cut->row.generation) {
+		return false;
+	}
+	list = cut->keeper->excludes.saved;
+	is_whole =
+	    excludes_eq(excludes_remaining(list, &r->conf, &arena), list);
+	arena_free(&arena);
+	return !is_whole;
+}
+
 /* A rejoin, --finish or a repeated failover names the primary again. */
 static bool is_primary_already(const struct state_cut *row, enum mark_side side)
 {

@@ -254,12 +254,19 @@ a_subtree_that_stayed_outlasts_the_next_cutover(void **state KV_UNUSED)
 	assert_inner_is_protected();
 }
 
-static void a_standby_with_an_older_file_keeps_the_list(void **state KV_UNUSED)
+#define OLDER_AGENT "update or stop that agent"
+
+static void begin_with_older_standby(void)
 {
 	begin_nested(HA OUTER INNER);
 	start_with(host_b, HA APP);
 	await_text(host_a, "differs in the route's settings", 30 * SECONDS);
-	run(host_a, "cutover app", 1, "update or stop that agent");
+}
+
+static void a_standby_with_an_older_file_keeps_the_list(void **state KV_UNUSED)
+{
+	begin_with_older_standby();
+	run(host_a, "cutover app", 1, OLDER_AGENT);
 	stop_agent(host_b);
 	pass_time(5 * SECONDS);
 	run(host_a, "cutover app", 0, "");
@@ -269,6 +276,67 @@ static void a_standby_with_an_older_file_keeps_the_list(void **state KV_UNUSED)
 	reload(host_a, HA APP);
 	pass_time(2 * SECONDS);
 	assert_int_equal(count_keys(west, MARKS, "exclude"), 0);
+}
+
+static void an_older_file_blocks_a_rejoin(void **state KV_UNUSED)
+{
+	begin_with_older_standby();
+	run(host_a, "failover app --force", 0, "");
+	run(host_a, "failover app --rejoin --dry-run", 1, OLDER_AGENT);
+	run(host_a, "failover app --rejoin --force", 1, OLDER_AGENT);
+	run(host_a, "failover app app/in --rejoin", 1, OLDER_AGENT);
+	restart_with(HA OUTER INNER);
+	run(host_a, "failover app --rejoin --dry-run", 1, OLDER_AGENT);
+	reload(host_b, HA OUTER INNER);
+	pass_time(TTL);
+	run(host_a, "failover app --rejoin", 0, "");
+	stop_agent(host_a);
+	put(east, "/app/in/a", "new");
+	put(west, "/app/a", "new");
+	AWAIT(has(west, "/app/in/a", "new") && has(east, "/app/a", "new"));
+	assert_int_equal(count_keys(west, MARKS, LISTED), 1);
+}
+
+static void an_older_file_blocks_a_rejoin_of_the_target(void **state KV_UNUSED)
+{
+	begin_nested(HA OUTER INNER);
+	run(host_a, "cutover app", 0, "");
+	start_with(host_b, HA APP);
+	await_text(host_a, "differs in the route's settings", 30 * SECONDS);
+	run(host_a, "failover app --back --force", 0, "");
+	run(host_a, "failover app --rejoin", 1, OLDER_AGENT);
+}
+
+/* That agent does not know the inner route, but the mark lists its tree. */
+static void the_agent_with_the_older_file_cannot_rejoin(void **state KV_UNUSED)
+{
+	begin_with_older_standby();
+	run(host_a, "failover app --force", 0, "");
+	run(host_b, "failover app --rejoin", 1, "the same configuration");
+	assert_int_equal(count_keys(west, MARKS, LISTED), 1);
+}
+
+static void an_older_file_that_starts_during_a_rejoin(void **state KV_UNUSED)
+{
+	struct process *rejoin;
+
+	begin_nested(HA OUTER INNER);
+	run(host_a, "failover app --force", 0, "");
+	rejoin = start(host_a, "failover app --rejoin");
+	await_point("rejoin.previewed");
+	stall(east, FAKE_READS, "/app");
+	start_with(host_b, HA APP);
+	pass_time(TTL / 2);
+	repair(east);
+	ends(rejoin, 1, OLDER_AGENT);
+}
+
+static void other_settings_alone_do_not_block_a_rejoin(void **state KV_UNUSED)
+{
+	begin_with_standby(HA OUTER, HA APP_WITH(EXCLUDE ", max_writes: 500"));
+	await_text(host_a, "differs in the route's settings", 30 * SECONDS);
+	run(host_a, "failover app --force", 0, "");
+	run(host_a, "failover app --rejoin", 0, "");
 }
 
 /* No agent leads a route that copies nothing. */
@@ -369,6 +437,11 @@ int main(int argc, char **argv)
 	    STORY(a_start_with_a_refused_file_keeps_the_list),
 	    STORY(a_subtree_that_stayed_outlasts_the_next_cutover),
 	    STORY(a_standby_with_an_older_file_keeps_the_list),
+	    STORY(an_older_file_blocks_a_rejoin),
+	    STORY(an_older_file_blocks_a_rejoin_of_the_target),
+	    STORY(the_agent_with_the_older_file_cannot_rejoin),
+	    STORY(an_older_file_that_starts_during_a_rejoin),
+	    STORY(other_settings_alone_do_not_block_a_rejoin),
 	    STORY(an_older_file_keeps_the_list_after_finish),
 	    STORY(an_older_file_keeps_the_list_after_a_failover),
 	    STORY(a_removed_exclude_leaves_at_the_rejoin),
