@@ -160,6 +160,8 @@ struct diff_side diff_side_of(const struct store_pair *pair)
 	}
 	return (struct diff_side){.present = true,
 				  .unreadable = pair->unreadable,
+				  .is_empty =
+				      !pair->unreadable && pair->value.n == 0,
 				  .index = pair->index,
 				  .hash = content_hash(content_of_pair(pair))};
 }

@@ -24,6 +24,7 @@ enum diff_kind {
 struct diff_side {
 	bool present;
 	bool unreadable; /* index and hash are unknown */
+	bool is_empty;	 /* its value has no bytes, whatever its attrs are */
 	uint64_t index;
 	struct kv_hash hash;
 };

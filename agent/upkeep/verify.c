@@ -111,6 +111,16 @@ static int read_first(struct verifier *v, int64_t route, struct kv_err *err)
 				     &v->n_first[to], err);
 }
 
+/* May the old ZooKeeper have removed the part's key by itself, as an empty
+ * container? A znode that was created after the switch is kvmirror's, and so
+ * persistent (version_b is the czxid). */
+static bool may_have_been_container(const struct verifier *v, size_t i,
+				    const struct state_row *row)
+{
+	return v->lacks_empty_znode[i] && row->kind == STATE_ROW_OWNED &&
+	       row->version_b <= v->cut_index;
+}
+
 /* Drops the keys of the part that the route does not answer for: a list or a
  * row says why they differ. A key that a restore of the target brought back
  * stays a difference while its delete waits. */
@@ -141,7 +151,8 @@ static int drop_excused(struct verifier *v)
 			rv = state_held_has(v->u->env->state, v->u->env->route,
 					    v->found[i].key, &revived, &v->err);
 		}
-		if (rv != KV_OK || listed) {
+		if (rv != KV_OK || listed ||
+		    may_have_been_container(v, i, &row)) {
 			continue;
 		}
 		excused = !revived && diff_is_excused(&row, in_source);
@@ -255,6 +266,14 @@ static enum state_difference_kind saved_kind(enum diff_kind kind)
 	}
 }
 
+static bool lacks_empty_znode(const struct route_env *env,
+			      const struct diff_entry *e)
+{
+	return env->conf->way_back &&
+	       store_capabilities(env->target)->hierarchical &&
+	       e->kind == DIFF_MISSING && e->source.is_empty;
+}
+
 /* Copies the part for the worker. */
 static void take_part(struct verifier *v, const struct verify_part *part)
 {
@@ -267,6 +286,7 @@ static void take_part(struct verifier *v, const struct verify_part *part)
 	v->next.place =
 	    slice_dup(to, part->can_begin ? part->upto : v->saved.place);
 	v->part.upto = slice_dup(to, part->upto);
+	v->cut_index = v->u->env->way_back.cut_index;
 	v->part.found = v->found;
 	v->part.n = 0;
 	for (size_t i = 0; i < part->n; i++) {
@@ -282,6 +302,7 @@ static void take_part(struct verifier *v, const struct verify_part *part)
 					      .wall_ms = now};
 		v->source_keys[k] = slice_dup(to, e->source_key);
 		v->absent_at[k] = e->source.present ? 0 : e->source_at;
+		v->lacks_empty_znode[k] = lacks_empty_znode(v->u->env, e);
 		v->part.n++;
 	}
 }

@@ -107,3 +107,32 @@ def container_is_written(case, data):
     await_that("the write is reported", lambda: reported_keys(case) == [QUEUE])
     case.command("cutover", "app", "--back", "--dry-run", codes=(1,))
     case.expect(case.old.value(QUEUE) == data, "the client's write is gone")
+
+
+def expect_missing(case, route, keys):
+    printed = case.command("ctl", "verify", route, "--wait", codes=(0, 1))
+    missing = [line.split()[1] for line in printed.splitlines() if line.startswith("missing ")]
+    case.expect(missing == keys, f"verify has not found exactly {keys}: {printed}")
+
+
+@rows(**ACLS)
+def container_is_no_difference(case, acls):
+    drain_after_cutover(case, acls)
+    case.expect_fine("app-back")
+    case.wait("app-back")
+    case.expect_gone(case.old, QUEUE)
+
+
+@rows(**ACLS)
+def verify_finds_what_no_server_removes(case, acls):
+    """A znode with a value, an empty one that the reverse route has created, and any znode of a forward route."""
+    drain_after_cutover(case, acls)
+    case.new.create("/later", b"")
+    case.await_znode(case.old, "/later")
+    case.old.delete("/later")
+    case.old.delete(KEY)
+    expect_missing(case, "app-back", [KEY, "/later"])
+    case.reconcile("app-back")
+    case.cutover("--back")
+    case.new.delete(QUEUE)
+    expect_missing(case, "app", [QUEUE])

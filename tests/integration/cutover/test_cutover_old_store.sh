@@ -59,6 +59,7 @@ done
 note "the way back's own writes, excluded keys, sessions and accepted differences do not count"
 printf 'del %s\n' /app/container /zk2/container /zk2/k | write zk || fail "delete znodes"
 finds zk2 "1, deleted /k"
+check "a removed container is no difference" agent_cli a ctl verify zk-back --wait
 for r in "${ROUTES[@]}"; do
 	at_old "$r" "put /private 1"
 	[ "$r" = sqlite ] || occupy "$r" /app/clients/one
