@@ -189,6 +189,8 @@ static int begin(const struct api_call *c, struct agent_route *r,
 	int status = api_take_time(body, "quiet", &bounds, &o.quiet_ms, err);
 
 	o.kind = kind_of(body);
+	o.is_named_failover =
+	    o.kind == CUTOVER_FORGET && is_set(body, "failover");
 	o.force = is_set(body, "force");
 	o.save = json_string_value(save);
 	o.checks_file = is_set(body, "checks_file");

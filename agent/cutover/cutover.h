@@ -65,6 +65,8 @@ enum cutover_kind {
 
 struct cutover_order {
 	enum cutover_kind kind;
+	/* Of --forget: the user has typed `failover`, and not `cutover`. */
+	bool is_named_failover;
 	bool force; /* fail over or rejoin although that may lose data */
 	/* Of `failover --all`: skip the route if it would need `force`. */
 	bool is_for_all;

@@ -42,8 +42,10 @@ static int refuse_way_back(const struct cutover *c, struct kv_err *err)
 	    [CUTOVER_REJOIN] = {"failover", "--rejoin"},
 	    [CUTOVER_FORGET] = {"cutover", "--forget"}};
 	const char *const *words = meant[c->st.order.kind];
+	const char *command =
+	    c->st.order.is_named_failover ? "failover" : words[0];
 
-	return cutover_refuse_way_back(c->agent, c->name, words[0], words[1],
+	return cutover_refuse_way_back(c->agent, c->name, command, words[1],
 				       err);
 }
 

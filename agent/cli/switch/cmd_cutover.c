@@ -18,11 +18,13 @@ static json_t *order_of(const struct watch *w)
 	json_t *with = a->n_args > 1 ? json_array() : NULL;
 
 	if (w->kind != CUTOVER_PLANNED) {
-		return json_pack("{s:b, s:b, s:b, s:b, s:s?, s:o*}",
-				 cutover_kind_name(w->kind), 1, "back", a->back,
-				 "dry_run", a->dry_run, "force", a->force,
-				 "save", w->save, "checks_file",
-				 watch_checks_file(w) ? json_true() : NULL);
+		return json_pack(
+		    "{s:b, s:o*, s:b, s:b, s:b, s:s?, s:o*}",
+		    cutover_kind_name(w->kind), 1, "failover",
+		    failover_ends_rehearsal(a) ? json_true() : NULL, "back",
+		    a->back, "dry_run", a->dry_run, "force", a->force, "save",
+		    w->save, "checks_file",
+		    watch_checks_file(w) ? json_true() : NULL);
 	}
 	(void)snprintf(quiet, sizeof quiet, "%" PRIu64 "ms", a->quiet_ms);
 	(void)snprintf(timeout, sizeof timeout, "%" PRIu64 "ms", a->timeout_ms);
@@ -123,6 +125,8 @@ static int run(struct watch *w, bool is_last)
 	}
 	if (status == KV_NOT_REACHABLE && optional) {
 		struct cutover_order order = {.kind = w->kind,
+					      .is_named_failover =
+						  failover_ends_rehearsal(a),
 					      .back = a->back,
 					      .dry_run = a->dry_run,
 					      .force = a->force,

@@ -22,6 +22,9 @@ static inline bool failover_is_single(const struct cli_args *args)
 /* The whole command otherwise. Returns the exit code. */
 int failover_many(const struct cli *cli, const struct cli_args *args);
 
+/* Is the command `failover --forget`, and not `cutover --forget`? */
+bool failover_ends_rehearsal(const struct cli_args *args);
+
 /* Prints the result `c`, as the HTTP API reports it. Returns the exit code. */
 int failover_show(struct out *o, const struct cli_args *args, json_t *c);
 

@@ -120,15 +120,18 @@ static void print_lines(struct out *o, const struct cli_args *args,
 	}
 }
 
+bool failover_ends_rehearsal(const struct cli_args *args)
+{
+	return args->forget && strcmp(args->command->name, "failover") == 0;
+}
+
 /* `failover --forget` ends a rehearsal, so it offers no command that would
  * write a test's values to production. `cutover --forget` has that command
  * because scripts rely on it. */
 static void print_json(struct out *o, const struct cli_args *args, json_t *c)
 {
-	bool ends_rehearsal =
-	    args->forget && strcmp(args->command->name, "failover") == 0;
-
-	if (ends_rehearsal && json_object_get(c, "restore") != NULL) {
+	if (failover_ends_rehearsal(args) &&
+	    json_object_get(c, "restore") != NULL) {
 		json_add_text(c, "restore", NULL);
 	}
 	out_json(o, json_incref(c));

@@ -107,11 +107,17 @@ static void when_the_reverse_route_is_named(void **state KV_UNUSED)
 {
 	static const struct refused forget[] = {
 	    {"cutover app-back --forget", 2}, {NULL, 0}};
+	static const struct refused end_rehearsal[] = {
+	    {"failover app-back --forget", 2}, {NULL, 0}};
 	static const struct refused finish[] = {
 	    {"cutover app-back --finish", 2}, {NULL, 0}};
 
 	cut_over();
 	all_name(forget, "cutover app --forget");
+	all_name(end_rehearsal, "failover app --forget");
+	kill_agent(host_a);
+	all_name(end_rehearsal, "failover app --forget");
+	start_agent(host_a);
 	follow(finish, "cutover app --finish");
 }
 
