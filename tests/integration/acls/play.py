@@ -18,6 +18,7 @@ FAULTS_SHOWN = 6
 SAMPLE = """
     primary_is_down silent_source_returns silent_source_failover returning_container emptied_above_foreign_child
     container_stays_away-protected container_returns-protected container_returns_just_before_switch-open container_is_written-null
+    container_is_no_difference-protected verify_finds_what_no_server_removes-open
     value_is_deleted-protected reverse-leaves_source reverse-include rejoin-exclude refill-nonempty_both pair-leaves_both ha-same_prefix
     emptied_reverse-nonempty_source emptied_prefix-after_set_acl open_parents-include open_parents_closed-nonempty_source
     open_parents_closed_after_cutover-leaves_values drained_queue-leaves_source open_parents_in_log outdated_prefix-revoked
