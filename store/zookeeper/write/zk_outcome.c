@@ -259,6 +259,19 @@ static bool refuses_copied_acl(const struct zk_writing *x)
 	       x->plan.steps[x->failed].node->copied_acl != NULL;
 }
 
+/* The keys count as denied, so that they are retried soon. */
+static void deny_parent(struct zk_writing *x, const struct zk_node *parent)
+{
+	char path[SLICE_PRINT_MAX];
+
+	fail_puts_from(&x->plan, parent, KV_DENIED);
+	(void)kv_fail(&x->req->err, KV_DENIED,
+		      "zookeeper: the server refuses the source's ACL for the "
+		      "parent %s, perhaps for an unknown scheme; create that "
+		      "znode at the target first",
+		      slice_print(parent->path, path, sizeof path));
+}
+
 void zk_writing_end_failed(struct zk_writing *x)
 {
 	struct store_op *op = op_of_step(x, x->failed);
@@ -274,13 +287,9 @@ void zk_writing_end_failed(struct zk_writing *x)
 	}
 	zk_set_ops(x->req, KV_CANCELED);
 	if (refuses_copied_acl(x)) {
-		char text[SLICE_PRINT_MAX];
-
-		(void)kv_fail(&x->req->err, status,
-			      "zookeeper: the server refuses the source's ACL "
-			      "for the parent %s, perhaps for an unknown "
-			      "scheme; create that znode at the target first",
-			      slice_print(path, text, sizeof text));
+		deny_parent(x, x->plan.steps[x->failed].node);
+		zk_writing_end(x);
+		return;
 	}
 	if (status == KV_DENIED && x->failed != ZK_NO_NODE &&
 	    is_of_store(x, &x->plan.steps[x->failed])) {

@@ -94,6 +94,19 @@ def no_login_prefers_protected_key(case):
     case.expect_acl(case.new, PARENT, LOCAL)
 
 
+@row
+def unknown_scheme(case):
+    """Only the old server knows x509."""
+    prepare_family(case, LOGIN + grant("x509", "CN=ops"))
+    case.launch()
+    await_that("the key is quarantined", lambda: case.status()["quarantine"] == 1)
+    reason = case.command("status", "app", "--list", "quarantine")
+    case.expect(f"parent {case.new.prefix}," in reason, f"the reason does not name the prefix: {reason}")
+    for key in "", PARENT:
+        case.new.create(key)
+    case.await_znode(case.new, CHILD)
+
+
 PARTLY_HIDDEN = user("kvmirror", "r") + TEAM + READERS  # without `a`, the server hides the digests
 
 

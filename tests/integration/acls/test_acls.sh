@@ -22,10 +22,11 @@ cat >jaas.conf <<-END
 	Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_kvmirror="secret"; };
 END
 export ZK_JAVA="$ZK_JAVA_CHEAP -Dznode.container.checkIntervalMs=500 -Djava.security.auth.login.config=$T/jaas.conf"
+declare -A ONLY_AT=([old]=authProvider.2=org.apache.zookeeper.server.auth.X509AuthenticationProvider [new]='')
 for server in old new; do
 	zk_plan "$server" "$server" maxSessionTimeout=120000 \
 		"DigestAuthenticationProvider.superDigest=super:$digest" \
-		authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider
+		authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider "${ONLY_AT[$server]}"
 	zk_launch "$server"
 done
 zk_ready old
