@@ -83,10 +83,9 @@ static void note_progress(struct old_store *w)
 /* Why a round that has ended may have missed changes, or "". */
 static const char *why_incomplete(const struct old_store *w)
 {
-	return w->postponed.n == 0
-		   ? ""
-		   : "missing znodes cannot be compared with the primary, "
-		     "which does not answer";
+	return w->postponed.n == 0 ? ""
+				   : "the primary cannot be read, so missing "
+				     "znodes are not judged";
 }
 
 static void publish(struct old_store *w)
@@ -275,7 +274,7 @@ static void begin_scan(struct old_store *w)
 	cutover_clear_keys(&w->found.changed);
 	w->found.overwritten = 0;
 	w->seq = 0;
-	old_store_end_postponement(w); /* the scan finds those keys again */
+	old_store_clear_postponed(w); /* the scan finds those keys again */
 	w->queue.n = 0;
 	w->in_round = w->rescan = false;
 	w->stage = SCANNING;

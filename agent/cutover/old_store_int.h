@@ -97,8 +97,7 @@ static inline void old_store_wake(void *ctx)
 bool old_store_is_returned_parent(const struct reconcile_in *in);
 /* Queues `key` for the next round. */
 void old_store_enqueue(struct old_store *w, struct slice key);
-/* Queues the postponed keys again. */
-void old_store_end_postponement(void *ctx);
+void old_store_clear_postponed(struct old_store *w);
 /* ROUTE-back has saved the ledger's row of `key`. */
 void old_store_row_saved_cb(void *ctx, struct slice key);
 

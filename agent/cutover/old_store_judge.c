@@ -5,6 +5,9 @@
 #include "agent/write/apply/decide.h"
 #include "agent/write/client_change.h"
 #include "state/commit.h"
+#include "store/base/log.h"
+
+#define ROUND_POLL_MS 100
 
 /* The values of old_store.counted. OVERWRITTEN is final. */
 enum counted_as { NOT_COUNTED, PRESENT, OVERWRITTEN };
@@ -63,23 +66,37 @@ void old_store_enqueue(struct old_store *w, struct slice key)
 	}
 }
 
-void old_store_end_postponement(void *ctx)
+void old_store_clear_postponed(struct old_store *w)
+{
+	scope_timer_stop(&w->postponement);
+	w->postponed.n = 0;
+	arena_reset(&w->postponed.arena);
+}
+
+/* A round that is under way must still end as incomplete. */
+static void postponement_fire(void *ctx)
 {
 	struct old_store *w = ctx;
 
-	scope_timer_stop(&w->postponement);
+	if (w->in_round) {
+		scope_timer_start(&w->scope, &w->postponement, ROUND_POLL_MS,
+				  postponement_fire, w);
+		return;
+	}
 	for (size_t i = 0; i < w->postponed.n; i++) {
 		old_store_enqueue(w, w->postponed.keys[i]);
 	}
-	w->postponed.n = 0;
-	arena_reset(&w->postponed.arena);
+	old_store_clear_postponed(w);
 }
 
 static void postpone(struct old_store *w, struct slice key)
 {
 	if (w->postponed.n == 0) {
+		LOG_INFO("missing znodes of the old store are judged later",
+			 LOG_S("route", w->back->conf.name),
+			 LOG_S("error", w->chunk.primary.err.text));
 		scope_timer_start(&w->scope, &w->postponement, RETRY_MS,
-				  old_store_end_postponement, w);
+				  postponement_fire, w);
 	}
 	push(&w->postponed, key);
 }
