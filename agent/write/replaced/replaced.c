@@ -67,6 +67,7 @@ struct replaced {
 	struct kv_err measure_err;
 	uint64_t room;	     /* the job's result, less what was saved since */
 	bool is_today_large; /* likewise; see is_today_large() */
+	bool measures_open_file;
 	struct saving saving;
 	struct scope_work saves, closes;
 
@@ -432,7 +433,9 @@ static void measure_work(void *ctx)
 	}
 	r->measure_err.status =
 	    saved_files_room(r->place.state, &r->room, &r->measure_err);
-	if (r->measure_err.status == KV_OK && r->room < r->bytes) {
+	/* Closing the file comes first, because it may free enough. */
+	if (r->measure_err.status == KV_OK && r->room < r->bytes &&
+	    !r->measures_open_file) {
 		make_room(r);
 	}
 	if (r->measure_err.status == KV_OK) {
@@ -455,6 +458,7 @@ static bool is_space_short(const struct replaced *r)
 static void begin_measure(struct replaced *r)
 {
 	r->activity = MEASURES;
+	r->measures_open_file = r->store != NULL;
 	r->today_ms = saved_file_day(sched_wall(r->env->sched));
 	scope_submit(&r->scope, &r->measuring, r->env->worker, measure_work,
 		     wake, r);
