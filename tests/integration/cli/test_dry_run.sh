@@ -21,7 +21,7 @@ sync_all() {
 
 	"$KVMIRROR" sync sqlite:a.db sqlite:b.db --state state --json --quiet \
 		--log-level error "${@:2}" >out.json 2>out.err || code=$?
-	grep '^kvmirror: ' out.err | grep -v 'saved and replaced\|To undo\|the saved values' >last
+	grep '^kvmirror: ' out.err | grep -v 'saved and replaced\|To undo\|the saved values\|saved more than once' >last
 	printf -v "$1" %s "$code"
 }
 planned_keys() {
