@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "agent/admin/api.h"
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "store/base/log.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shown.h"

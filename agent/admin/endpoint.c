@@ -18,7 +18,7 @@
 #include "agent/admin/listener.h"
 #include "agent/admin/local_socket.h"
 #include "agent/admin/tcp_socket.h"
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "store/base/files/secret_file.h"
 
 enum kind { LOCAL, ADMIN, HEALTH, KINDS };

@@ -12,7 +12,7 @@
 #include <uv.h>
 
 #include "agent/admin/file_text.h"
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "store/base/files/secret_file.h"
 #include "store/base/log.h"
 

@@ -13,7 +13,7 @@
 
 #include "agent/cli/summary.h"
 #include "agent/cli/waiting.h"
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/cutover/keeper/keeper.h"
 #include "conf/suggest.h"
 #include "store/base/log.h"

@@ -10,7 +10,7 @@
 #include "agent/cli/edits/slips.h"
 #include "agent/cli/edits/sync_file.h"
 #include "agent/cli/state_path.h"
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/process/agent.h"
 #include "agent/process/check.h"
 #include "agent/read/prefix/slashes.h"

@@ -7,7 +7,7 @@
 #include "agent/cli/out.h"
 #include "agent/process/check.h"
 #include "agent/process/cuts/clashes.h"
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "agent/rules/advice/ways_out.h"
 #include "conf/suggest.h"
 #include "state/orders.h"

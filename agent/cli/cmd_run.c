@@ -4,7 +4,7 @@
 
 #include "agent/cli/out.h"
 #include "agent/cli/run.h"
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/cutover/cutover.h"
 #include "agent/process/check.h"
 #include "agent/report/build_info.h"

@@ -13,7 +13,7 @@
 #include "agent/cli/edits/slips.h"
 #include "agent/cli/out.h"
 #include "agent/cli/run.h"
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/process/check.h"
 #include "agent/process/cuts/clashes.h"
 #include "store/internal/login_retry.h"

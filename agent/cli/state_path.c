@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "store/base/files/path.h"
 #include "store/base/hash.h"
 #include "store/uri.h"

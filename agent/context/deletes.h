@@ -138,7 +138,7 @@ bool delete_judge_scan(struct route_env *env, const struct delete_load *load,
 /* Notes in the checkpoint why deletes wait. True: that has changed it. */
 bool delete_remember(struct route_env *env, enum state_hold_cause cause);
 
-/* In a pair: the delete of a revived key begins to wait (revived.h). */
+/* In a pair: the delete of a revived key begins to wait (keys/revived.h). */
 void delete_hold_revived(struct route_env *env);
 
 /* Counts `n` more inferred deletes as allowed and not carried out yet. */

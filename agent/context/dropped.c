@@ -5,10 +5,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "agent/context/command_text.h"
 #include "agent/context/env.h"
 #include "agent/context/position.h"
-#include "agent/context/topic.h"
+#include "agent/context/text/command_text.h"
+#include "agent/context/text/topic.h"
 #include "agent/rules/filter.h"
 #include "store/base/log.h"
 

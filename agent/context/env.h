@@ -28,15 +28,15 @@
 #define KV_ENV_H
 
 #include "agent/context/budget.h"
-#include "agent/context/contested.h"
 #include "agent/context/counts.h"
 #include "agent/context/key_table.h"
+#include "agent/context/keys/contested.h"
+#include "agent/context/keys/recent_writes.h"
+#include "agent/context/keys/revealed.h"
+#include "agent/context/keys/revived.h"
+#include "agent/context/keys/session.h"
+#include "agent/context/keys/unreported_deletes.h"
 #include "agent/context/lease_warning.h"
-#include "agent/context/recent_writes.h"
-#include "agent/context/revealed.h"
-#include "agent/context/revived.h"
-#include "agent/context/session.h"
-#include "agent/context/unreported_deletes.h"
 #include "agent/journal/journal.h"
 #include "agent/rules/content.h"
 #include "agent/rules/identity/identity.h"
@@ -140,8 +140,8 @@ struct env_history {
 	struct snapshot_day own_day;
 	/* The surest sign found since history_take_sign() was last called. */
 	enum env_sign target_sign;
-	struct recent_writes
-	    recent; /* see recent_writes.h for who changes them */
+	/* See keys/recent_writes.h for who changes them. */
+	struct recent_writes recent;
 };
 
 /* The route's lease at the target, under `leases: keep`. The part of the route
@@ -349,7 +349,7 @@ struct route_env {
 	const struct conf_route *conf;
 	bool follows; /* it goes on after the first copy */
 	/* Or NULL. The route writes to neither store: it only makes its ledger,
-	 * see agent/read/adopt.h. */
+	 * see agent/read/switch/adopt.h. */
 	struct adopt *adopt;
 	struct marks *marks;	 /* or NULL: they are not checked */
 	struct journal *journal; /* or NULL: the route has no `ha` */
@@ -364,7 +364,7 @@ struct route_env {
 	struct env_history history;
 	struct env_position pos;
 	struct env_leases leases;
-	struct session session; /* see session.h for who changes it */
+	struct session session; /* see keys/session.h for who changes it */
 	struct lease_warning lease_warning;
 	struct env_fuse fuse;
 	struct env_open open;
@@ -376,11 +376,11 @@ struct route_env {
 	struct env_log logged;
 	/* How many entries the lists of the state have. Owner: env_lists.c. */
 	struct state_list_counts lists;
-	struct contested contested; /* owner: contested.c */
-	struct revived revived;	    /* owner: revived.c */
-	struct revealed revealed;   /* owner: revealed.c */
+	struct contested contested; /* owner: keys/contested.c */
+	struct revived revived;	    /* owner: keys/revived.c */
+	struct revealed revealed;   /* owner: keys/revealed.c */
 	/* Keys whose delete the watch may never report. Owner:
-	 * unreported_deletes.c. */
+	 * keys/unreported_deletes.c. */
 	struct unreported_deletes unreported;
 	/* Batches of keys to read again. Owner: reread.c. */
 	struct list rereads;

@@ -6,7 +6,7 @@
  *   DRAIN    Waits until the target has everything. Between two ZooKeepers,
  *            that includes the counters of sequential names.
  *   VERIFY   Compares both sides. The same pass builds the ledger of the
- *            reverse route (agent/read/adopt.h).
+ *            reverse route (agent/read/switch/adopt.h).
  *   SWITCH   When nothing has changed for `quiet_ms`, writes the primary mark
  *            to the target (keeper.h). The route is cut, and the reverse route
  *            starts.

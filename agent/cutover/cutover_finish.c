@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
 #include "agent/cutover/key_count.h"

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "agent/cutover/cutover_int.h"
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "agent/rules/filter.h"
 #include "state/summary.h"
 #include "store/base/text/shown.h"

@@ -14,8 +14,8 @@
 #include "agent/cutover/prefix_acl.h"
 #include "agent/cutover/session_trial.h"
 #include "agent/process/agent_int.h"
-#include "agent/read/adopt.h"
 #include "agent/read/forecast.h"
+#include "agent/read/switch/adopt.h"
 #include "agent/upkeep/left_out.h"
 #include "agent/upkeep/rights/parent_check.h"
 #include "store/base/scope.h"
@@ -559,7 +559,7 @@ enum cutover_result cutover_check_verdict(struct cutover *c);
 
 /* In a rejoin and a switch back, begins the job that fills c->former. */
 void cutover_begin_former(struct cutover *c);
-/* Names the values that the last pass has kept, see unfit.h. */
+/* Names the values that the last pass has kept, see read/switch/unfit.h. */
 void cutover_describe_unfit(struct cutover *c);
 /* A rejoin calls this for each key of the old store. */
 void cutover_note_old_key(struct cutover *c, const struct store_pair *old);

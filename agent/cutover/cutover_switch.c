@@ -1,6 +1,6 @@
 /* cutover_switch.c: a cutover's requests to the route's keeper (keeper.h): to
  * read the marks, and to switch. */
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/cutover/cutover_int.h"
 #include "store/base/log.h"
 

@@ -1,6 +1,6 @@
 /* cutover_verify.c: compares both sides, with a pass of the route that will run
- * afterwards (agent/read/adopt.h). LOOK does that as a preview, while the
- * writers still write, and VERIFY when they have stopped. */
+ * afterwards (agent/read/switch/adopt.h). LOOK does that as a preview, while
+ * the writers still write, and VERIFY when they have stopped. */
 #include "agent/cutover/cutover_int.h"
 #include "store/base/point.h"
 

@@ -1,6 +1,6 @@
 /* old_store_judge.c: reads a chunk of queued keys at the old store and in the
  * ledger, and counts those that another client has changed. */
-#include "agent/context/command_text.h"
+#include "agent/context/text/command_text.h"
 #include "agent/cutover/old_store_int.h"
 #include "agent/write/apply/decide.h"
 #include "agent/write/client_change.h"

@@ -1,7 +1,7 @@
 /* prefix_acl.c: reads the ACL of a prefix, and warns if it is open. */
 #include "agent/cutover/prefix_acl.h"
 
-#include "agent/context/command_text.h"
+#include "agent/context/text/command_text.h"
 #include "agent/process/agent_int.h"
 #include "agent/upkeep/upkeep.h"
 

@@ -12,7 +12,7 @@
 
 #include <signal.h>
 
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "store/base/job.h"
 
 /* So many routes reconcile at once. With values of 1 MB each needs about 50

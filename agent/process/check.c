@@ -4,7 +4,7 @@
 #include "agent/process/check.h"
 
 #include "agent/process/find_pairs.h"
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "agent/route/route.h"
 #include "agent/write/shared.h"
 

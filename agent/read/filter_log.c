@@ -2,7 +2,7 @@
  */
 #include "agent/read/filter_log.h"
 
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/read/change.h"
 #include "agent/read/forecast.h"
 #include "agent/write/apply/decision_log.h"

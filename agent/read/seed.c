@@ -7,8 +7,8 @@
 
 #include <stdio.h>
 
-#include "agent/read/adopt.h"
 #include "agent/read/prefix/nesting.h"
+#include "agent/read/switch/adopt.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
 

@@ -12,9 +12,9 @@
 #include <stdio.h>
 
 #include "agent/context/position.h"
-#include "agent/read/adopt.h"
 #include "agent/read/bare.h"
 #include "agent/read/seed_int.h"
+#include "agent/read/switch/adopt.h"
 #include "agent/write/apply/decide.h"
 #include "agent/write/apply/decision_log.h"
 #include "agent/write/apply/open_writes.h"
@@ -676,7 +676,7 @@ static bool is_equal(const struct reconcile_in *in)
 }
 
 /* Has the key been waiting for a read (unchecked.h), or in a pair since a
- * restore (revived.h)? */
+ * restore (context/keys/revived.h)? */
 static bool is_waiting(const struct seed *s, const struct merge_item *item)
 {
 	return unchecked_has(s->env, item->item_key) ||

@@ -1,8 +1,8 @@
 /* advice.c: finds a route's situation, and reports its ways out. */
 #include "agent/report/advice.h"
 
-#include "agent/context/command_text.h"
 #include "agent/context/env.h"
+#include "agent/context/text/command_text.h"
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/failover/route_relation.h"
 #include "agent/cutover/refill/refill.h"

@@ -1,7 +1,7 @@
 /* copy_back.c: the command that copies a route's target back to its source. */
 #include "agent/report/copy_back.h"
 
-#include "agent/context/command_text.h"
+#include "agent/context/text/command_text.h"
 #include "store/uri.h"
 
 bool copy_back_is_from_backup(const struct conf_route *conf)

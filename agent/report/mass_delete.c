@@ -1,7 +1,7 @@
 /* mass_delete.c: the advice after a mass delete; see mass_delete.h. */
 #include "agent/report/mass_delete.h"
 
-#include "agent/context/command_text.h"
+#include "agent/context/text/command_text.h"
 #include "agent/cutover/refill/refill.h"
 #include "agent/process/agent_int.h"
 #include "agent/report/copy_back.h"

@@ -3,10 +3,10 @@
  */
 #include <time.h>
 
-#include "agent/context/contested.h"
+#include "agent/context/keys/contested.h"
 #include "agent/report/advice.h"
 #include "agent/report/report_int.h"
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/rules/switch/doubt.h"
 #include "agent/upkeep/left_out.h"

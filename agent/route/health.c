@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "agent/context/session.h"
+#include "agent/context/keys/session.h"
 #include "agent/route/health.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/rules/no_keys.h"

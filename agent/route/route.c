@@ -2,7 +2,7 @@
 #include "agent/route/route.h"
 
 #include "agent/route/env_life.h"
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "agent/route/route_int.h"
 #include "agent/route/route_lease.h"
 #include "agent/write/apply/open_writes.h"

@@ -135,7 +135,7 @@ struct route_status {
 	char made_persistent_text[KV_ERR_TEXT_MAX];
 	uint64_t skipped; /* by the last scan, because of `leases: skip` */
 	struct dropped_warning dropped; /* attributes that are not copied */
-	bool is_session_overfull;	/* see context/session.h */
+	bool is_session_overfull;	/* see context/keys/session.h */
 	const char *lease_warning;	/* or NULL */
 	struct state_replaced replaced;
 	uint64_t saved_values; /* of those, since the start */
@@ -157,7 +157,7 @@ struct route_status {
 	uint64_t written;	/* keys written since start */
 	uint64_t written_bytes;
 	/* The target equals the source of so long ago, or of later. After a
-	 * single pass, it is 0. See upkeep/lag.h. */
+	 * single pass, it is 0. See upkeep/status/lag.h. */
 	uint64_t lag_ms;
 	enum wait_reason held_for;
 	const char *held; /* that reason in words, or NULL */
@@ -251,7 +251,8 @@ struct route_params {
 			 each decision through `plan`, then DONE */
 	bool repair;  /* reconcile although the checkpoint is good, then DONE */
 	/* Or NULL. Without `follow`: compare both stores, save the ledger and
-	 * write to neither; what they have is noted here. See adopt.h. */
+	 * write to neither; what they have is noted here. See
+	 * read/switch/adopt.h. */
 	struct adopt *adopt;
 	/* Or NULL. The route stops with KV_BAD_ARGUMENT when these say that its
 	 * target is primary. Borrowed; the route notes the stores' identities
@@ -317,7 +318,8 @@ bool route_leads_to(const struct conf_route *writer, const struct store *target,
 		    const struct conf_route *reader,
 		    const struct store *source);
 
-/* Do both name the same store as their "source" or "target"? See fingerprint.h.
+/* Do both name the same store as their "source" or "target"? See
+ * identity/fingerprint.h.
  */
 bool route_has_same_store(const struct route *a, const struct route *b,
 			  const char *side);
@@ -451,7 +453,8 @@ bool route_has_tried_contested(struct route *r, uint64_t since_ms);
  * not replaced: call again soon. */
 bool route_has_as_of(struct route *r, uint64_t when_ms);
 
-/* Lets a pass continue that waits for its struct rescue; see adopt.h. */
+/* Lets a pass continue that waits for its struct rescue; see
+ * read/switch/adopt.h. */
 void route_go_on(struct route *r);
 
 /* ---- counters of sequential names, see store_raise_counters() ---- */

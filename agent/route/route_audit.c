@@ -1,9 +1,9 @@
 /* route_audit.c: the stage AUDIT lists all keys of the source, and compares
  * their indexes with the ledger, before the route writes anything.
  *
- * It runs after a gap, if the check of the history (history_check.h) has no
- * proof either way. The few keys that the check reads may all be heartbeats,
- * which applications rewrite right after a restore.
+ * It runs after a gap, if the check of the history (identity/history_check.h)
+ * has no proof either way. The few keys that the check reads may all be
+ * heartbeats, which applications rewrite right after a restore.
  *
  *   a key is older than its row        the source went back (merge.h)
  *   a change that the watch missed     the source is doubted
@@ -18,7 +18,7 @@
  * A following route is audited, too, for changes that ZooKeeper has withheld
  * (agent/upkeep/rights/audit.h). A clean result here saves that second listing.
  */
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/route/route_int.h"
 #include "agent/write/history.h"
 #include "agent/write/snapshot_day.h"

@@ -23,9 +23,9 @@
 #define KV_ROUTE_INT_H
 
 #include "agent/read/scout.h"
-#include "agent/route/history_check.h"
+#include "agent/route/identity/history_check.h"
+#include "agent/route/identity/recognize.h"
 #include "agent/route/plan.h"
-#include "agent/route/recognize.h"
 #include "agent/route/route.h"
 #include "agent/route/stage.h"
 #include "agent/rules/switch/doubt.h"
@@ -33,17 +33,17 @@
 #include "agent/upkeep/held.h"
 #include "agent/upkeep/known.h"
 #include "agent/upkeep/lease.h"
-#include "agent/upkeep/live.h"
 #include "agent/upkeep/mark_watch.h"
 #include "agent/upkeep/prefix.h"
-#include "agent/upkeep/progress.h"
 #include "agent/upkeep/retry/contest.h"
 #include "agent/upkeep/retry/room.h"
+#include "agent/upkeep/retry/vacated.h"
 #include "agent/upkeep/rights/audit.h"
 #include "agent/upkeep/rights/hidden.h"
 #include "agent/upkeep/stall.h"
+#include "agent/upkeep/status/live.h"
+#include "agent/upkeep/status/progress.h"
 #include "agent/upkeep/target.h"
-#include "agent/upkeep/vacated.h"
 #include "agent/upkeep/verify.h"
 
 /* A ledger that no longer counts at a shared target, although keys may still be
@@ -63,9 +63,9 @@ struct route_load {
 	enum lost_ledger lost; /* what this job has found */
 	struct scope_job job;
 	struct arena arena;
-	/* The route's fingerprints, see fingerprint.h. The first `filters_n`
-	 * bytes of `filters` are the route's settings. What a pair or a shared
-	 * target adds comes after them. */
+	/* The route's fingerprints, see identity/fingerprint.h. The first
+	 * `filters_n` bytes of `filters` are the route's settings. What a pair
+	 * or a shared target adds comes after them. */
 	char *stores;
 	char *filters;
 	size_t filters_n;

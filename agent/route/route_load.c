@@ -3,7 +3,7 @@
  * earlier run left open. Of a pair it also reads those of the reverse route.
  */
 #include "agent/route/env_life.h"
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "agent/route/route_int.h"
 #include "agent/rules/filter.h"
 #include "agent/rules/identity/identity.h"

@@ -4,7 +4,7 @@
  *
  *   LOAD       finds a ledger whose stores differ only in their addresses. It
  *              changes nothing in the state, and takes a sample of the rows
- *   RECOGNIZE  reads these keys at each new address (recognize.h)
+ *   RECOGNIZE  reads these keys at each new address (identity/recognize.h)
  *   LOAD       keeps the ledger under the new addresses, or starts a new one
  *
  * With `rollback: hold`, a source that was rebuilt on other servers also keeps
@@ -17,7 +17,7 @@
  *
  * If `dc` or another selector was added or removed, the ledger stays only with
  * proof. Without it, the URI names another tree, and no rebuilt source. */
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "agent/route/route_int.h"
 #include "agent/write/new_mark.h"
 #include "store/base/log.h"

@@ -13,11 +13,11 @@
  *   FINISH    saves the checkpoint, then FOLLOW, or RELEASE and DONE
  *
  * A dry run has SEED alone, and reports what a run would do (plan.h). A pass
- * that only makes the ledger (adopt.h) has no watch and no CATCHUP: whoever
- * follows later begins at the index of the scan.
+ * that only makes the ledger (read/switch/adopt.h) has no watch and no CATCHUP:
+ * whoever follows later begins at the index of the scan.
  */
 #include "agent/context/position.h"
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/route/env_life.h"
 #include "agent/route/route_int.h"
 #include "agent/rules/advice/ways_out.h"

@@ -1,11 +1,12 @@
 /* route_related.c: routes that have to know of each other: the two directions
  * of a pair, and routes that write the same tree.
  *
- * Who the others are is part of the route's saved settings (fingerprint.h). If
- * it changes between two runs, the route reconciles. */
+ * Who the others are is part of the route's saved settings
+ * (identity/fingerprint.h). If it changes between two runs, the route
+ * reconciles. */
 #include <stdio.h>
 
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "agent/route/route_int.h"
 #include "agent/write/reverse.h"
 #include "agent/write/shared.h"

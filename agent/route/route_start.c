@@ -2,7 +2,7 @@
  * route resume at its checkpoint, or does it have to reconcile? After an error:
  * can it continue, or does it have to start over? */
 #include "agent/context/position.h"
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/route/route_int.h"
 #include "agent/rules/filter.h"
 #include "agent/write/history.h"

@@ -15,7 +15,7 @@
 #include <stdio.h>
 
 #include "agent/context/position.h"
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/route/route_int.h"
 #include "agent/write/apply/unchecked.h"
 #include "agent/write/reverse.h"

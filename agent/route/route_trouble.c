@@ -6,7 +6,7 @@
  *
  * A restart cancels the scope `run` at once, so that nothing more is written.
  * The step function continues when that scope is empty. */
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/route/login_hint.h"
 #include "agent/route/route_int.h"
 #include "agent/write/history.h"

@@ -90,7 +90,7 @@ struct stage_facts {
 
 	/* The kind of route. */
 	bool follows, dry_run;
-	bool adopts;	      /* it only makes a ledger, see adopt.h */
+	bool adopts;	      /* only makes a ledger: read/switch/adopt.h */
 	bool reports_deletes; /* else the source's watch compares lists */
 	bool keeps_counters;
 	bool writes_backup;

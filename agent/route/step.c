@@ -7,7 +7,7 @@
  *   r->run   the scope of the work that a restart cancels
  *   r->life  the scope of the work that goes on until the route is closed
  */
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/route/route_int.h"
 #include "agent/write/reverse.h"
 #include "store/base/log.h"

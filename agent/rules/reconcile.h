@@ -214,7 +214,7 @@ struct reconcile_out {
 	 * again by the time it reads them. */
 	bool hand_over;
 	/* Pair, with NOTHING: only a restored store has the key, which waits
-	 * for a person (agent/context/revived.h). */
+	 * for a person (agent/context/keys/revived.h). */
 	bool waits;
 	bool spared; /* with FOREIGN: it differs, see spares_clients */
 	/* With QUARANTINE: a side cannot be read. With KEEP: the target's value

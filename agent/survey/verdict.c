@@ -2,7 +2,7 @@
  * into words. */
 #include <stdio.h>
 
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/survey/survey_int.h"
 #include "store/base/log.h"
 

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/read/merge/gone_directories.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/write/reread.h"

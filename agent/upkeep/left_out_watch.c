@@ -2,7 +2,7 @@
  * current. */
 #include "agent/upkeep/left_out_watch.h"
 
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "store/base/log.h"
 
 /* The time between two counts. As the server walks the names to count them,

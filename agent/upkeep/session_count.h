@@ -1,5 +1,5 @@
-/* session_count.h: finds the keys on the route's session (context/session.h),
- * in the stage LEASE.
+/* session_count.h: finds the keys on the route's session
+ * (context/keys/session.h), in the stage LEASE.
  *
  * The target is listed for that. The ledger alone would miss copies that a
  * restore has brought back, that a filter has excluded, or that a client has

@@ -12,7 +12,7 @@
 #ifndef KV_UPKEEP_TARGET_H
 #define KV_UPKEEP_TARGET_H
 
-#include "agent/upkeep/lag.h"
+#include "agent/upkeep/status/lag.h"
 #include "agent/upkeep/target_sample.h"
 #include "agent/upkeep/upkeep.h"
 

@@ -2,7 +2,7 @@
  * ledger. rules/damage.h says what follows from that.
  *
  * The sample has the ledger's newest keys, its first and last ones by name, and
- * the recent writes (context/recent_writes.h). Evenly spaced keys
+ * the recent writes (context/keys/recent_writes.h). Evenly spaced keys
  * (state/ledger/spaced.h) are read with them, but counted separately.
  *
  *   read the rows --> read the versions --> all is well

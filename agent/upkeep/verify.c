@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/write/reread.h"
 #include "conf/suggest.h"
 #include "store/base/log.h"

@@ -13,9 +13,9 @@
 #define KV_UPKEEP_VERIFY_H
 
 #include "agent/read/verify.h"
-#include "agent/upkeep/lag.h"
 #include "agent/upkeep/left_out_watch.h"
 #include "agent/upkeep/rights/parent_check.h"
+#include "agent/upkeep/status/lag.h"
 #include "agent/upkeep/turns/verify_turn.h"
 #include "agent/upkeep/upkeep.h"
 

@@ -4,8 +4,8 @@
  *   the reverse route, or one that shares the target, leaves a key to this one
  *      --> its commit saves an intent of this route, flagged `to_reread`
  *      --> and hands over a batch --> env->rereads --> the stream's lane
- *   a key whose delete the watch may not report (unreported_deletes.h) --> a
- * batch of them
+ *   a key whose delete the watch may not report --> a batch of them
+ *      (context/keys/unreported_deletes.h)
  *
  * After a crash the route finds these intents in the state, and the other
  * keys by comparing the source with the ledger.

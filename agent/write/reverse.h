@@ -96,7 +96,7 @@ bool reverse_row(const struct route_env *env, const struct batch_item *it,
 bool reverse_needs_tombstones(const struct route_env *env);
 
 /* Call this for each item whose row was saved. Notes the key for either route
- * whose watch may miss its delete (unreported_deletes.h). */
+ * whose watch may miss its delete (context/keys/unreported_deletes.h). */
 void reverse_note_unreported(struct route_env *env,
 			     const struct batch_item *it);
 

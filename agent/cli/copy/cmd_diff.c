@@ -26,7 +26,7 @@
 #include "agent/read/diff.h"
 #include "agent/read/excluded_files.h"
 #include "agent/report/no_route.h"
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "agent/route/login_hint.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/no_keys.h"

@@ -10,7 +10,7 @@
 
 #include "agent/cli/state_path.h"
 #include "agent/process/agent.h"
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "conf/suggest.h"
 #include "state/record/records.h"
 #include "store/base/files/path.h"

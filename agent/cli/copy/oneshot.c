@@ -10,7 +10,7 @@
 #include "agent/cli/progress.h"
 #include "agent/cli/summary.h"
 #include "agent/context/dropped.h"
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/report/advice.h"
 #include "agent/report/inspect.h"
 #include "agent/report/replaced.h"

@@ -2,7 +2,7 @@
  * snapshot_place.h. */
 #include "agent/cli/copy/snapshot_place.h"
 
-#include "agent/context/command_text.h"
+#include "agent/context/text/command_text.h"
 #include "agent/process/loop.h"
 #include "store/base/log.h"
 #include "store/internal/source.h"

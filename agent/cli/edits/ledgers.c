@@ -4,7 +4,7 @@
 #include "agent/cli/edits/route_ends.h"
 #include "agent/cli/edits/warnings.h"
 #include "agent/cutover/keeper/keeper.h"
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "state/summary.h"
 #include "store/base/log.h"
 

@@ -1,7 +1,7 @@
 /* route_ends.c: names the stores of a route or of a saved ledger. */
 #include "agent/cli/edits/route_ends.h"
 
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 
 bool route_ends_of_conf(struct route_ends *e,
 			const struct store_registry *registry,

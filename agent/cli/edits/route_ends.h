@@ -7,7 +7,7 @@
 #include "store/store.h"
 
 struct route_ends {
-	char *stores, *filters;	       /* see fingerprint.h */
+	char *stores, *filters;	       /* see route/identity/fingerprint.h */
 	struct store *source, *target; /* named, not opened; may be NULL */
 };
 

@@ -7,7 +7,7 @@
 #include "agent/cli/edits/route_ends.h"
 #include "agent/cli/edits/warnings.h"
 #include "agent/cli/state_path.h"
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "state/summary.h"
 #include "store/base/log.h"
 

@@ -5,7 +5,7 @@
 
 #include "agent/cli/copy/history_advice.h"
 #include "agent/cli/out.h"
-#include "agent/context/command_text.h"
+#include "agent/context/text/command_text.h"
 #include "agent/rules/filter.h"
 
 /* Enough to name each key of a transaction within etcd's default limit. */

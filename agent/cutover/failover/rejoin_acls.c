@@ -3,8 +3,8 @@
  * Likewise for Consul keys that are created without Flags. */
 #include <inttypes.h>
 
-#include "agent/context/command_text.h"
 #include "agent/context/dropped.h"
+#include "agent/context/text/command_text.h"
 #include "agent/cutover/cutover_int.h"
 #include "store/base/text/shown.h"
 

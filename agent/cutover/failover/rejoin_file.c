@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 
-#include "agent/context/escape.h"
+#include "agent/context/text/escape.h"
 #include "agent/cutover/cutover_int.h"
 #include "store/base/files/path.h"
 #include "store/base/point.h"

@@ -40,7 +40,8 @@ struct keeper_stores {
 	struct conf_route conf;
 	struct store *named[2];
 	struct agent_marks at;
-	char *fingerprint; /* see fingerprint.h; NULL: they are closed */
+	/* See route/identity/fingerprint.h. NULL: they are closed. */
+	char *fingerprint;
 };
 
 /* One of the two stores. */

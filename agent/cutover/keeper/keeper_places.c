@@ -6,7 +6,7 @@
  *   START    They are started. Then the obsolete ledger is dropped.
  */
 #include "agent/cutover/keeper/keeper_int.h"
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "agent/rules/switch/doubt.h"
 #include "state/commit.h"
 #include "state/record/records.h"

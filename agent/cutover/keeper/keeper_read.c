@@ -4,7 +4,7 @@
 
 #include "agent/cutover/keeper/keeper_int.h"
 #include "agent/process/ha/fitness.h"
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/survey/roll_call.h"
 #include "conf/suggest.h"

@@ -2,8 +2,8 @@
  * before it compares them. */
 #include <stdlib.h>
 
-#include "agent/context/command_text.h"
 #include "agent/context/deletes.h"
+#include "agent/context/text/command_text.h"
 #include "agent/cutover/refill/refill_int.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/switch/doubt.h"

@@ -2,7 +2,7 @@
  * is removed. refill_step.c takes the steps. */
 #include "agent/context/dropped.h"
 #include "agent/cutover/refill/refill_int.h"
-#include "agent/read/rescue.h"
+#include "agent/read/switch/rescue.h"
 #include "agent/rules/advice/store_label.h"
 #include "agent/write/reverse.h"
 #include "conf/suggest.h"

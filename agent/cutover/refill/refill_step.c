@@ -1,7 +1,7 @@
 /* refill_step.c: takes a refill through its stages. After an error that may
  * pass, it begins again: every write is guarded, so the next attempt finds what
  * is left to do. */
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/cutover/refill/refill_int.h"
 #include "store/base/log.h"
 #include "store/base/point.h"

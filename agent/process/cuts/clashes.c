@@ -3,7 +3,7 @@
 #include "agent/process/cuts/clashes.h"
 
 #include "agent/process/find_pairs.h"
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "agent/route/route.h"
 #include "agent/route/route_lease.h"
 

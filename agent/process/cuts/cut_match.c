@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "agent/process/agent_int.h"
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 
 /* ---- one cut row ---- */
 

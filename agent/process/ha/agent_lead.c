@@ -5,11 +5,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/process/agent_int.h"
 #include "agent/process/ha/catch_up.h"
 #include "agent/process/ha/fitness.h"
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "state/record/records.h"
 #include "store/base/log.h"
 

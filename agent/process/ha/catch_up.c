@@ -9,10 +9,10 @@
 #include "agent/process/ha/key_check.h"
 #include "agent/read/change.h"
 #include "agent/read/sample.h"
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "agent/rules/identity/identity.h"
 #include "agent/upkeep/known.h"
-#include "agent/upkeep/lag.h"
+#include "agent/upkeep/status/lag.h"
 #include "agent/upkeep/target_sample.h"
 
 #define PAUSE_MS 300 /* between two rounds, at least */

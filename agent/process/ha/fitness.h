@@ -74,7 +74,8 @@ void fitness_stop(struct agent_route *r);
 void fitness_close(struct agent_route *r);
 
 /* Is the route known to have these stores, which its journal names (see
- * fingerprint.h)? NULL: it is. Otherwise why not, until the loop turns. */
+ * route/identity/fingerprint.h)? NULL: it is. Otherwise why not, until the loop
+ * turns. */
 const char *fitness_doubt_stores(struct agent_route *r, const char *stores);
 
 #endif /* KV_FITNESS_H */

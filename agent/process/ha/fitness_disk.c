@@ -1,6 +1,6 @@
 /* fitness_disk.c: can the state file be written? One check serves all routes.
  * It makes a real write, as only that meets every limit and quota. */
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/process/ha/fitness_int.h"
 #include "state/summary.h"
 #include "store/base/job.h"

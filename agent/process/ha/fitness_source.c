@@ -12,7 +12,7 @@
  * backend try another server. */
 #include <stdio.h>
 
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/process/ha/fitness_int.h"
 #include "agent/route/login_hint.h"
 #include "store/base/log.h"

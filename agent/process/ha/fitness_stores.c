@@ -11,10 +11,10 @@
  * nothing. So a source that was recognized stays so while the journal names the
  * same stores, and one that was not gets another try with each newer ledger. */
 #include "agent/context/env.h"
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/process/ha/fitness_int.h"
-#include "agent/route/fingerprint.h"
-#include "agent/route/recognize.h"
+#include "agent/route/identity/fingerprint.h"
+#include "agent/route/identity/recognize.h"
 #include "state/record/records.h"
 #include "store/base/log.h"
 #include "store/base/scope.h"
@@ -29,7 +29,7 @@ struct fitness_judge {
 	struct sched_task task;
 	struct scope_timer timer;
 	char *name;
-	char *ours, *filters;	/* texts of fingerprint.h */
+	char *ours, *filters;	/* texts of route/identity/fingerprint.h */
 	bool has_other_filters; /* than the journal at the last look */
 	/* Those of the journal that `finding` is about; "": it names none.
 	 * NULL before the first look. */

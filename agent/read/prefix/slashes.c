@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "agent/context/command_text.h"
+#include "agent/context/text/command_text.h"
 #include "store/internal/source.h"
 
 static const char *raw_prefix(const struct store *st)

@@ -1,7 +1,7 @@
 /* backup.c: saves what a restore needs beside the keys. */
 #include "agent/upkeep/backup/backup.h"
 
-#include "agent/context/command_text.h"
+#include "agent/context/text/command_text.h"
 #include "agent/rules/coverage.h"
 #include "agent/rules/filter.h"
 #include "store/base/log.h"

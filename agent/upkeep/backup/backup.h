@@ -13,7 +13,7 @@
 #ifndef KV_UPKEEP_BACKUP_H
 #define KV_UPKEEP_BACKUP_H
 
-#include "agent/upkeep/lag.h"
+#include "agent/upkeep/status/lag.h"
 #include "store/internal/backup.h"
 
 /* The last list of the parents. */

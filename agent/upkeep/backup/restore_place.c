@@ -2,8 +2,8 @@
  * that it came from. */
 #include "agent/upkeep/backup/restore_place.h"
 
-#include "agent/context/command_text.h"
-#include "agent/context/escape.h"
+#include "agent/context/text/command_text.h"
+#include "agent/context/text/escape.h"
 #include "agent/rules/coverage.h"
 
 static bool prefix_ends_in(const struct uri *u, struct slice end)

@@ -1,4 +1,4 @@
-/* contest.h: retries contested keys (agent/context/contested.h).
+/* contest.h: retries contested keys (agent/context/keys/contested.h).
  *
  *   every second: read their versions at the target
  *      --> unchanged since the last look: hand the key to the stream (reread.h)

@@ -8,7 +8,7 @@
  *                       succeeds only afterwards
  *                       regularly, as often as the tree's size allows
  *                       when a `verify` has found differences
- *   below one znode     when that has become readable (revealed.h)
+ *   below one znode     when that has become readable (context/keys/revealed.h)
  *
  * A reconcile counts as an audit. So does the stage AUDIT (route_audit.c), or a
  * `verify`, if it finds nothing. The audits of a process take turns. */

@@ -4,8 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "agent/context/command_text.h"
 #include "agent/context/key_table.h"
+#include "agent/context/text/command_text.h"
 #include "conf/glob.h"
 #include "store/base/text/shown.h"
 #include "store/internal/backup.h"

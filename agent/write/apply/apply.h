@@ -36,9 +36,9 @@
  * the route, takes the key over, and the rest of the batch is saved.
  *
  * A failed guard takes out its own key only; the others go on. If it keeps
- * failing, the key is quarantined (agent/context/contested.h). When a store or
- * the state fails in a way that may pass, the apply keeps what it has done,
- * calls `trouble` and stops until apply_retry().
+ * failing, the key is quarantined (agent/context/keys/contested.h). When a
+ * store or the state fails in a way that may pass, the apply keeps what it has
+ * done, calls `trouble` and stops until apply_retry().
  */
 #ifndef KV_APPLY_H
 #define KV_APPLY_H

@@ -270,7 +270,7 @@ static void set_delete(struct apply *a, struct batch_item *it,
 	set_write(a, it, out, in);
 }
 
-/* In a pair, only a restored store has the key: see revived.h. */
+/* In a pair, only a restored store has the key: see context/keys/revived.h. */
 static void set_waiting(struct batch_item *it, const struct reconcile_in *in)
 {
 	if (in->target.present) {

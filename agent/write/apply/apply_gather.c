@@ -2,7 +2,7 @@
  * entries in the lists. apply_save.c saves it. */
 #include "agent/write/apply/apply_gather.h"
 #include "agent/context/position.h"
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/write/apply/unchecked.h"
 #include "agent/write/client_change.h"
 #include "agent/write/reread.h"
@@ -351,7 +351,8 @@ static bool is_in_sight(const struct batch_item *it)
 	       it->source_key.n > 0 && !is_hidden;
 }
 
-/* Gathers the keys that may have been hidden until now: see revealed.h. */
+/* Gathers the keys that may have been hidden until now: see
+ * context/keys/revealed.h. */
 static void gather_revealed(struct apply *a)
 {
 	struct apply_save *s = a->save;

@@ -41,8 +41,9 @@ static int keep_position(const struct apply *a, struct apply_save *s,
 	return rv;
 }
 
-/* Finds the keys that the source has stopped hiding (revealed.h). Only the
- * quarantine shows that they were hidden, and the commit changes it. */
+/* Finds the keys that the source has stopped hiding (context/keys/revealed.h).
+ * Only the quarantine shows that they were hidden, and the commit changes it.
+ */
 static int find_revealed(const struct apply *a, struct apply_save *s,
 			 struct kv_err *err)
 {

@@ -1,5 +1,5 @@
 /* apply_session.c: keeps the leased puts of a batch within the limit of the
- * route's session; see agent/context/session.h. */
+ * route's session; see agent/context/keys/session.h. */
 #include "agent/write/apply/apply_int.h"
 
 static bool is_leased_put(const struct batch_item *it)

@@ -2,7 +2,7 @@
  * item. Both a scan (seed_key.c) and the step READ (apply_decide.c) use it. */
 #include "agent/write/apply/decide.h"
 
-#include "agent/context/command_text.h"
+#include "agent/context/text/command_text.h"
 #include "agent/rules/coverage.h"
 #include "agent/rules/filter.h"
 #include "agent/write/ends/ends.h"

@@ -103,7 +103,8 @@ void tries_forget_intents(struct batch_item *it);
 
 /* The target has answered that the write is done. */
 void tries_note_done(struct batch_item *it);
-/* The guard has failed. True: the key is contested (contested.h). */
+/* The guard has failed. True: the key is contested (context/keys/contested.h).
+ */
 bool tries_note_lost_race(const struct route_env *env, struct batch_item *it);
 /* The answer was lost. `settled`: the write can no longer land. */
 void tries_note_unanswered(struct batch_item *it, bool settled);

@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "agent/context/escape.h"
+#include "agent/context/text/escape.h"
 #include "agent/write/marks/mark_format.h"
 #include "store/internal/source.h"
 

@@ -3,8 +3,8 @@
 
 #include <strings.h>
 
-#include "agent/context/command_text.h"
-#include "agent/context/escape.h"
+#include "agent/context/text/command_text.h"
+#include "agent/context/text/escape.h"
 #include "agent/write/replaced/replaced.h"
 #include "state/saved_files.h"
 

@@ -5,7 +5,7 @@
 
 #include "agent/context/env.h"
 #include "agent/context/position.h"
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "agent/write/replaced/bring_back.h"
 #include "state/saved_files.h"
 #include "store/base/log.h"

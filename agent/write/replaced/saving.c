@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/context/escape.h"
+#include "agent/context/text/escape.h"
 #include "store/base/hash.h"
 #include "store/base/log.h"
 

@@ -1,6 +1,6 @@
 /* saving.h: puts values into an SQLite store before they are destroyed
- * elsewhere. A rejoin (agent/read/rescue.h) and a route (replaced.h) both save
- * in this way.
+ * elsewhere. A rejoin (agent/read/switch/rescue.h) and a route (replaced.h)
+ * both save in this way.
  *
  *   read the keys in the file --> write the values --> cb
  *

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "../packed.h"
-#include "agent/route/history_check.h"
+#include "agent/route/identity/history_check.h"
 #include "agent/rules/filter.h"
 #include "duo.h"
 

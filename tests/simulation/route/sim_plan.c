@@ -3,7 +3,7 @@
 
 #include "../packed.h"
 #include "agent/journal/journal.h"
-#include "agent/route/history_check.h"
+#include "agent/route/identity/history_check.h"
 #include "agent/rules/filter.h"
 #include "sim.h"
 

@@ -1,7 +1,7 @@
 /* walk_plant.c: bugs that are planted on purpose, to see that the walk finds
  * them. Each changes what the product's code passes to another of its parts. */
 #include "agent/process/agent_int.h"
-#include "agent/read/rescue.h"
+#include "agent/read/switch/rescue.h"
 #include "agent/rules/identity/row_compare.h"
 #include "agent/write/apply/decide.h"
 #include "site_int.h"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/read/adopt.h"
+#include "agent/read/switch/adopt.h"
 
 /* What became of the counters: "elmcC" for equal, left, missing, changed,
  * clients. */

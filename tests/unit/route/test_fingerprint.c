@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "store/consul/consul.h"
 #include "store/etcd/etcd.h"
 #include "store/sqlite/sqlite.h"

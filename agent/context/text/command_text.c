@@ -1,10 +1,10 @@
 /* command_text.c: the arguments of a command that a person can paste. */
-#include "agent/context/command_text.h"
+#include "agent/context/text/command_text.h"
 
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "agent/context/escape.h"
+#include "agent/context/text/escape.h"
 #include "store/base/text/shell_word.h"
 
 char *command_word(const char *text)

@@ -3,7 +3,7 @@
  * newline. The lengths keep a value from being read as another field. The
  * state files of users have these texts: do not change what a route is
  * described by. */
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 
 #include "agent/rules/identity/identity.h"
 

@@ -1,6 +1,6 @@
 /* server_check.c: checks that the servers of a URI are one store, and that
  * those of the two URIs are not. */
-#include "agent/route/server_check.h"
+#include "agent/route/identity/server_check.h"
 
 #include "agent/context/position.h"
 #include "agent/rules/identity/identity.h"

@@ -1,6 +1,6 @@
 /* recent_writes.c: remembers which keys the route has written since its target
  * was last found intact. */
-#include "agent/context/recent_writes.h"
+#include "agent/context/keys/recent_writes.h"
 
 /* So many of the last writes stay after a check: a later restore undoes them.
  */

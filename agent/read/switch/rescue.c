@@ -1,7 +1,7 @@
 /* rescue.c: saves keys of the old store to an SQLite store file, before a
  * rejoin overwrites or deletes them. One batch is filled while the other one
  * is saved. */
-#include "agent/read/rescue.h"
+#include "agent/read/switch/rescue.h"
 
 #include <inttypes.h>
 #include <limits.h>

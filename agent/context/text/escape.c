@@ -1,5 +1,5 @@
 /* escape.c: percent-encodes bytes. */
-#include "agent/context/escape.h"
+#include "agent/context/text/escape.h"
 
 #include <ctype.h>
 #include <stdio.h>

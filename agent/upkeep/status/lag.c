@@ -1,5 +1,5 @@
 /* lag.c: measures how far the target is behind the source. */
-#include "agent/upkeep/lag.h"
+#include "agent/upkeep/status/lag.h"
 
 #include "store/internal/backup.h"
 

@@ -1,5 +1,5 @@
 /* session.c: adds up the paths on the route's ZooKeeper session. */
-#include "agent/context/session.h"
+#include "agent/context/keys/session.h"
 
 #include "store/internal/session_limit.h"
 

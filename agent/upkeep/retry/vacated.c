@@ -1,6 +1,6 @@
 /* vacated.c: copies a key that was left to another client's lease, once it is
  * released, or gone from the target. */
-#include "agent/upkeep/vacated.h"
+#include "agent/upkeep/retry/vacated.h"
 
 #include "agent/rules/content.h"
 #include "agent/write/reread.h"

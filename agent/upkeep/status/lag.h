@@ -15,7 +15,7 @@
 #ifndef KV_UPKEEP_LAG_H
 #define KV_UPKEEP_LAG_H
 
-#include "agent/upkeep/incidents.h"
+#include "agent/upkeep/status/incidents.h"
 #include "agent/upkeep/upkeep.h"
 #include "state/summary.h"
 

@@ -1,6 +1,6 @@
 /* revealed.c: keys that the source had hidden, and that are readable or gone.
  */
-#include "agent/context/revealed.h"
+#include "agent/context/keys/revealed.h"
 
 void revealed_add(struct revealed *r, struct slice source_key, bool is_key)
 {

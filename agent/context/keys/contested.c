@@ -1,5 +1,5 @@
 /* contested.c: the set of keys whose writes lose against another client. */
-#include "agent/context/contested.h"
+#include "agent/context/keys/contested.h"
 
 bool contested_has(const struct contested *set, struct slice source_key)
 {

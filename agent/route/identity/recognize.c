@@ -1,9 +1,9 @@
 /* recognize.c: gathers the evidence for agent/rules/identity/sameness.h. */
-#include "agent/route/recognize.h"
+#include "agent/route/identity/recognize.h"
 
 #include <sys/stat.h>
 
-#include "agent/route/fingerprint.h"
+#include "agent/route/identity/fingerprint.h"
 #include "agent/write/apply/batch.h"
 #include "store/traits.h"
 

@@ -1,6 +1,6 @@
 /* topic.c: remembers which topics of the log are muted, and whether sentences
  * replace its info lines. */
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 
 #include <stdarg.h>
 #include <stdatomic.h>

@@ -1,6 +1,6 @@
 /* unreported_deletes.c: keys whose delete the source's watch may never report.
  * The hash table has a fixed size, as keys do not stay in it for long. */
-#include "agent/context/unreported_deletes.h"
+#include "agent/context/keys/unreported_deletes.h"
 
 #include <xxhash.h>
 

@@ -27,8 +27,8 @@
 
 #include "agent/context/key_table.h"
 #include "agent/read/merge/merge.h"
-#include "agent/read/rescue.h"
-#include "agent/read/unfit.h"
+#include "agent/read/switch/rescue.h"
+#include "agent/read/switch/unfit.h"
 #include "agent/rules/reconcile.h"
 
 /* The most keys of one kind that are listed. */

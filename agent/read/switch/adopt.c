@@ -1,5 +1,5 @@
 /* adopt.c: a pass over both stores that writes to neither. */
-#include "agent/read/adopt.h"
+#include "agent/read/switch/adopt.h"
 
 #include "store/internal/znode_acl.h"
 #include "store/store_ops.h"

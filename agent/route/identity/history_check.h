@@ -34,7 +34,7 @@
 #include "agent/context/env.h"
 #include "agent/read/follow/permits.h"
 #include "agent/read/sample.h"
-#include "agent/route/server_check.h"
+#include "agent/route/identity/server_check.h"
 
 /* So many of the newest keys are read. */
 #define HISTORY_CHECK_KEYS 8

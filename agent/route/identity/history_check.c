@@ -9,7 +9,7 @@
  * Among many routes, read_both leaves out the target's values, and read_values
  * follows it with a permit. So a route whose store is down takes no permit.
  */
-#include "agent/route/history_check.h"
+#include "agent/route/identity/history_check.h"
 
 #include <stdio.h>
 

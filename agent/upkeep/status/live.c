@@ -1,6 +1,6 @@
 /* live.c: saves the status of a running route in the state file, where
  * `kvmirror status` reads it. */
-#include "agent/upkeep/live.h"
+#include "agent/upkeep/status/live.h"
 
 #include "store/base/log.h"
 

@@ -1,8 +1,8 @@
 /* incidents.c: what a route remembers for its health: outages, refused keys,
  * and the loss of most keys. */
-#include "agent/upkeep/incidents.h"
+#include "agent/upkeep/status/incidents.h"
 
-#include "agent/context/topic.h"
+#include "agent/context/text/topic.h"
 #include "store/base/log.h"
 #include "store/base/text/duration.h"
 

@@ -1,5 +1,5 @@
 /* revived.c: keys that a restore has brought back. */
-#include "agent/context/revived.h"
+#include "agent/context/keys/revived.h"
 
 #include "agent/context/deletes.h"
 #include "state/commit.h"

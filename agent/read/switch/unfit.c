@@ -1,6 +1,6 @@
 /* unfit.c: finds the values of the old store that the primary could not hold.
  */
-#include "agent/read/unfit.h"
+#include "agent/read/switch/unfit.h"
 
 #include "agent/rules/content.h"
 #include "store/internal/limits.h"

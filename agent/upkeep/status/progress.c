@@ -1,5 +1,5 @@
 /* progress.c: how far a reconcile is, and what the last one has done. */
-#include "agent/upkeep/progress.h"
+#include "agent/upkeep/status/progress.h"
 
 void copy_begin(struct copy *copy)
 {
