@@ -5,8 +5,8 @@
 
 #include "agent/cli/cli.h"
 #include "agent/cli/progress.h"
+#include "agent/cli/store/history_hints.h"
 #include "agent/cli/store/history_lines.h"
-#include "agent/cli/store/history_notes.h"
 #include "agent/cli/waiting.h"
 #include "agent/process/loop.h"
 #include "agent/route/login_hint.h"
@@ -295,12 +295,12 @@ static void explain_empty_list(const struct history *h, const struct uri *u)
 		note_no_changes(h);
 	}
 	if (has_unslashed || (offers_both && h->is_etcd)) {
-		history_note_unslashed(u, key, has_unslashed);
+		print_unslashed_hint(u, key, has_unslashed);
 	}
 	if (key != NULL) {
-		history_note_folder(u, key);
+		print_folder_hint(u, key);
 	} else if (is_key || offers_both) {
-		history_note_prefix_key(u, is_key);
+		print_prefix_key_hint(u, is_key);
 	}
 }
 
@@ -375,7 +375,7 @@ static void print_notes(const struct history *h)
 	struct uri *u = NULL;
 
 	if (wants_template(h)) {
-		history_note_restore(&h->advice);
+		print_restore_hint(&h->advice);
 	}
 	note_compaction(h);
 	note_earlier_changes(h);
@@ -385,7 +385,7 @@ static void print_notes(const struct history *h)
 		} else if (h->is_etcd && h->req.key.n == 0 &&
 			   u->prefix_n == 0 && !u->prefix_given) {
 			/* Even if none is left: all may have been deleted. */
-			history_note_unslashed(u, NULL, true);
+			print_unslashed_hint(u, NULL, true);
 		}
 	}
 	uri_free(u);

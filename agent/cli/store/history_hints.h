@@ -1,20 +1,20 @@
-/* history_notes.h: the commands that `store history` suggests on standard
+/* history_hints.h: the commands that `store history` suggests on standard
  * error, after its list. */
-#ifndef KV_HISTORY_NOTES_H
-#define KV_HISTORY_NOTES_H
+#ifndef KV_HISTORY_HINTS_H
+#define KV_HISTORY_HINTS_H
 
 #include "agent/cli/copy/history_advice.h"
 
 /* The template that undoes deletes. The user names the tree and the moment,
  * because a history does not show which deletes were a mistake. */
-void history_note_restore(const struct history_advice *advice);
+void print_restore_hint(const struct history_advice *advice);
 /* How to list names without a leading slash. `key` may be NULL. `exist`: the
  * store has some, or all its keys were meant. Prints nothing if the URI has a
  * raw_prefix. */
-void history_note_unslashed(const struct uri *u, const char *key, bool exist);
+void print_unslashed_hint(const struct uri *u, const char *key, bool exist);
 /* How to list the key at the URI's prefix. Prints nothing without a prefix. */
-void history_note_prefix_key(const struct uri *u, bool exists);
+void print_prefix_key_hint(const struct uri *u, bool exists);
 /* How to list the keys below `key`. */
-void history_note_folder(const struct uri *u, const char *key);
+void print_folder_hint(const struct uri *u, const char *key);
 
-#endif /* KV_HISTORY_NOTES_H */
+#endif /* KV_HISTORY_HINTS_H */

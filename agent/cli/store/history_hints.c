@@ -1,5 +1,5 @@
-/* history_notes.c: suggests commands after a list; see history_notes.h. */
-#include "agent/cli/store/history_notes.h"
+/* history_hints.c: suggests commands after a list; see history_hints.h. */
+#include "agent/cli/store/history_hints.h"
 
 #include "agent/cli/out.h"
 #include "agent/context/text/command_text.h"
@@ -62,7 +62,7 @@ static void print_for_file(const struct history_advice *a)
 	}
 }
 
-void history_note_restore(const struct history_advice *advice)
+void print_restore_hint(const struct history_advice *advice)
 {
 	bool is_etcd = advice->uri != NULL;
 	const char *moment;
@@ -123,7 +123,7 @@ static void suggest_list(const char *text, char *uri, const char *key)
 	kv_free(key_word);
 }
 
-void history_note_unslashed(const struct uri *u, const char *key, bool exist)
+void print_unslashed_hint(const struct uri *u, const char *key, bool exist)
 {
 	char *tree;
 
@@ -138,7 +138,7 @@ void history_note_unslashed(const struct uri *u, const char *key, bool exist)
 	kv_free(tree);
 }
 
-void history_note_folder(const struct uri *u, const char *key)
+void print_folder_hint(const struct uri *u, const char *key)
 {
 	const char *raw = command_option_value(u, "raw_prefix");
 	const char *slash = key[strlen(key) - 1] == '/' ? "" : "/";
@@ -152,7 +152,7 @@ void history_note_folder(const struct uri *u, const char *key)
 	kv_free(tree);
 }
 
-void history_note_prefix_key(const struct uri *u, bool exists)
+void print_prefix_key_hint(const struct uri *u, bool exists)
 {
 	const char *raw = command_option_value(u, "raw_prefix");
 	struct slice name = slice_str(raw != NULL ? raw : u->prefix);
