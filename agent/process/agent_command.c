@@ -4,7 +4,7 @@
  * but a pause is saved first: see agent_pause.c. */
 #include "agent/process/agent_int.h"
 #include "agent/process/ha/agent_pause.h"
-#include "agent/process/ha/catch_up.h"
+#include "agent/process/ha/leader_progress.h"
 #include "store/base/job.h"
 
 static void answer(struct agent_command *c)
@@ -106,5 +106,5 @@ bool agent_has_as_of(struct agent_route *r, uint64_t ago_ms, const char **why)
 		return false;
 	}
 	return agent_leads(r) ? route_has_as_of(r->route, when)
-			      : catch_up_has_as_of(r, when, why);
+			      : leader_progress_has_as_of(r, when, why);
 }

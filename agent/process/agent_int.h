@@ -75,7 +75,7 @@ struct agent_route {
 	struct seat *seat;	 /* or NULL; see agent_team.c */
 	uint64_t seized_ms;	/* when it last tried to seize the lead, or 0 */
 	uint64_t asks_until_ms; /* a command is waiting for the lead */
-	struct catch_up *catch_up; /* or NULL */
+	struct leader_progress *leader_progress; /* or NULL */
 	/* Each may be NULL; see fitness.h. */
 	struct fitness_tree *fitness_tree;
 	struct fitness_judge *fitness_judge;

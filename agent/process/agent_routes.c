@@ -12,8 +12,8 @@
 #include "agent/context/env.h"
 #include "agent/process/check.h"
 #include "agent/process/empty_store.h"
-#include "agent/process/ha/catch_up.h"
 #include "agent/process/ha/fitness.h"
+#include "agent/process/ha/leader_progress.h"
 #include "agent/read/switch/adopt.h"
 #include "agent/route/identity/fingerprint.h"
 #include "agent/route/route_lease.h"
@@ -140,7 +140,7 @@ void agent_remove(struct agent_route *r, void (*gone)(void *ctx), void *ctx)
 	PRE(!r->removed);
 	r->removed = true;
 	r->agent->p.hooks->removed(r);
-	catch_up_close(r);
+	leader_progress_close(r);
 	fitness_stop(r);
 	r->gone = gone;
 	r->gone_ctx = ctx;

@@ -6,8 +6,8 @@
 
 #include "agent/cutover/old_store.h"
 #include "agent/cutover/refill/refill.h"
-#include "agent/process/ha/catch_up.h"
 #include "agent/process/ha/fitness.h"
+#include "agent/process/ha/leader_progress.h"
 #include "agent/report/advice.h"
 #include "agent/report/build_info.h"
 #include "agent/report/mass_delete.h"
@@ -96,7 +96,7 @@ void report_fill_view(const struct agent_route *r, struct report_view *view)
 	(void)snprintf(view->phase, sizeof view->phase, "%s",
 		       phase == NULL ? "" : phase);
 	view->bulletin = *lead_bulletin(agent_lead(r));
-	catch_up_result(r, &view->proof);
+	leader_progress_result(r, &view->proof);
 	view->standby_for_ms = agent_age_ms(r);
 	view->may_be_rehearsal = agent_handover_is_forced(r);
 }

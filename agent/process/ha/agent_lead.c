@@ -7,8 +7,8 @@
 
 #include "agent/context/text/topic.h"
 #include "agent/process/agent_int.h"
-#include "agent/process/ha/catch_up.h"
 #include "agent/process/ha/fitness.h"
+#include "agent/process/ha/leader_progress.h"
 #include "agent/route/identity/fingerprint.h"
 #include "state/record/records.h"
 #include "store/base/log.h"
@@ -154,7 +154,7 @@ static void changed_cb(void *ctx)
 	if ((s.role == LEAD_LEADER || s.role == LEAD_OFF) && !l->runs) {
 		l->runs = true;
 		set_journaled(r, s.role == LEAD_LEADER);
-		catch_up_close(r);
+		leader_progress_close(r);
 		if (agent_fitness(r).has_lost_source) {
 			route_note_outage(r->route);
 		}

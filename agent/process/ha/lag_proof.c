@@ -5,7 +5,7 @@
 #include "agent/process/ha/lag_proof.h"
 
 #include "agent/process/agent_int.h"
-#include "agent/process/ha/catch_up.h"
+#include "agent/process/ha/leader_progress.h"
 
 /* The pause after a request's rounds is this much, and PAUSE_FACTOR times as
  * long as they took: a round may have to list a large tree. */
@@ -41,7 +41,7 @@ static void round_ended(struct agent_route *r)
 	struct lag_proof proof;
 
 	turns_give_back(&r->agent->proofs, &p->turn);
-	catch_up_result(r, &proof);
+	leader_progress_result(r, &proof);
 	if (proof.is_behind && !p->is_second) {
 		p->is_second = true;
 		sched_timer_start(r->agent->p.sched, &p->second_round,
@@ -56,7 +56,7 @@ static void begin_round(struct turn *turn)
 	struct lag_prover *p = kv_container_of(turn, struct lag_prover, turn);
 
 	p->began_ms = now_ms(p);
-	catch_up_look(p->r, p->is_second);
+	leader_progress_look(p->r, p->is_second);
 }
 
 static void await_turn(struct lag_prover *p)
@@ -81,8 +81,8 @@ static void close_prover(struct agent_route *r)
 	r->lag_prover = NULL;
 }
 
-static const struct catch_up_looker looker = {.looked = round_ended,
-					      .closed = close_prover};
+static const struct leader_progress_looker looker = {.looked = round_ended,
+						     .closed = close_prover};
 
 void lag_proof_renew(struct agent_route *r)
 {
@@ -97,7 +97,7 @@ void lag_proof_renew(struct agent_route *r)
 		p->r = r;
 		p->turn.begin = begin_round;
 		p->second_round.fire = second_round_fired;
-		catch_up_add_looker(r, &looker);
+		leader_progress_add_looker(r, &looker);
 	}
 	if (!is_busy(p) && now_ms(p) >= p->next_ms) {
 		p->asked_ms = now_ms(p);

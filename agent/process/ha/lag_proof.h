@@ -1,8 +1,8 @@
 /* lag_proof.h: what a standby can prove about a route's lag, for `status`.
  *
  * An idle leader writes no journal, and neither does one that is stuck. Only a
- * look at the stores tells them apart, which is a round of catch_up.h. Rounds
- * are made only on request, a limited number at once, and with pauses.
+ * look at the stores tells them apart, which is a round of leader_progress.h.
+ * Rounds are made only on request, a limited number at once, and with pauses.
  */
 #ifndef KV_LAG_PROOF_H
 #define KV_LAG_PROOF_H

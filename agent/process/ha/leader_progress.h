@@ -1,4 +1,5 @@
-/* catch_up.h: lets a standby find out how far the leader has come, for `wait`.
+/* leader_progress.h: lets a standby find out how far the leader has come, for
+ * `wait`.
  *
  * The leader checks its target only once a minute, so each round first compares
  * a sample of keys with the journal's ledger (upkeep/target_sample.h). It then
@@ -15,30 +16,31 @@
  *                 watch from the checkpoint to the index --> the target has
  *                 (or list the keys, without that history)   these changes
  */
-#ifndef KV_CATCH_UP_H
-#define KV_CATCH_UP_H
+#ifndef KV_LEADER_PROGRESS_H
+#define KV_LEADER_PROGRESS_H
 
 #include "agent/process/ha/lag_proof.h"
 
 /* As route_has_as_of, for a route that another agent leads. If the answer is
  * no, this begins a round, and *why has the result of the last one. */
-bool catch_up_has_as_of(struct agent_route *r, uint64_t when_ms,
-			const char **why);
+bool leader_progress_has_as_of(struct agent_route *r, uint64_t when_ms,
+			       const char **why);
 /* Who asks for rounds for `status` (lag_proof.h). */
-struct catch_up_looker {
+struct leader_progress_looker {
 	void (*looked)(struct agent_route *r);
-	void (*closed)(struct agent_route *r); /* inside catch_up_close() */
+	void (*closed)(
+	    struct agent_route *r); /* inside leader_progress_close() */
 };
 
-void catch_up_add_looker(struct agent_route *r,
-			 const struct catch_up_looker *looker);
+void leader_progress_add_looker(struct agent_route *r,
+				const struct leader_progress_looker *looker);
 /* A round that takes no sample, and asks no store if the journal has a recent
  * status. `looked` is called later, when this round or the one that is under
  * way has ended. */
-void catch_up_look(struct agent_route *r, bool reads_journal);
+void leader_progress_look(struct agent_route *r, bool reads_journal);
 /* What the rounds so far have found. */
-void catch_up_result(const struct agent_route *r, struct lag_proof *out);
+void leader_progress_result(const struct agent_route *r, struct lag_proof *out);
 /* Call this before the route starts or is closed. */
-void catch_up_close(struct agent_route *r);
+void leader_progress_close(struct agent_route *r);
 
-#endif /* KV_CATCH_UP_H */
+#endif /* KV_LEADER_PROGRESS_H */

@@ -1,6 +1,6 @@
-/* catch_up.c: lets a standby find out how far the leader has come, for
+/* leader_progress.c: lets a standby find out how far the leader has come, for
  * `wait`. A round ends by canceling the scope. */
-#include "agent/process/ha/catch_up.h"
+#include "agent/process/ha/leader_progress.h"
 
 #include <stdio.h>
 
@@ -20,7 +20,7 @@
 #define RECENT_MS 2000
 #define NEWEST_KEYS 8 /* are read at the source */
 
-struct catch_up {
+struct leader_progress {
 	struct agent_route *r; /* NULL: closed, and freed when it is idle */
 	struct scope scope;
 	struct sched_task task;
@@ -33,9 +33,9 @@ struct catch_up {
 	enum { FOUND_NOTHING, FOUND_WORK, FOUND_ERROR } found;
 	uint64_t looked_ms; /* as proven_ms, but perhaps without a sample */
 	uint64_t saved_ms, known_ms; /* see lag_proof */
-	bool is_look;		     /* this round; see catch_up_look */
+	bool is_look;		     /* this round; see leader_progress_look */
 	bool looker_waits;
-	const struct catch_up_looker *looker; /* or NULL */
+	const struct leader_progress_looker *looker; /* or NULL */
 
 	struct scope_work request;
 	struct lead_read read;
@@ -69,7 +69,7 @@ struct catch_up {
 	struct key_check check;
 };
 
-static void end_round(struct catch_up *c, const char *why)
+static void end_round(struct leader_progress *c, const char *why)
 {
 	uint64_t now = sched_now(c->scope.sched);
 
@@ -84,7 +84,7 @@ static void end_round(struct catch_up *c, const char *why)
 	scope_cancel(&c->scope);
 }
 
-static bool goes_on(struct catch_up *c, const struct kv_err *err)
+static bool goes_on(struct leader_progress *c, const struct kv_err *err)
 {
 	if (!c->scope.canceled && err->status != KV_OK) {
 		end_round(c, err->text);
@@ -97,7 +97,7 @@ static const char behind[] = "the leader has not copied the latest changes";
 static const char went_back[] = "the source was replaced or restored, and the "
 				"leader has not compared it yet";
 
-static void prove(struct catch_up *c, uint64_t when_ms)
+static void prove(struct leader_progress *c, uint64_t when_ms)
 {
 	c->looked_ms = KV_MAX(c->looked_ms, when_ms);
 	if (!c->is_look) {
@@ -105,7 +105,7 @@ static void prove(struct catch_up *c, uint64_t when_ms)
 	}
 }
 
-static void caught_up(struct catch_up *c)
+static void caught_up(struct leader_progress *c)
 {
 	prove(c, c->now.asked_ms);
 	c->copied_to = c->now.index;
@@ -120,10 +120,10 @@ static void caught_up(struct catch_up *c)
  * with the target: first those that the notes name, then those that a watch of
  * the source reports. */
 
-static void pull(struct catch_up *c);
+static void pull(struct leader_progress *c);
 
 /* False: the round has ended. */
-static bool are_keys_copied(struct catch_up *c)
+static bool are_keys_copied(struct leader_progress *c)
 {
 	if (goes_on(c, &c->check.err) && !c->check.is_copied) {
 		end_round(c, behind);
@@ -133,7 +133,7 @@ static bool are_keys_copied(struct catch_up *c)
 
 static void batch_checked(void *ctx)
 {
-	struct catch_up *c = ctx;
+	struct leader_progress *c = ctx;
 
 	if (!are_keys_copied(c)) {
 		return;
@@ -148,7 +148,7 @@ static void batch_checked(void *ctx)
 /* A delete matters only if the key has a copy. */
 static void deleted_work(void *ctx)
 {
-	struct catch_up *c = ctx;
+	struct leader_progress *c = ctx;
 	struct state_row row;
 	size_t n = 0;
 
@@ -164,7 +164,7 @@ static void deleted_work(void *ctx)
 
 static void deleted_done(void *ctx)
 {
-	struct catch_up *c = ctx;
+	struct leader_progress *c = ctx;
 	struct store_batch *b = c->next.batch;
 
 	c->is_last_batch = !b->init && !b->partial && b->index >= c->now.index;
@@ -179,13 +179,13 @@ static void deleted_done(void *ctx)
 
 /* Each agent numbers the changes of a folder or a file by itself, so the
  * leader's checkpoint says nothing about this agent's indexes. */
-static bool has_own_indexes(const struct catch_up *c)
+static bool has_own_indexes(const struct leader_progress *c)
 {
 	return store_capabilities(c->r->source)->local_indexes;
 }
 
 /* The source has compacted the changes since the checkpoint. */
-static void list_changes(struct catch_up *c)
+static void list_changes(struct leader_progress *c)
 {
 	bool checks_all = has_own_indexes(c) && c->since == c->checkpoint;
 
@@ -196,7 +196,7 @@ static void list_changes(struct catch_up *c)
 
 static void next_cb(struct store_next *req)
 {
-	struct catch_up *c = req->data;
+	struct leader_progress *c = req->data;
 	const struct store_batch *b = req->batch;
 
 	(void)scope_end(&c->request);
@@ -236,7 +236,7 @@ static void next_cb(struct store_next *req)
 		     deleted_done, c);
 }
 
-static void pull(struct catch_up *c)
+static void pull(struct leader_progress *c)
 {
 	c->next =
 	    (struct store_next){.want = c->now.index, .cb = next_cb, .data = c};
@@ -247,7 +247,7 @@ static void pull(struct catch_up *c)
 	}
 }
 
-static void watch(struct catch_up *c)
+static void watch(struct leader_progress *c)
 {
 	struct store_watch_params p = {.after = c->since};
 
@@ -260,7 +260,7 @@ static void watch(struct catch_up *c)
 
 static void intents_checked(void *ctx)
 {
-	struct catch_up *c = ctx;
+	struct leader_progress *c = ctx;
 
 	if (are_keys_copied(c)) {
 		c->check.done = batch_checked;
@@ -269,13 +269,13 @@ static void intents_checked(void *ctx)
 }
 
 /* To list a large tree for each `status` would be too slow. */
-static bool continues_last_proof(const struct catch_up *c)
+static bool continues_last_proof(const struct leader_progress *c)
 {
 	return c->is_look && c->lost_at == c->checkpoint &&
 	       IN(c->checkpoint, c->copied_to, c->now.index);
 }
 
-static void check_intents(struct catch_up *c)
+static void check_intents(struct leader_progress *c)
 {
 	c->since = continues_last_proof(c) ? c->copied_to : c->checkpoint;
 	key_check_clear(&c->check);
@@ -289,7 +289,8 @@ static void check_intents(struct catch_up *c)
 
 /* ---- the checkpoint ---- */
 
-static void compare(struct catch_up *c, const struct store_origin *source)
+static void compare(struct leader_progress *c,
+		    const struct store_origin *source)
 {
 	const struct state_checkpoint *cp = &c->saved->checkpoint;
 	bool rests = cp->index == c->checkpoint;
@@ -327,7 +328,7 @@ static void compare(struct catch_up *c, const struct store_origin *source)
 
 static void index_cb(struct store_scan *scan)
 {
-	struct catch_up *c = scan->data;
+	struct leader_progress *c = scan->data;
 
 	(void)scope_end(&c->request);
 	if (goes_on(c, &scan->err)) {
@@ -336,7 +337,7 @@ static void index_cb(struct store_scan *scan)
 	store_page_free(scan->page);
 }
 
-static void ask_index(struct catch_up *c)
+static void ask_index(struct leader_progress *c)
 {
 	upkeep_ask_index(&c->upkeep, &c->request, c->r->source, &c->scan,
 			 index_cb, c);
@@ -347,7 +348,7 @@ static void ask_index(struct catch_up *c)
 
 static void witnesses_cb(struct sample *s)
 {
-	struct catch_up *c = s->data;
+	struct leader_progress *c = s->data;
 	bool has_older = sample_count(s, ROW_OLDER) > 0;
 
 	c->err = s->err;
@@ -370,7 +371,7 @@ static void cancel_witnesses(void *sample)
 
 /* A restored source may keep its identity, and reach the checkpoint's index
  * again. Then only a key that is older than its row shows the restore. */
-static void read_witnesses(struct catch_up *c)
+static void read_witnesses(struct leader_progress *c)
 {
 	if (c->n_newest == 0 || has_own_indexes(c)) {
 		ask_index(c);
@@ -390,7 +391,8 @@ static void read_witnesses(struct catch_up *c)
 
 static void refreshed_cb(struct lead_read *q)
 {
-	struct catch_up *c = kv_container_of(q, struct catch_up, read);
+	struct leader_progress *c =
+	    kv_container_of(q, struct leader_progress, read);
 
 	(void)scope_end(&c->request);
 	target_sample_go_on(&c->sample, &q->err);
@@ -398,7 +400,7 @@ static void refreshed_cb(struct lead_read *q)
 
 static void refresh(void *ctx)
 {
-	struct catch_up *c = ctx;
+	struct leader_progress *c = ctx;
 
 	c->read = (struct lead_read){.done = refreshed_cb};
 	scope_begin(&c->scope, &c->request, NULL, NULL);
@@ -407,7 +409,7 @@ static void refresh(void *ctx)
 
 static void sample_done(void *ctx)
 {
-	struct catch_up *c = ctx;
+	struct leader_progress *c = ctx;
 
 	if (!goes_on(c, &c->sample.err)) {
 		return;
@@ -420,7 +422,7 @@ static void sample_done(void *ctx)
 	read_witnesses(c);
 }
 
-static void fill_env(struct catch_up *c)
+static void fill_env(struct leader_progress *c)
 {
 	const struct route_env *env = route_env_of(c->r->route);
 
@@ -430,7 +432,7 @@ static void fill_env(struct catch_up *c)
 	c->env.shared.n_others = env->shared.n_others;
 }
 
-static void take_sample(struct catch_up *c)
+static void take_sample(struct leader_progress *c)
 {
 	c->sample = (struct target_sample){.env = &c->env,
 					   .scope = &c->scope,
@@ -443,7 +445,7 @@ static void take_sample(struct catch_up *c)
 /* ---- the journal ---- */
 
 /* Why the leader does not follow the source; NULL: it does. */
-static const char *find_obstacle(const struct catch_up *c)
+static const char *find_obstacle(const struct leader_progress *c)
 {
 	const struct state_summary *s = c->saved;
 	struct route_status st = {0};
@@ -476,7 +478,7 @@ static const char *find_obstacle(const struct catch_up *c)
 
 static void saved_work(void *ctx)
 {
-	struct catch_up *c = ctx;
+	struct leader_progress *c = ctx;
 
 	c->err.status = state_summary_of(c->env.state, c->name, &c->arena,
 					 &c->saved, &c->err);
@@ -503,7 +505,7 @@ static void saved_work(void *ctx)
 	}
 }
 
-static void note_status(struct catch_up *c)
+static void note_status(struct leader_progress *c)
 {
 	if (c->saved != NULL && c->saved->live.wall_ms != c->saved_ms) {
 		c->saved_ms = c->saved->live.wall_ms;
@@ -511,7 +513,7 @@ static void note_status(struct catch_up *c)
 	}
 }
 
-static bool has_recent_status(const struct catch_up *c)
+static bool has_recent_status(const struct leader_progress *c)
 {
 	uint64_t wall = sched_wall(c->scope.sched);
 
@@ -520,7 +522,7 @@ static bool has_recent_status(const struct catch_up *c)
 
 static void saved_done(void *ctx)
 {
-	struct catch_up *c = ctx;
+	struct leader_progress *c = ctx;
 	const char *obstacle;
 
 	if (!goes_on(c, &c->err)) {
@@ -545,7 +547,8 @@ static void saved_done(void *ctx)
 
 static void read_cb(struct lead_read *q)
 {
-	struct catch_up *c = kv_container_of(q, struct catch_up, read);
+	struct leader_progress *c =
+	    kv_container_of(q, struct leader_progress, read);
 
 	(void)scope_end(&c->request);
 	if (goes_on(c, &q->err)) {
@@ -556,14 +559,15 @@ static void read_cb(struct lead_read *q)
 
 /* ---- from outside ---- */
 
-static bool is_idle(const struct catch_up *c)
+static bool is_idle(const struct leader_progress *c)
 {
 	return c->scope.canceled && scope_is_empty(&c->scope);
 }
 
 static void step(struct sched_task *task)
 {
-	struct catch_up *c = kv_container_of(task, struct catch_up, task);
+	struct leader_progress *c =
+	    kv_container_of(task, struct leader_progress, task);
 
 	if (c->r != NULL && c->looker_waits && is_idle(c)) {
 		c->looker_waits = false;
@@ -578,9 +582,9 @@ static void step(struct sched_task *task)
 	}
 }
 
-static struct catch_up *open_catch_up(struct agent_route *r)
+static struct leader_progress *open_leader_progress(struct agent_route *r)
 {
-	struct catch_up *c = kv_calloc(1, sizeof *c);
+	struct leader_progress *c = kv_calloc(1, sizeof *c);
 
 	c->r = r;
 	c->name = kv_strdup(r->conf.name);
@@ -598,7 +602,8 @@ static struct catch_up *open_catch_up(struct agent_route *r)
 	return c;
 }
 
-static void begin_round(struct catch_up *c, bool is_look, bool reads_journal)
+static void begin_round(struct leader_progress *c, bool is_look,
+			bool reads_journal)
 {
 	scope_reopen(&c->scope);
 	arena_reset(&c->arena);
@@ -614,27 +619,27 @@ static void begin_round(struct catch_up *c, bool is_look, bool reads_journal)
 	}
 }
 
-void catch_up_add_looker(struct agent_route *r,
-			 const struct catch_up_looker *looker)
+void leader_progress_add_looker(struct agent_route *r,
+				const struct leader_progress_looker *looker)
 {
-	if (r->catch_up == NULL) {
-		r->catch_up = open_catch_up(r);
+	if (r->leader_progress == NULL) {
+		r->leader_progress = open_leader_progress(r);
 	}
-	r->catch_up->looker = looker;
+	r->leader_progress->looker = looker;
 }
 
-void catch_up_look(struct agent_route *r, bool reads_journal)
+void leader_progress_look(struct agent_route *r, bool reads_journal)
 {
-	PRE(r->catch_up->looker != NULL);
-	r->catch_up->looker_waits = true;
-	if (is_idle(r->catch_up)) {
-		begin_round(r->catch_up, true, reads_journal);
+	PRE(r->leader_progress->looker != NULL);
+	r->leader_progress->looker_waits = true;
+	if (is_idle(r->leader_progress)) {
+		begin_round(r->leader_progress, true, reads_journal);
 	}
 }
 
-void catch_up_result(const struct agent_route *r, struct lag_proof *out)
+void leader_progress_result(const struct agent_route *r, struct lag_proof *out)
 {
-	const struct catch_up *c = r->catch_up;
+	const struct leader_progress *c = r->leader_progress;
 	uint64_t now = sched_now(r->agent->p.sched);
 
 	*out = (struct lag_proof){0};
@@ -651,13 +656,14 @@ void catch_up_result(const struct agent_route *r, struct lag_proof *out)
 	out->known_for_ms = now - c->known_ms;
 }
 
-bool catch_up_has_as_of(struct agent_route *r, uint64_t when_ms,
-			const char **why)
+bool leader_progress_has_as_of(struct agent_route *r, uint64_t when_ms,
+			       const char **why)
 {
-	struct catch_up *c = r->catch_up ? r->catch_up : open_catch_up(r);
+	struct leader_progress *c =
+	    r->leader_progress ? r->leader_progress : open_leader_progress(r);
 	uint64_t now = sched_now(c->scope.sched);
 
-	r->catch_up = c;
+	r->leader_progress = c;
 	*why = c->why[0] == '\0' ? "its journal is being read" : c->why;
 	if (c->proven_ms <= when_ms && now >= c->next_ms && is_idle(c)) {
 		begin_round(c, false, true);
@@ -665,14 +671,14 @@ bool catch_up_has_as_of(struct agent_route *r, uint64_t when_ms,
 	return c->proven_ms > when_ms;
 }
 
-void catch_up_close(struct agent_route *r)
+void leader_progress_close(struct agent_route *r)
 {
-	if (r->catch_up != NULL) {
-		if (r->catch_up->looker != NULL) {
-			r->catch_up->looker->closed(r);
+	if (r->leader_progress != NULL) {
+		if (r->leader_progress->looker != NULL) {
+			r->leader_progress->looker->closed(r);
 		}
-		end_round(r->catch_up, "");
-		r->catch_up->r = NULL;
-		r->catch_up = NULL;
+		end_round(r->leader_progress, "");
+		r->leader_progress->r = NULL;
+		r->leader_progress = NULL;
 	}
 }
