@@ -69,49 +69,49 @@ struct leader_progress {
 	struct key_check check;
 };
 
-static void end_round(struct leader_progress *c, const char *why)
+static void end_round(struct leader_progress *p, const char *why)
 {
-	uint64_t now = sched_now(c->scope.sched);
+	uint64_t now = sched_now(p->scope.sched);
 
-	(void)snprintf(c->why, sizeof c->why, "%s", why);
-	c->found = FOUND_WORK;
+	(void)snprintf(p->why, sizeof p->why, "%s", why);
+	p->found = FOUND_WORK;
 	/* Rounds that read a large tree get longer pauses. */
-	c->next_ms = now + KV_MAX(PAUSE_MS, now - c->now.asked_ms);
-	if (c->watch != NULL) {
-		store_watch_close(c->watch);
-		c->watch = NULL;
+	p->next_ms = now + KV_MAX(PAUSE_MS, now - p->now.asked_ms);
+	if (p->watch != NULL) {
+		store_watch_close(p->watch);
+		p->watch = NULL;
 	}
-	scope_cancel(&c->scope);
+	scope_cancel(&p->scope);
 }
 
-static bool goes_on(struct leader_progress *c, const struct kv_err *err)
+static bool goes_on(struct leader_progress *p, const struct kv_err *err)
 {
-	if (!c->scope.canceled && err->status != KV_OK) {
-		end_round(c, err->text);
-		c->found = FOUND_ERROR;
+	if (!p->scope.canceled && err->status != KV_OK) {
+		end_round(p, err->text);
+		p->found = FOUND_ERROR;
 	}
-	return !c->scope.canceled;
+	return !p->scope.canceled;
 }
 
 static const char behind[] = "the leader has not copied the latest changes";
 static const char went_back[] = "the source was replaced or restored, and the "
 				"leader has not compared it yet";
 
-static void prove(struct leader_progress *c, uint64_t when_ms)
+static void prove(struct leader_progress *p, uint64_t when_ms)
 {
-	c->looked_ms = KV_MAX(c->looked_ms, when_ms);
-	if (!c->is_look) {
-		c->proven_ms = KV_MAX(c->proven_ms, when_ms);
+	p->looked_ms = KV_MAX(p->looked_ms, when_ms);
+	if (!p->is_look) {
+		p->proven_ms = KV_MAX(p->proven_ms, when_ms);
 	}
 }
 
-static void caught_up(struct leader_progress *c)
+static void caught_up(struct leader_progress *p)
 {
-	prove(c, c->now.asked_ms);
-	c->copied_to = c->now.index;
-	c->oldest.asked_ms = 0;
-	end_round(c, behind);
-	c->found = FOUND_NOTHING;
+	prove(p, p->now.asked_ms);
+	p->copied_to = p->now.index;
+	p->oldest.asked_ms = 0;
+	end_round(p, behind);
+	p->found = FOUND_NOTHING;
 }
 
 /* ---- the changes since the checkpoint ----
@@ -120,247 +120,247 @@ static void caught_up(struct leader_progress *c)
  * with the target: first those that the notes name, then those that a watch of
  * the source reports. */
 
-static void pull(struct leader_progress *c);
+static void pull(struct leader_progress *p);
 
 /* False: the round has ended. */
-static bool are_keys_copied(struct leader_progress *c)
+static bool are_keys_copied(struct leader_progress *p)
 {
-	if (goes_on(c, &c->check.err) && !c->check.is_copied) {
-		end_round(c, behind);
+	if (goes_on(p, &p->check.err) && !p->check.is_copied) {
+		end_round(p, behind);
 	}
-	return !c->scope.canceled;
+	return !p->scope.canceled;
 }
 
 static void batch_checked(void *ctx)
 {
-	struct leader_progress *c = ctx;
+	struct leader_progress *p = ctx;
 
-	if (!are_keys_copied(c)) {
+	if (!are_keys_copied(p)) {
 		return;
 	}
-	if (c->is_last_batch) {
-		caught_up(c);
+	if (p->is_last_batch) {
+		caught_up(p);
 	} else {
-		pull(c);
+		pull(p);
 	}
 }
 
 /* A delete matters only if the key has a copy. */
 static void deleted_work(void *ctx)
 {
-	struct leader_progress *c = ctx;
+	struct leader_progress *p = ctx;
 	struct state_row row;
 	size_t n = 0;
 
-	for (size_t i = 0; i < c->n_deleted; i++) {
-		if (state_ledger_get(c->env.state, c->env.route, &c->deleted[i],
+	for (size_t i = 0; i < p->n_deleted; i++) {
+		if (state_ledger_get(p->env.state, p->env.route, &p->deleted[i],
 				     1, &row, NULL) != KV_OK ||
 		    row.kind != STATE_ROW_NONE) {
-			c->deleted[n++] = c->deleted[i];
+			p->deleted[n++] = p->deleted[i];
 		}
 	}
-	c->n_deleted = n;
+	p->n_deleted = n;
 }
 
 static void deleted_done(void *ctx)
 {
-	struct leader_progress *c = ctx;
-	struct store_batch *b = c->next.batch;
+	struct leader_progress *p = ctx;
+	struct store_batch *b = p->next.batch;
 
-	c->is_last_batch = !b->init && !b->partial && b->index >= c->now.index;
-	for (size_t i = 0; i < c->n_deleted; i++) {
-		key_check_add(&c->check, c->deleted[i]);
+	p->is_last_batch = !b->init && !b->partial && b->index >= p->now.index;
+	for (size_t i = 0; i < p->n_deleted; i++) {
+		key_check_add(&p->check, p->deleted[i]);
 	}
 	store_batch_free(b);
-	if (!c->scope.canceled) {
-		key_check_start(&c->check);
+	if (!p->scope.canceled) {
+		key_check_start(&p->check);
 	}
 }
 
 /* Each agent numbers the changes of a folder or a file by itself, so the
  * leader's checkpoint says nothing about this agent's indexes. */
-static bool has_own_indexes(const struct leader_progress *c)
+static bool has_own_indexes(const struct leader_progress *p)
 {
-	return store_capabilities(c->r->source)->local_indexes;
+	return store_capabilities(p->r->source)->local_indexes;
 }
 
 /* The source has compacted the changes since the checkpoint. */
-static void list_changes(struct leader_progress *c)
+static void list_changes(struct leader_progress *p)
 {
-	bool checks_all = has_own_indexes(c) && c->since == c->checkpoint;
+	bool checks_all = has_own_indexes(p) && p->since == p->checkpoint;
 
-	c->is_last_batch = true;
-	c->lost_at = c->checkpoint;
-	key_check_changed(&c->check, checks_all ? 0 : c->since);
+	p->is_last_batch = true;
+	p->lost_at = p->checkpoint;
+	key_check_changed(&p->check, checks_all ? 0 : p->since);
 }
 
 static void next_cb(struct store_next *req)
 {
-	struct leader_progress *c = req->data;
+	struct leader_progress *p = req->data;
 	const struct store_batch *b = req->batch;
 
-	(void)scope_end(&c->request);
-	if (req->err.status == KV_HISTORY_LOST && !c->scope.canceled) {
-		list_changes(c);
+	(void)scope_end(&p->request);
+	if (req->err.status == KV_HISTORY_LOST && !p->scope.canceled) {
+		list_changes(p);
 		return;
 	}
-	if (!goes_on(c, &req->err)) {
+	if (!goes_on(p, &req->err)) {
 		store_batch_free(req->batch);
 		return;
 	}
-	c->deleted = arena_alloc(&c->arena, (b->n + 1) * sizeof *c->deleted);
-	c->n_deleted = 0;
-	for (size_t i = 0; i < b->n && !c->scope.canceled; i++) {
+	p->deleted = arena_alloc(&p->arena, (b->n + 1) * sizeof *p->deleted);
+	p->n_deleted = 0;
+	for (size_t i = 0; i < b->n && !p->scope.canceled; i++) {
 		const struct store_change *change = &b->changes[i];
-		const struct conf_route *conf = &c->r->conf;
+		const struct conf_route *conf = &p->r->conf;
 		struct slice key;
 
 		/* A watch that compares lists also reports older keys that the
 		 * ledger lacks, such as quarantined ones. */
 		if (!filter_pass(conf, change->key) ||
 		    (change->action != STORE_DELETE &&
-		     change->index <= c->since)) {
+		     change->index <= p->since)) {
 			continue;
 		}
-		if (mapping_to_target(c->env.mapping, change->key, &c->arena,
+		if (mapping_to_target(p->env.mapping, change->key, &p->arena,
 				      &key, NULL) != KV_OK) {
 			continue; /* it cannot be copied */
 		}
 		if (change_is_delete(conf, change)) {
-			c->deleted[c->n_deleted++] = key;
+			p->deleted[p->n_deleted++] = key;
 		} else {
-			key_check_add(&c->check, key);
+			key_check_add(&p->check, key);
 		}
 	}
-	scope_submit(&c->scope, &c->job, c->env.worker, deleted_work,
-		     deleted_done, c);
+	scope_submit(&p->scope, &p->job, p->env.worker, deleted_work,
+		     deleted_done, p);
 }
 
-static void pull(struct leader_progress *c)
+static void pull(struct leader_progress *p)
 {
-	c->next =
-	    (struct store_next){.want = c->now.index, .cb = next_cb, .data = c};
-	if (store_watch_next(c->watch, &c->next) == KV_OK) {
-		scope_begin(&c->scope, &c->request, NULL, NULL);
+	p->next =
+	    (struct store_next){.want = p->now.index, .cb = next_cb, .data = p};
+	if (store_watch_next(p->watch, &p->next) == KV_OK) {
+		scope_begin(&p->scope, &p->request, NULL, NULL);
 	} else {
-		(void)goes_on(c, &c->next.err);
+		(void)goes_on(p, &p->next.err);
 	}
 }
 
-static void watch(struct leader_progress *c)
+static void watch(struct leader_progress *p)
 {
-	struct store_watch_params p = {.after = c->since};
+	struct store_watch_params params = {.after = p->since};
 
-	c->env.lists.held = c->lists.held;
-	c->env.lists.keys = c->lists.keys;
-	p.known = known_list(&c->known, p.after);
-	c->watch = store_watch_open(c->r->source, &p);
-	pull(c);
+	p->env.lists.held = p->lists.held;
+	p->env.lists.keys = p->lists.keys;
+	params.known = known_list(&p->known, params.after);
+	p->watch = store_watch_open(p->r->source, &params);
+	pull(p);
 }
 
 static void intents_checked(void *ctx)
 {
-	struct leader_progress *c = ctx;
+	struct leader_progress *p = ctx;
 
-	if (are_keys_copied(c)) {
-		c->check.done = batch_checked;
-		watch(c);
+	if (are_keys_copied(p)) {
+		p->check.done = batch_checked;
+		watch(p);
 	}
 }
 
 /* To list a large tree for each `status` would be too slow. */
-static bool continues_last_proof(const struct leader_progress *c)
+static bool continues_last_proof(const struct leader_progress *p)
 {
-	return c->is_look && c->lost_at == c->checkpoint &&
-	       IN(c->checkpoint, c->copied_to, c->now.index);
+	return p->is_look && p->lost_at == p->checkpoint &&
+	       IN(p->checkpoint, p->copied_to, p->now.index);
 }
 
-static void check_intents(struct leader_progress *c)
+static void check_intents(struct leader_progress *p)
 {
-	c->since = continues_last_proof(c) ? c->copied_to : c->checkpoint;
-	key_check_clear(&c->check);
-	c->env.source = c->r->source;
-	for (size_t i = 0; i < c->n_intents; i++) {
-		key_check_add(&c->check, c->intents[i].key);
+	p->since = continues_last_proof(p) ? p->copied_to : p->checkpoint;
+	key_check_clear(&p->check);
+	p->env.source = p->r->source;
+	for (size_t i = 0; i < p->n_intents; i++) {
+		key_check_add(&p->check, p->intents[i].key);
 	}
-	c->check.done = intents_checked;
-	key_check_start(&c->check);
+	p->check.done = intents_checked;
+	key_check_start(&p->check);
 }
 
 /* ---- the checkpoint ---- */
 
-static void compare(struct leader_progress *c,
+static void compare(struct leader_progress *p,
 		    const struct store_origin *source)
 {
-	const struct state_checkpoint *cp = &c->saved->checkpoint;
-	bool rests = cp->index == c->checkpoint;
+	const struct state_checkpoint *cp = &p->saved->checkpoint;
+	bool rests = cp->index == p->checkpoint;
 
-	c->now.index = source->index;
-	c->checkpoint = cp->index;
-	if (source->index < c->oldest.index) {
-		c->oldest = (struct lag_moment){0}; /* the source went back */
+	p->now.index = source->index;
+	p->checkpoint = cp->index;
+	if (source->index < p->oldest.index) {
+		p->oldest = (struct lag_moment){0}; /* the source went back */
 	}
-	if ((source->index < cp->index && !has_own_indexes(c)) ||
+	if ((source->index < cp->index && !has_own_indexes(p)) ||
 	    identity_history(cp->source_identity) != HISTORY_SAME ||
 	    identity_judge_across_uris(cp->source_identity, source->identity) ==
 		HISTORY_REPLACED) {
-		end_round(c, went_back);
+		end_round(p, went_back);
 		return;
 	}
 	/* A busy source is always ahead of the journal. */
-	if (c->oldest.asked_ms == 0 || c->oldest.index <= cp->index) {
-		prove(c, c->oldest.asked_ms);
-		c->oldest = c->now;
+	if (p->oldest.asked_ms == 0 || p->oldest.index <= cp->index) {
+		prove(p, p->oldest.asked_ms);
+		p->oldest = p->now;
 	}
 	if (source->index == cp->index) {
-		caught_up(c);
-	} else if (!fingerprint_has_filters_of(c->saved->filters,
-					       &c->r->conf)) {
-		end_round(c, "this agent has other filters than the leader, "
+		caught_up(p);
+	} else if (!fingerprint_has_filters_of(p->saved->filters,
+					       &p->r->conf)) {
+		end_round(p, "this agent has other filters than the leader, "
 			     "and cannot tell what is copied; ask the leader");
-		c->found = FOUND_ERROR;
-	} else if ((rests || c->is_look) && cp->index != 0) {
-		check_intents(c);
+		p->found = FOUND_ERROR;
+	} else if ((rests || p->is_look) && cp->index != 0) {
+		check_intents(p);
 	} else {
-		end_round(c, behind);
+		end_round(p, behind);
 	}
 }
 
 static void index_cb(struct store_scan *scan)
 {
-	struct leader_progress *c = scan->data;
+	struct leader_progress *p = scan->data;
 
-	(void)scope_end(&c->request);
-	if (goes_on(c, &scan->err)) {
-		compare(c, &scan->page->origin);
+	(void)scope_end(&p->request);
+	if (goes_on(p, &scan->err)) {
+		compare(p, &scan->page->origin);
 	}
 	store_page_free(scan->page);
 }
 
-static void ask_index(struct leader_progress *c)
+static void ask_index(struct leader_progress *p)
 {
-	upkeep_ask_index(&c->upkeep, &c->request, c->r->source, &c->scan,
-			 index_cb, c);
-	(void)goes_on(c, &c->scan.err);
+	upkeep_ask_index(&p->upkeep, &p->request, p->r->source, &p->scan,
+			 index_cb, p);
+	(void)goes_on(p, &p->scan.err);
 }
 
 /* ---- the source's history ---- */
 
 static void witnesses_cb(struct sample *s)
 {
-	struct leader_progress *c = s->data;
+	struct leader_progress *p = s->data;
 	bool has_older = sample_count(s, ROW_OLDER) > 0;
 
-	c->err = s->err;
+	p->err = s->err;
 	sample_free(s);
-	(void)scope_end(&c->request);
-	if (!goes_on(c, &c->err)) {
+	(void)scope_end(&p->request);
+	if (!goes_on(p, &p->err)) {
 		return;
 	}
 	if (has_older) {
-		end_round(c, went_back);
+		end_round(p, went_back);
 	} else {
-		ask_index(c);
+		ask_index(p);
 	}
 }
 
@@ -371,86 +371,86 @@ static void cancel_witnesses(void *sample)
 
 /* A restored source may keep its identity, and reach the checkpoint's index
  * again. Then only a key that is older than its row shows the restore. */
-static void read_witnesses(struct leader_progress *c)
+static void read_witnesses(struct leader_progress *p)
 {
-	if (c->n_newest == 0 || has_own_indexes(c)) {
-		ask_index(c);
+	if (p->n_newest == 0 || has_own_indexes(p)) {
+		ask_index(p);
 		return;
 	}
-	c->witnesses = (struct sample){.store = c->r->source,
+	p->witnesses = (struct sample){.store = p->r->source,
 				       .side = ROW_AT_SOURCE,
-				       .mapping = c->env.mapping,
+				       .mapping = p->env.mapping,
 				       .cb = witnesses_cb,
-				       .data = c};
-	sample_add(&c->witnesses, c->newest, c->n_newest);
-	scope_begin(&c->scope, &c->request, cancel_witnesses, &c->witnesses);
-	sample_read(&c->witnesses);
+				       .data = p};
+	sample_add(&p->witnesses, p->newest, p->n_newest);
+	scope_begin(&p->scope, &p->request, cancel_witnesses, &p->witnesses);
+	sample_read(&p->witnesses);
 }
 
 /* ---- the target ---- */
 
 static void refreshed_cb(struct lead_read *q)
 {
-	struct leader_progress *c =
+	struct leader_progress *p =
 	    kv_container_of(q, struct leader_progress, read);
 
-	(void)scope_end(&c->request);
-	target_sample_go_on(&c->sample, &q->err);
+	(void)scope_end(&p->request);
+	target_sample_go_on(&p->sample, &q->err);
 }
 
 static void refresh(void *ctx)
 {
-	struct leader_progress *c = ctx;
+	struct leader_progress *p = ctx;
 
-	c->read = (struct lead_read){.done = refreshed_cb};
-	scope_begin(&c->scope, &c->request, NULL, NULL);
-	lead_read(agent_lead(c->r), &c->read);
+	p->read = (struct lead_read){.done = refreshed_cb};
+	scope_begin(&p->scope, &p->request, NULL, NULL);
+	lead_read(agent_lead(p->r), &p->read);
 }
 
 static void sample_done(void *ctx)
 {
-	struct leader_progress *c = ctx;
+	struct leader_progress *p = ctx;
 
-	if (!goes_on(c, &c->sample.err)) {
+	if (!goes_on(p, &p->sample.err)) {
 		return;
 	}
-	if (c->sample.verdict != DAMAGE_NONE) {
-		end_round(c, "keys at the target are missing or outdated, and "
+	if (p->sample.verdict != DAMAGE_NONE) {
+		end_round(p, "keys at the target are missing or outdated, and "
 			     "the leader has not compared them yet");
 		return;
 	}
-	read_witnesses(c);
+	read_witnesses(p);
 }
 
-static void fill_env(struct leader_progress *c)
+static void fill_env(struct leader_progress *p)
 {
-	const struct route_env *env = route_env_of(c->r->route);
+	const struct route_env *env = route_env_of(p->r->route);
 
-	c->env.route = c->saved->route;
-	c->env.target = env->target;
-	c->env.pair.active = env->pair.active || env->pair.reverse != NULL;
-	c->env.shared.n_others = env->shared.n_others;
+	p->env.route = p->saved->route;
+	p->env.target = env->target;
+	p->env.pair.active = env->pair.active || env->pair.reverse != NULL;
+	p->env.shared.n_others = env->shared.n_others;
 }
 
-static void take_sample(struct leader_progress *c)
+static void take_sample(struct leader_progress *p)
 {
-	c->sample = (struct target_sample){.env = &c->env,
-					   .scope = &c->scope,
+	p->sample = (struct target_sample){.env = &p->env,
+					   .scope = &p->scope,
 					   .refresh = refresh,
 					   .done = sample_done,
-					   .ctx = c};
-	target_sample_start(&c->sample);
+					   .ctx = p};
+	target_sample_start(&p->sample);
 }
 
 /* ---- the journal ---- */
 
 /* Why the leader does not follow the source; NULL: it does. */
-static const char *find_obstacle(const struct leader_progress *c)
+static const char *find_obstacle(const struct leader_progress *p)
 {
-	const struct state_summary *s = c->saved;
+	const struct state_summary *s = p->saved;
 	struct route_status st = {0};
 	const char *doubt =
-	    s == NULL ? NULL : fitness_doubt_stores(c->r, s->stores);
+	    s == NULL ? NULL : fitness_doubt_stores(p->r, s->stores);
 
 	if (doubt != NULL) {
 		return doubt;
@@ -458,7 +458,7 @@ static const char *find_obstacle(const struct leader_progress *c)
 	if (s == NULL || !s->checkpoint.complete) {
 		return "the leader has not finished comparing both stores";
 	}
-	route_orders_status(&s->orders, sched_wall(c->scope.sched), &st);
+	route_orders_status(&s->orders, sched_wall(p->scope.sched), &st);
 	if (st.paused) {
 		return "the route is paused";
 	}
@@ -471,151 +471,151 @@ static const char *find_obstacle(const struct leader_progress *c)
 	if (s->live.held[0] != '\0' && s->held == 0) {
 		return s->live.held; /* a conflict has stopped it */
 	}
-	return lists_lack_room(&c->lists, c->n_contested) > 0
+	return lists_lack_room(&p->lists, p->n_contested) > 0
 		   ? "the target has no room for new values"
 		   : NULL;
 }
 
 static void saved_work(void *ctx)
 {
-	struct leader_progress *c = ctx;
+	struct leader_progress *p = ctx;
 
-	c->err.status = state_summary_of(c->env.state, c->name, &c->arena,
-					 &c->saved, &c->err);
-	if (c->err.status == KV_OK && c->saved != NULL) {
-		c->err.status = state_count_lists(c->env.state, c->saved->route,
-						  &c->lists, &c->err);
+	p->err.status = state_summary_of(p->env.state, p->name, &p->arena,
+					 &p->saved, &p->err);
+	if (p->err.status == KV_OK && p->saved != NULL) {
+		p->err.status = state_count_lists(p->env.state, p->saved->route,
+						  &p->lists, &p->err);
 	}
-	if (c->err.status == KV_OK && c->saved != NULL) {
-		c->err.status =
-		    contested_count(c->env.state, c->saved->route, &c->lists,
-				    &c->n_contested, &c->err);
+	if (p->err.status == KV_OK && p->saved != NULL) {
+		p->err.status =
+		    contested_count(p->env.state, p->saved->route, &p->lists,
+				    &p->n_contested, &p->err);
 	}
-	if (c->err.status == KV_OK && c->saved != NULL) {
+	if (p->err.status == KV_OK && p->saved != NULL) {
 		int64_t *ids;
 
-		c->err.status = state_intents_load(
-		    c->env.state, c->saved->route, &c->arena, &c->intents, &ids,
-		    &c->n_intents, &c->err);
+		p->err.status = state_intents_load(
+		    p->env.state, p->saved->route, &p->arena, &p->intents, &ids,
+		    &p->n_intents, &p->err);
 	}
-	if (c->err.status == KV_OK && c->saved != NULL && !c->is_look) {
-		c->err.status = state_ledger_newest(
-		    c->env.state, c->saved->route, NEWEST_KEYS, &c->arena,
-		    &c->newest, &c->n_newest, &c->err);
-	}
-}
-
-static void note_status(struct leader_progress *c)
-{
-	if (c->saved != NULL && c->saved->live.wall_ms != c->saved_ms) {
-		c->saved_ms = c->saved->live.wall_ms;
-		c->known_ms = sched_now(c->scope.sched);
+	if (p->err.status == KV_OK && p->saved != NULL && !p->is_look) {
+		p->err.status = state_ledger_newest(
+		    p->env.state, p->saved->route, NEWEST_KEYS, &p->arena,
+		    &p->newest, &p->n_newest, &p->err);
 	}
 }
 
-static bool has_recent_status(const struct leader_progress *c)
+static void note_status(struct leader_progress *p)
 {
-	uint64_t wall = sched_wall(c->scope.sched);
+	if (p->saved != NULL && p->saved->live.wall_ms != p->saved_ms) {
+		p->saved_ms = p->saved->live.wall_ms;
+		p->known_ms = sched_now(p->scope.sched);
+	}
+}
 
-	return c->saved_ms <= wall && wall - c->saved_ms < RECENT_MS;
+static bool has_recent_status(const struct leader_progress *p)
+{
+	uint64_t wall = sched_wall(p->scope.sched);
+
+	return p->saved_ms <= wall && wall - p->saved_ms < RECENT_MS;
 }
 
 static void saved_done(void *ctx)
 {
-	struct leader_progress *c = ctx;
+	struct leader_progress *p = ctx;
 	const char *obstacle;
 
-	if (!goes_on(c, &c->err)) {
+	if (!goes_on(p, &p->err)) {
 		return;
 	}
-	note_status(c);
-	obstacle = find_obstacle(c);
+	note_status(p);
+	obstacle = find_obstacle(p);
 	if (obstacle != NULL) {
-		end_round(c, obstacle);
+		end_round(p, obstacle);
 		return;
 	}
-	fill_env(c);
-	if (!c->is_look) {
-		take_sample(c);
-	} else if (has_recent_status(c)) {
-		end_round(c, behind);
-		c->found = FOUND_NOTHING;
+	fill_env(p);
+	if (!p->is_look) {
+		take_sample(p);
+	} else if (has_recent_status(p)) {
+		end_round(p, behind);
+		p->found = FOUND_NOTHING;
 	} else {
-		ask_index(c);
+		ask_index(p);
 	}
 }
 
 static void read_cb(struct lead_read *q)
 {
-	struct leader_progress *c =
+	struct leader_progress *p =
 	    kv_container_of(q, struct leader_progress, read);
 
-	(void)scope_end(&c->request);
-	if (goes_on(c, &q->err)) {
-		scope_submit(&c->scope, &c->job, c->env.worker, saved_work,
-			     saved_done, c);
+	(void)scope_end(&p->request);
+	if (goes_on(p, &q->err)) {
+		scope_submit(&p->scope, &p->job, p->env.worker, saved_work,
+			     saved_done, p);
 	}
 }
 
 /* ---- from outside ---- */
 
-static bool is_idle(const struct leader_progress *c)
+static bool is_idle(const struct leader_progress *p)
 {
-	return c->scope.canceled && scope_is_empty(&c->scope);
+	return p->scope.canceled && scope_is_empty(&p->scope);
 }
 
 static void step(struct sched_task *task)
 {
-	struct leader_progress *c =
+	struct leader_progress *p =
 	    kv_container_of(task, struct leader_progress, task);
 
-	if (c->r != NULL && c->looker_waits && is_idle(c)) {
-		c->looker_waits = false;
-		c->looker->looked(c->r);
+	if (p->r != NULL && p->looker_waits && is_idle(p)) {
+		p->looker_waits = false;
+		p->looker->looked(p->r);
 	}
-	if (c->r == NULL && scope_is_empty(&c->scope)) {
-		known_clear(&c->known);
-		key_check_clear(&c->check);
-		arena_free(&c->arena);
-		kv_free(c->name);
-		kv_free(c);
+	if (p->r == NULL && scope_is_empty(&p->scope)) {
+		known_clear(&p->known);
+		key_check_clear(&p->check);
+		arena_free(&p->arena);
+		kv_free(p->name);
+		kv_free(p);
 	}
 }
 
 static struct leader_progress *open_leader_progress(struct agent_route *r)
 {
-	struct leader_progress *c = kv_calloc(1, sizeof *c);
+	struct leader_progress *p = kv_calloc(1, sizeof *p);
 
-	c->r = r;
-	c->name = kv_strdup(r->conf.name);
-	c->task.run = step;
-	c->env.conf = &r->conf;
-	c->env.state = r->agent->state;
-	c->env.worker = r->agent->worker;
-	c->env.mapping = route_env_of(r->route)->mapping;
-	c->upkeep = (struct upkeep){.env = &c->env, .run = &c->scope};
-	c->known.u = &c->upkeep;
-	c->check =
-	    (struct key_check){.env = &c->env, .scope = &c->scope, .ctx = c};
-	scope_init(&c->scope, r->agent->p.sched, &c->task);
-	scope_cancel(&c->scope);
-	return c;
+	p->r = r;
+	p->name = kv_strdup(r->conf.name);
+	p->task.run = step;
+	p->env.conf = &r->conf;
+	p->env.state = r->agent->state;
+	p->env.worker = r->agent->worker;
+	p->env.mapping = route_env_of(r->route)->mapping;
+	p->upkeep = (struct upkeep){.env = &p->env, .run = &p->scope};
+	p->known.u = &p->upkeep;
+	p->check =
+	    (struct key_check){.env = &p->env, .scope = &p->scope, .ctx = p};
+	scope_init(&p->scope, r->agent->p.sched, &p->task);
+	scope_cancel(&p->scope);
+	return p;
 }
 
-static void begin_round(struct leader_progress *c, bool is_look,
+static void begin_round(struct leader_progress *p, bool is_look,
 			bool reads_journal)
 {
-	scope_reopen(&c->scope);
-	arena_reset(&c->arena);
-	c->is_look = is_look;
-	c->now.asked_ms = sched_now(c->scope.sched);
+	scope_reopen(&p->scope);
+	arena_reset(&p->arena);
+	p->is_look = is_look;
+	p->now.asked_ms = sched_now(p->scope.sched);
 	if (reads_journal) {
-		c->read = (struct lead_read){.done = read_cb};
-		scope_begin(&c->scope, &c->request, NULL, NULL);
-		lead_read(agent_lead(c->r), &c->read);
+		p->read = (struct lead_read){.done = read_cb};
+		scope_begin(&p->scope, &p->request, NULL, NULL);
+		lead_read(agent_lead(p->r), &p->read);
 	} else {
-		scope_submit(&c->scope, &c->job, c->env.worker, saved_work,
-			     saved_done, c);
+		scope_submit(&p->scope, &p->job, p->env.worker, saved_work,
+			     saved_done, p);
 	}
 }
 
@@ -639,36 +639,36 @@ void leader_progress_look(struct agent_route *r, bool reads_journal)
 
 void leader_progress_result(const struct agent_route *r, struct lag_proof *out)
 {
-	const struct leader_progress *c = r->leader_progress;
+	const struct leader_progress *p = r->leader_progress;
 	uint64_t now = sched_now(r->agent->p.sched);
 
 	*out = (struct lag_proof){0};
-	if (c == NULL) {
+	if (p == NULL) {
 		return;
 	}
-	out->is_proven = c->looked_ms != 0;
-	out->age_ms = now - c->looked_ms;
-	out->is_behind = c->found == FOUND_WORK;
-	if (c->found != FOUND_NOTHING) {
-		memcpy(out->why, c->why, sizeof out->why);
+	out->is_proven = p->looked_ms != 0;
+	out->age_ms = now - p->looked_ms;
+	out->is_behind = p->found == FOUND_WORK;
+	if (p->found != FOUND_NOTHING) {
+		memcpy(out->why, p->why, sizeof out->why);
 	}
-	out->saved_ms = c->saved_ms;
-	out->known_for_ms = now - c->known_ms;
+	out->saved_ms = p->saved_ms;
+	out->known_for_ms = now - p->known_ms;
 }
 
 bool leader_progress_has_as_of(struct agent_route *r, uint64_t when_ms,
 			       const char **why)
 {
-	struct leader_progress *c =
+	struct leader_progress *p =
 	    r->leader_progress ? r->leader_progress : open_leader_progress(r);
-	uint64_t now = sched_now(c->scope.sched);
+	uint64_t now = sched_now(p->scope.sched);
 
-	r->leader_progress = c;
-	*why = c->why[0] == '\0' ? "its journal is being read" : c->why;
-	if (c->proven_ms <= when_ms && now >= c->next_ms && is_idle(c)) {
-		begin_round(c, false, true);
+	r->leader_progress = p;
+	*why = p->why[0] == '\0' ? "its journal is being read" : p->why;
+	if (p->proven_ms <= when_ms && now >= p->next_ms && is_idle(p)) {
+		begin_round(p, false, true);
 	}
-	return c->proven_ms > when_ms;
+	return p->proven_ms > when_ms;
 }
 
 void leader_progress_close(struct agent_route *r)
