@@ -76,7 +76,7 @@ static int commit(struct state *st, const struct state_commit *c,
 		status = intents_add_rereads(st, c, err);
 	}
 	if (status == KV_OK) {
-		status = shared_settle(st, c, err);
+		status = shared_move_keys(st, c, err);
 	}
 	if (status == KV_OK && c->checkpoint != NULL) {
 		status = checkpoint_save(st, c->route, c->checkpoint, err);

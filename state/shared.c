@@ -1,6 +1,6 @@
 /* shared.c: routes that write the same tree. state_stakes() reads what each of
- * them has of a key, and shared_settle() moves keys between them as part of a
- * commit. The agent decides which keys move. */
+ * them has of a key, and shared_move_keys() moves keys between them as part of
+ * a commit. The agent decides which keys move. */
 #include <stdlib.h>
 
 #include "state/state_int.h"
@@ -305,8 +305,8 @@ static int hand_keys(struct state *st, const struct state_commit *c,
 	return intents_add(st, other->route, intents, n, c->wall_ms, &id, err);
 }
 
-int shared_settle(struct state *st, const struct state_commit *c,
-		  struct kv_err *err)
+int shared_move_keys(struct state *st, const struct state_commit *c,
+		     struct kv_err *err)
 {
 	struct state_other self = {.route = c->route};
 	struct arena arena = {0};

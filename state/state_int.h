@@ -398,8 +398,8 @@ int foreign_drop(struct state *st, int64_t route, const struct slice *keys,
 /* ---- shared.c */
 
 /* Carries out c->shared. */
-int shared_settle(struct state *st, const struct state_commit *c,
-		  struct kv_err *err) KV_MUSTCHECK;
+int shared_move_keys(struct state *st, const struct state_commit *c,
+		     struct kv_err *err) KV_MUSTCHECK;
 
 /* ---- bytes and sums: pack.c */
 

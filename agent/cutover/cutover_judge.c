@@ -61,9 +61,10 @@ static int judge_key(struct cutover *c, struct state *st, struct slice key,
 	bool quarantined = false;
 	int status;
 
-	if (c->adopt->preview && (key_table_has(&c->verify.moving, key) ||
-				  (row->kind == STATE_ROW_OWNED &&
-				   row->source_index > c->adopt->settled))) {
+	if (c->adopt->preview &&
+	    (key_table_has(&c->verify.moving, key) ||
+	     (row->kind == STATE_ROW_OWNED &&
+	      row->source_index > c->adopt->compares_until))) {
 		return KV_OK;
 	}
 	if (is_old_only) {

@@ -8,7 +8,7 @@
 
 /* After a command's first write. A standby that has read the bulletin just
  * before has taken the lock by then, and the second write fails. */
-#define SETTLE_MS 500
+#define SECOND_WRITE_MS 500
 #define RETRY_MS 500
 /* How long the answer to lead_ask() waits for its caller. */
 #define REFUSAL_MS 250
@@ -86,7 +86,7 @@ static void conclude_write(struct lead *l)
 		write_again_in(l, RETRY_MS);
 	} else if (bulletin_has_command(&l->bulletin) && !p->has_new_command) {
 		p->command_writes++;
-		write_again_in(l, p->command_writes == 1 ? SETTLE_MS
+		write_again_in(l, p->command_writes == 1 ? SECOND_WRITE_MS
 							 : l->p.ttl_ms / 3);
 	}
 }

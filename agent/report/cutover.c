@@ -473,7 +473,7 @@ static bool leads(struct agent *a, const char *name)
 	const struct agent_route *r = agent_find(a, name);
 
 	return r != NULL && agent_role(r) == AGENT_LEADER &&
-	       agent_is_settled(r);
+	       agent_knows_direction(r);
 }
 
 json_t *report_cutover(struct agent *a, const char *name)
@@ -491,7 +491,7 @@ json_t *report_cutover(struct agent *a, const char *name)
 		      r == NULL ? NULL : route_phase_name(route.phase));
 	json_add_bool(object, "starting",
 		      r != NULL && route.phase < ROUTE_FOLLOWING);
-	json_add_bool(object, "settled", r != NULL && agent_is_settled(r));
+	json_add_bool(object, "settled", r != NULL && agent_knows_direction(r));
 	json_add_bool(object, "leads", st != NULL && leads(a, st->from));
 	json_add_bool(object, "died_before_switch",
 		      st == NULL && cutover_died_unsent(a, name));

@@ -424,7 +424,7 @@ static void finish_done(void *ctx)
 		r->reconciled_ms = sched_wall(r->env.sched);
 		verifier_forget(&r->verify);
 		copy_end(&r->copy);
-		route_settle_lost_ledger(r);
+		route_hand_over_lost_keys(r);
 		position_set_settings_pass(&r->env, false);
 		route_progress(r);
 	}

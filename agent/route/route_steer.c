@@ -330,17 +330,17 @@ void route_maybe_answer(struct route *r, bool last)
 	/* The route that a reload replaces by this one may still write. */
 	bool started = r->stage != STAGE_IDLE;
 	bool is_overdue = last || now >= s->answer_ms;
-	bool shared, is_settled, has_effect;
+	bool shared, no_write_may_land, has_effect;
 	struct kv_err err = {0};
 
 	if (s->now == NULL || scope_job_is_pending(&s->job)) {
 		return;
 	}
 	shared = is_in_journal(r);
-	is_settled = !route_write_may_land(r) &&
-		     (is_overdue || !is_loading_open_writes(r));
+	no_write_may_land = !route_write_may_land(r) &&
+			    (is_overdue || !is_loading_open_writes(r));
 	has_effect = s->now->order != ROUTE_ORDER_PAUSE ||
-		     (rests && started && is_settled);
+		     (rests && started && no_write_may_land);
 	if (shared && has_effect) {
 		answer_ok(r);
 	} else if (!shared && (is_overdue || (rests && is_urgent(r)))) {

@@ -411,9 +411,10 @@ static struct reconcile_out by_policy(const struct reconcile_in *in,
 /* Both sides have the key, and it is equal. */
 static struct reconcile_out decide_equal(const struct reconcile_in *in)
 {
-	bool settled = row_kind(in) == STATE_ROW_OWNED &&
-		       target_is_unchanged(in) && source_is_unchanged(in) &&
-		       kv_hash_eq(&in->row->hash, &in->target.hash);
+	bool is_up_to_date = row_kind(in) == STATE_ROW_OWNED &&
+			     target_is_unchanged(in) &&
+			     source_is_unchanged(in) &&
+			     kv_hash_eq(&in->row->hash, &in->target.hash);
 
 	/* Without a put, a remnant would be deleted with its last child. */
 	if (!has_right_lease(in) || in->target.is_remnant) {
@@ -421,10 +422,10 @@ static struct reconcile_out decide_equal(const struct reconcile_in *in)
 		    in, RECONCILE_PUT,
 		    "the equal key would go with its lease or last child");
 	}
-	return settled ? verdict(RECONCILE_NOTHING, STATE_ROW_OWNED,
-				 "the copy is up to date")
-		       : verdict(RECONCILE_ADOPT, STATE_ROW_OWNED,
-				 "both stores have the same value");
+	return is_up_to_date ? verdict(RECONCILE_NOTHING, STATE_ROW_OWNED,
+				       "the copy is up to date")
+			     : verdict(RECONCILE_ADOPT, STATE_ROW_OWNED,
+				       "both stores have the same value");
 }
 
 /* The ledger's row is YIELDED: the target won earlier, or its change was kept.

@@ -97,7 +97,7 @@ static uint64_t sum_of_abilities(const struct team *t)
 
 /* Agents join one by one, and get ready route by route. To wait until that is
  * over saves moves, but a route that flaps must not hold up the others. */
-static bool has_settled(struct team *t)
+static bool is_time_to_rebalance(struct team *t)
 {
 	uint64_t now = sched_now(t->p.sched);
 	uint64_t sum = sum_of_abilities(t);
@@ -107,10 +107,10 @@ static bool has_settled(struct team *t)
 		t->changed_ms = now;
 	}
 	if (now - t->changed_ms < t->ttl_ms / 2 &&
-	    now - t->settled_ms < 2ULL * t->ttl_ms) {
+	    now - t->rebalanced_ms < 2ULL * t->ttl_ms) {
 		return false;
 	}
-	t->settled_ms = now;
+	t->rebalanced_ms = now;
 	return true;
 }
 
@@ -213,7 +213,7 @@ static void release_some(struct team *t)
 
 /* Turns the census of a route into the question for spread(). */
 static struct spread_route
-review_seat(struct seat *s, struct spread_route route, bool is_settled)
+review_seat(struct seat *s, struct spread_route route, bool may_rebalance)
 {
 	uint64_t offered_to;
 	bool is_ripe;
@@ -221,8 +221,8 @@ review_seat(struct seat *s, struct spread_route route, bool is_settled)
 	s->has_failed_checks =
 	    is_unfit(s) && (s->has_failed_checks || s->facts.fails_checks);
 	route.able = candidates(s, route.able);
-	is_ripe =
-	    has_been_unfit_long(s, route.able) || (is_settled && !is_unfit(s));
+	is_ripe = has_been_unfit_long(s, route.able) ||
+		  (may_rebalance && !is_unfit(s));
 	if (s->entry.offered_to != 0) {
 		follow_offer(s, &route);
 	}
@@ -240,10 +240,11 @@ review_seat(struct seat *s, struct spread_route route, bool is_settled)
 void offer_review(struct team *t)
 {
 	struct spread_route *routes = kv_calloc(t->n + 1, sizeof *routes);
-	bool is_settled = has_settled(t);
+	bool may_rebalance = is_time_to_rebalance(t);
 
 	for (size_t i = 0; i < t->n; i++) {
-		routes[i] = review_seat(t->seats[i], t->routes[i], is_settled);
+		routes[i] =
+		    review_seat(t->seats[i], t->routes[i], may_rebalance);
 	}
 	spread(routes, t->n, t->priorities);
 	for (size_t i = 0; i < t->n; i++) {

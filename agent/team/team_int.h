@@ -102,7 +102,8 @@ struct team {
 	uint64_t rests_until_ms; /* no round runs before */
 
 	/* ---- offer.c */
-	uint64_t abilities, changed_ms, settled_ms; /* see has_settled() */
+	uint64_t abilities, changed_ms,
+	    rebalanced_ms; /* see is_time_to_rebalance() */
 
 	/* ---- the census of the last round. This agent has the number ME. */
 	uint64_t agents[SPREAD_AGENTS];

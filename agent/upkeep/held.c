@@ -450,7 +450,7 @@ bool held_maybe_judge(struct held *h)
 		return false;
 	}
 	if (!scope_job_is_pending(&h->job) && !scope_is_pending(&h->reading) &&
-	    follow_is_settled(u->stream)) {
+	    follow_is_idle_but_for_parked(u->stream)) {
 		judge(h);
 	}
 	return true;

@@ -50,5 +50,5 @@ int store_history(struct store *st, struct store_history *req)
 		return rv;
 	}
 	req_begin(st, &req->req, STORE_REQ_HISTORY, deliver);
-	return req_settle(&req->req, st->ops->history(st, req), &req->err);
+	return req_submitted(&req->req, st->ops->history(st, req), &req->err);
 }

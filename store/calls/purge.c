@@ -232,5 +232,5 @@ int purge_start(struct store *st, struct store_single *req)
 	if (rv != KV_OK) {
 		kv_free(p);
 	}
-	return req_settle(&req->req, rv, &req->err);
+	return req_submitted(&req->req, rv, &req->err);
 }

@@ -55,7 +55,7 @@ int scan_plain(struct store *st, struct store_scan *req)
 	}
 	req_begin(st, &req->req, STORE_REQ_SCAN, deliver_scan);
 	rv = st->ops->scan(st, req);
-	return req_settle(&req->req, rv, &req->err);
+	return req_submitted(&req->req, rv, &req->err);
 }
 
 bool store_carries_prefix_value(const struct store *st)
@@ -173,5 +173,5 @@ int store_write(struct store *st, struct store_write *req)
 	if (rv != KV_OK) {
 		turn_end(req);
 	}
-	return req_settle(&req->req, rv, &req->err);
+	return req_submitted(&req->req, rv, &req->err);
 }

@@ -62,5 +62,5 @@ int store_raise_counters(struct store *st, struct store_counters *req)
 			       "raise_counters: needs ZooKeeper at both ends");
 	}
 	req_begin(st, &req->req, STORE_REQ_COUNTERS, deliver);
-	return req_settle(&req->req, st->ops->counters(st, req), &req->err);
+	return req_submitted(&req->req, st->ops->counters(st, req), &req->err);
 }

@@ -3,9 +3,9 @@
  *
  * The states of a request:
  *
- *   IDLE --req_begin--> SUBMITTING --req_settle(KV_OK)--> OUTSTANDING
+ *   IDLE --req_begin--> SUBMITTING --req_submitted(KV_OK)--> OUTSTANDING
  *                           |  \                              |
- *          req_settle(rv)   |   `-- store_done (early) --.    | store_done
+ *       req_submitted(rv)   |   `-- store_done (early) --.    | store_done
  *                           v                            v    v
  *                          IDLE <--deliver, later turn--- DONE
  *
@@ -33,7 +33,7 @@ enum {
 /* The phases of store_close(): see store.c. */
 enum close_phase { STORE_OPEN, STORE_WAITING, STORE_BACKEND, STORE_GONE };
 
-/* Starts a request. `deliver` is called when it has ended. Call req_settle()
+/* Starts a request. `deliver` is called when it has ended. Call req_submitted()
  * next. */
 void req_begin(struct store *st, struct store_req *req, uint8_t kind,
 	       void (*deliver)(struct store_req *req));
@@ -41,7 +41,8 @@ void req_begin(struct store *st, struct store_req *req, uint8_t kind,
 /* Call this with the result `rv` of the backend's function, or of the first
  * inner request. KV_OK: the request is under way. Else it is over, and err says
  * why. Returns rv. */
-int req_settle(struct store_req *req, int rv, struct kv_err *err) KV_MUSTCHECK;
+int req_submitted(struct store_req *req, int rv,
+		  struct kv_err *err) KV_MUSTCHECK;
 
 /* Notes in st->measure, which is set, that a backend's request has ended. */
 void measure_done(struct store_req *req);

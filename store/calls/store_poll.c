@@ -236,7 +236,7 @@ int store_poll(struct store *st, struct store_scan *req)
 		return req->err.status;
 	}
 	req_begin(st, &req->req, STORE_REQ_POLL, deliver_poll);
-	return req_settle(&req->req, join_round(st, req), &req->err);
+	return req_submitted(&req->req, join_round(st, req), &req->err);
 }
 
 void poll_cancel(struct store_req *req)

@@ -42,7 +42,7 @@ void req_begin(struct store *st, struct store_req *req, uint8_t kind,
 	list_push_back(&st->outstanding, &req->link);
 }
 
-int req_settle(struct store_req *req, int rv, struct kv_err *err)
+int req_submitted(struct store_req *req, int rv, struct kv_err *err)
 {
 	if (rv == KV_OK) {
 		PRE(req->state == REQ_SUBMITTING || req->state == REQ_DONE);

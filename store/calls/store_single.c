@@ -140,7 +140,7 @@ static int start_read(struct store *st, struct store_single *req,
 	if (rv != KV_OK) { /* else a thread may be writing there */
 		req->err = req->scan.err;
 	}
-	return req_settle(&req->req, rv, &req->err);
+	return req_submitted(&req->req, rv, &req->err);
 }
 
 int store_get(struct store *st, struct store_single *req)
@@ -237,7 +237,7 @@ static int start_write(struct store *st, struct store_single *req,
 	if (rv != KV_OK) { /* else a thread may be writing there */
 		req->err = req->write.err;
 	}
-	return req_settle(&req->req, rv, &req->err);
+	return req_submitted(&req->req, rv, &req->err);
 }
 
 int store_put(struct store *st, struct store_single *req)

@@ -113,7 +113,7 @@ static int start_tree(struct store *st, struct store_scan *req, bool self,
 	if (rv != KV_OK) {
 		kv_free(t);
 	}
-	return req_settle(&req->req, rv, &req->err);
+	return req_submitted(&req->req, rv, &req->err);
 }
 
 static int prepare(struct store *st, struct store_scan *req)

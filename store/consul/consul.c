@@ -137,7 +137,7 @@ static int check_options(const struct consul *c, const struct http_client *h,
 /* Without `ns`, lists use the token's namespace and transactions the default
  * one, so a partition is always sent with a namespace. That also makes a server
  * refuse it that is too old to know partitions, unless it is Enterprise. */
-static int settle_place(struct consul *c, struct kv_err *err)
+static int complete_place(struct consul *c, struct kv_err *err)
 {
 	size_t partition = c->partition != NULL ? strlen(c->partition) : 0;
 	size_t ns = c->ns != NULL ? strlen(c->ns) : 0;
@@ -282,7 +282,7 @@ static int find_client(struct store *st, struct consul *c, struct kv_err *err)
 		rv = check_options(c, h, u, err);
 	}
 	if (rv == KV_OK) {
-		rv = settle_place(c, err);
+		rv = complete_place(c, err);
 	}
 	if (rv == KV_OK) {
 		rv = share_client(st, h, &c->http, err);

@@ -114,5 +114,5 @@ int store_backup(struct store *st, struct store_backup *req)
 		return req->err.status;
 	}
 	req_begin(st, &req->req, STORE_REQ_BACKUP, deliver);
-	return req_settle(&req->req, st->ops->backup(st, req), &req->err);
+	return req_submitted(&req->req, st->ops->backup(st, req), &req->err);
 }

@@ -57,5 +57,5 @@ int store_identify(struct store *st, struct store_identify *req)
 			       "backend %s has no clusters", st->ops->name);
 	}
 	req_begin(st, &req->req, STORE_REQ_IDENTIFY, deliver);
-	return req_settle(&req->req, st->ops->identify(st, req), &req->err);
+	return req_submitted(&req->req, st->ops->identify(st, req), &req->err);
 }

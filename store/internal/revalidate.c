@@ -36,5 +36,5 @@ int store_revalidate(struct store *st, struct store_revalidate *req)
 			       "the directory changed while it was listed");
 	}
 	req_begin(st, &req->req, STORE_REQ_REVALIDATE, deliver);
-	return req_settle(&req->req, st->revalidate(st, req), &req->err);
+	return req_submitted(&req->req, st->revalidate(st, req), &req->err);
 }

@@ -77,7 +77,7 @@ int store_lease(struct store *st, struct store_lease_req *req)
 	    req->ttl_ms == 0 ? TTL_DEFAULT : KV_MAX(req->ttl_ms, TTL_LEAST);
 	st->leasing = true;
 	req_begin(st, &req->req, STORE_REQ_LEASE, deliver_lease);
-	rv = req_settle(&req->req, st->ops->lease(st, req), &req->err);
+	rv = req_submitted(&req->req, st->ops->lease(st, req), &req->err);
 	st->leasing = rv == KV_OK;
 	return rv;
 }
@@ -113,7 +113,7 @@ int store_lease_end(struct store *st, struct store_lease_req *req)
 	store_hold_mute(st->lease);
 	st->lease->ending = true;
 	req_begin(st, &req->req, STORE_REQ_LEASE, deliver_end);
-	rv = req_settle(&req->req, st->ops->lease_end(st, req), &req->err);
+	rv = req_submitted(&req->req, st->ops->lease_end(st, req), &req->err);
 	if (rv != KV_OK) {
 		store_hold_free(st->lease);
 	}

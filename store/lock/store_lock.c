@@ -131,7 +131,7 @@ static int try_lock(struct store *st, struct store_lock_req *req)
 
 	req_begin(st, &req->req, STORE_REQ_LOCK, deliver_lock);
 	rv = st->ops->lock(st, req);
-	return req_settle(&req->req, rv, &req->err);
+	return req_submitted(&req->req, rv, &req->err);
 }
 
 /* ---- waiting ------------------------------------------------------------- */
@@ -462,7 +462,7 @@ static int wait_begin(struct store *st, struct store_lock_req *req)
 	/* The first try starts on a later turn of the loop, so that its errors
 	 * reach the callback like those of later ones. */
 	sched_timer_start(st->sched, &w->timer, 0);
-	return req_settle(&req->req, KV_OK, &req->err);
+	return req_submitted(&req->req, KV_OK, &req->err);
 }
 
 /* The time to wait is over: the result of one more try, or of the one that is
@@ -563,7 +563,7 @@ int store_unlock(struct store *st, struct store_lock_req *req)
 	h->ending = true;
 	req->hold = h;
 	req_begin(st, &req->req, STORE_REQ_LOCK, deliver_unlock);
-	rv = req_settle(&req->req, st->ops->unlock(st, req), &req->err);
+	rv = req_submitted(&req->req, st->ops->unlock(st, req), &req->err);
 	if (rv != KV_OK) {
 		free_unlocked(req);
 	}

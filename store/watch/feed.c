@@ -101,7 +101,7 @@ int feed_pull(struct feed *f, uint64_t want, struct kv_err *err)
 	f->next.req.watch = &f->w;
 	rv = st->ops->changes(&f->w, &f->next);
 	f->pulling = rv == KV_OK;
-	rv = req_settle(&f->next.req, rv, &f->next.err);
+	rv = req_submitted(&f->next.req, rv, &f->next.err);
 	if (rv != KV_OK) {
 		*err = f->next.err;
 	}

@@ -239,7 +239,7 @@ int store_watch_next(struct store_watch *w, struct store_next *req)
 	if (rv != KV_OK) {
 		w->next = NULL;
 	}
-	return req_settle(&req->req, rv, &req->err);
+	return req_submitted(&req->req, rv, &req->err);
 }
 
 /* `want` was raised while the request waits for a hub: handles it as if the

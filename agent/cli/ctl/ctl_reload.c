@@ -50,7 +50,7 @@ static bool has_loaded_ledger(const json_t *route)
 }
 
 /* Gives this word to each store that the reload has changed. */
-static void settle(json_t *change, const char *word)
+static void describe_changed_stores(json_t *change, const char *word)
 {
 	for (size_t i = 0; i < KV_COUNT(sides); i++) {
 		if (json_is_string(json_object_get(change, sides[i]))) {
@@ -74,10 +74,12 @@ static bool ask_route(struct admin_client *c, const char *name, json_t *change)
 		if (json_is_object(found)) {
 			(void)json_object_update(change, found);
 		} else if (!asks_again && has_loaded_ledger(route)) {
-			settle(change, "same"); /* an edit was taken back */
+			describe_changed_stores(
+			    change, "same"); /* an edit was taken back */
 		}
 	} else if (c->code == 404) {
-		settle(change, "new"); /* that ends a way back */
+		describe_changed_stores(change,
+					"new"); /* that ends a way back */
 	}
 	json_decref(route);
 	kv_free(path);

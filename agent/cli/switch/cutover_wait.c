@@ -202,7 +202,7 @@ static int refresh(struct watch *w, bool at_once, struct kv_err *err)
 }
 
 /* Do all routes know their direction, and agree on it? */
-static bool is_settled(const struct watch *w, bool *cut)
+static bool agree_on_direction(const struct watch *w, bool *cut)
 {
 	for (size_t i = 0; i < w->args->n_args; i++) {
 		bool is_cut =
@@ -237,7 +237,7 @@ static int end_after_restart(struct watch *w)
 				    "the agent was restarted; repeat the "
 				    "command, which is safe");
 	}
-	for (uint64_t since = cli_now_ms(); !is_settled(w, &cut);) {
+	for (uint64_t since = cli_now_ms(); !agree_on_direction(w, &cut);) {
 		if (refresh(w, false, &err) != KV_OK) {
 			return cli_error(&err);
 		}
@@ -308,7 +308,7 @@ static int end_contested(struct watch *w)
 		if (watch_all(w, "leads")) {
 			return watch_show_end(w);
 		}
-		if (waited_ms >= CONTEST_MS && is_settled(w, &cut)) {
+		if (waited_ms >= CONTEST_MS && agree_on_direction(w, &cut)) {
 			return watch_show_end(w);
 		}
 		if (waited_ms >= SWITCH_AWAY_MS) {

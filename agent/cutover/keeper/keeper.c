@@ -15,7 +15,7 @@ void keeper_read_marks(struct agent_route *r)
 	k = keeper_need(a, agent_need_cut(a, name));
 	k->runs_route = true;
 	/* The agent that leads may have switched the route. */
-	k->settled = k->settled && agent_leads(r);
+	k->has_ended_round = k->has_ended_round && agent_leads(r);
 	keeper_wake(k);
 }
 
@@ -177,13 +177,13 @@ bool agent_primary(const struct agent_route *r, struct primary_status *out)
 	return true;
 }
 
-bool agent_is_settled(const struct agent_route *r)
+bool agent_knows_direction(const struct agent_route *r)
 {
 	const struct agent_cut *cut =
 	    agent_find_cut_row(r->agent, r->conf.name);
 
 	if (cut != NULL && cut->keeper != NULL &&
-	    (!cut->keeper->settled || cut->keeper->group.undecided)) {
+	    (!cut->keeper->has_ended_round || cut->keeper->group.undecided)) {
 		return false;
 	}
 	if (!agent_leads(r)) {

@@ -66,7 +66,7 @@ static inline bool agent_runs_back(const struct agent_route *r)
 bool primary_status_of(const struct state_cut *row, struct primary_status *out);
 
 /* Has the route's direction been checked against the marks since the start? */
-bool agent_is_settled(const struct agent_route *r);
+bool agent_knows_direction(const struct agent_route *r);
 
 /* A request to a keeper. Zero it and set the members marked [in]. Except for
  * FORGET, the keeper first follows a newer mark, if it finds one. */

@@ -119,10 +119,10 @@ struct keeper {
 	struct kv_err err; /* of the job, and then of the round */
 
 	/* What the rounds have found out. */
-	bool settled;	   /* one has ended since the lead was lost */
-	bool has_switched; /* by a request */
-	uint64_t highest;  /* of all generations seen */
-	bool old_is_back;  /* after a failover; the log has said so */
+	bool has_ended_round; /* since the lead was lost */
+	bool has_switched;    /* by a request */
+	uint64_t highest;     /* of all generations seen */
+	bool old_is_back;     /* after a failover; the log has said so */
 	char unmarked[KV_ERR_TEXT_MAX];
 	uint64_t restore_ms; /* no missing mark is written before this time */
 	struct keeper_group group;

@@ -601,7 +601,7 @@ static void begin_answer(struct keeper *k)
 {
 	struct keeper_ask *q = k->ask;
 
-	k->settled = true;
+	k->has_ended_round = true;
 	k->ask = NULL;
 	if (q != NULL) {
 		keeper_answer(q, &k->err);

@@ -2,7 +2,7 @@
 #include "agent/cutover/refill/refill_int.h"
 
 /* A route that has seen all writes judges its hold within this time. */
-#define SETTLE_MS 3000
+#define VERDICT_MS 3000
 /* How long a route in trouble is waited for. */
 #define TROUBLE_MS 30000
 
@@ -106,7 +106,7 @@ bool refill_await_route(struct refill *f)
 	if (has_seen_all && holds_only_leased_keys(f, &st)) {
 		release(f, st.hold);
 	} else if (now_ms(f) - w->moved_ms >=
-		   (has_seen_all ? SETTLE_MS : TROUBLE_MS)) {
+		   (has_seen_all ? VERDICT_MS : TROUBLE_MS)) {
 		give_up(f, &st);
 	}
 	return false;
@@ -131,7 +131,7 @@ bool refill_await_others(struct refill *f)
 
 	while ((other = refill_next_waiting(f->live, other)) != NULL) {
 		if (store_overlap(other->source, f->live->source)) {
-			return now_ms(f) - f->follow.moved_ms >= SETTLE_MS;
+			return now_ms(f) - f->follow.moved_ms >= VERDICT_MS;
 		}
 	}
 	return true;

@@ -113,7 +113,7 @@ bool follow_only_waits(const struct follow *f)
 	return f->n_busy == 0 && apply_only_waits(&f->park) && lane_has_all(f);
 }
 
-bool follow_is_settled(const struct follow *f)
+bool follow_is_idle_but_for_parked(const struct follow *f)
 {
 	return f->n_busy == 0 && lane_has_all(f) && !f->more;
 }

@@ -155,8 +155,8 @@ void follow_want(struct follow *f, uint64_t index);
  * follow_open ends the pause. */
 void follow_pause(struct follow *f);
 /* Stops pulling for a moment, so that held deletes can be counted (see
- * follow_is_settled). Unlike follow_pause, it also lets a re-list finish. A
- * call with false ends this stop, but not a pause. */
+ * follow_is_idle_but_for_parked). Unlike follow_pause, it also lets a re-list
+ * finish. A call with false ends this stop, but not a pause. */
 void follow_stop_pulls(struct follow *f, bool stop);
 /* Lets the part of a transaction that is here go to the target without the
  * rest. Call it when the watch was lost: the next watch reports the whole
@@ -174,7 +174,7 @@ bool follow_is_idle(const struct follow *f);
 bool follow_only_waits(const struct follow *f);
 /* All but parked keys are saved, whether or not there are any. In addition, no
  * transaction or re-list is incomplete. */
-bool follow_is_settled(const struct follow *f);
+bool follow_is_idle_but_for_parked(const struct follow *f);
 
 /* Does a lane work on the batch with this ID from reread_hand_over()? */
 bool follow_carries(const struct follow *f, uint64_t reread_id);

@@ -214,7 +214,7 @@ static void judge_cutover(struct adopt *a, const struct conf_route *conf,
 		both = false;
 	}
 	if (a->preview && in->target.present &&
-	    (leased || in->target.index > a->settled)) {
+	    (leased || in->target.index > a->compares_until)) {
 		*out = nothing;
 		return;
 	}

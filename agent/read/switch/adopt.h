@@ -54,9 +54,9 @@ struct adopt {
 	 */
 	uint64_t since;
 	/* Applications still write to the target. Their leased keys, and keys
-	 * that changed after the index `settled`, are not compared. */
+	 * that changed after the index `compares_until`, are not compared. */
 	bool preview;
-	uint64_t settled;
+	uint64_t compares_until;
 	bool overwrites;       /* before a rejoin or --forget */
 	struct rescue *rescue; /* NULL in their previews */
 	struct adopt_replaced replaced;

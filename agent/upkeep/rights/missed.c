@@ -61,8 +61,8 @@ static bool missed_by_row(const struct conf_route *conf, struct sighting seen,
 
 /* A directory gets a new index from each child that comes or goes. In a pair,
  * the reverse route may have left it behind, and then it is not copied. */
-static bool is_settled_directory(const struct route_env *env,
-				 const struct merge_item *item)
+static bool directory_needs_no_copy(const struct route_env *env,
+				    const struct merge_item *item)
 {
 	if (item->source == NULL || !item->source->directory) {
 		return false;
@@ -79,7 +79,7 @@ bool missed_in_listing(const struct route_env *env,
 	static const struct state_row no_row;
 
 	if (item->outside || item->may_exist || item->source_key.n == 0 ||
-	    is_settled_directory(env, item)) {
+	    directory_needs_no_copy(env, item)) {
 		return false;
 	}
 	return missed_by_row(

@@ -396,7 +396,7 @@ void gather_batch(struct apply *a, struct state_commit *c)
 	for (size_t i = 0; i < b->n; i++) {
 		if (b->items[i].step == ITEM_DONE) {
 			unchecked_note_delete(a->env, b, &b->items[i]);
-			apply_session_settle(a->env, &b->items[i]);
+			apply_session_record_use(a->env, &b->items[i]);
 			gather_item(a, &b->items[i], &g, c);
 		}
 	}

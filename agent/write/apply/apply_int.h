@@ -72,7 +72,8 @@ void apply_write_withdraw(struct apply *a);
 /* Reserves room for the leased puts, and quarantines those that find none. */
 void apply_session_reserve(struct apply *a);
 /* Call this for each item that is done, when its batch is saved. */
-void apply_session_settle(struct route_env *env, const struct batch_item *it);
+void apply_session_record_use(struct route_env *env,
+			      const struct batch_item *it);
 
 /* ---- apply_turn.c */
 

@@ -65,7 +65,8 @@ static enum session_use use_after(const struct session *s,
 	return before == SESSION_RESERVED ? SESSION_OFF : before;
 }
 
-void apply_session_settle(struct route_env *env, const struct batch_item *it)
+void apply_session_record_use(struct route_env *env,
+			      const struct batch_item *it)
 {
 	struct session *s = &env->session;
 

@@ -55,7 +55,7 @@ static enum decided action_of(const struct batch_item *it)
 }
 
 /* With any other action, an item's conflict is from an earlier decision. */
-static bool settles_conflict(enum decided action)
+static bool resolves_conflict(enum decided action)
 {
 	return action == DECIDED_PUT || action == DECIDED_DELETE ||
 	       action == DECIDED_SKIP || action == DECIDED_STOP;
@@ -72,7 +72,7 @@ void decision_log_item(const struct route_env *env, const struct batch_item *it,
 	if (d.action == DECIDED_QUARANTINE && it->refused != NULL) {
 		d.reason = it->refused;
 	}
-	if ((it->conflict || it->stopped) && settles_conflict(d.action)) {
+	if ((it->conflict || it->stopped) && resolves_conflict(d.action)) {
 		d.conflict = it->decision;
 	}
 	decision_log(env, &d);

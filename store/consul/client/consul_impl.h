@@ -180,7 +180,7 @@ void consul_ask_limit(struct consul *c, struct http_call *call);
 void consul_take_limit(struct consul *c, struct http_call *call);
 /* The scan that asked has succeeded: assumes the default if the limit is still
  * unknown. */
-void consul_settle_limit(struct consul *c);
+void consul_assume_default_limit(struct consul *c);
 
 /* consul_refused.c. Notes a stored name that the server has refused. */
 void consul_note_refused(struct consul *c, struct slice name, bool in_read);

@@ -66,7 +66,7 @@ void consul_take_limit(struct consul *c, struct http_call *call)
 	call->oversized = false;
 }
 
-void consul_settle_limit(struct consul *c)
+void consul_assume_default_limit(struct consul *c)
 {
 	if (consul_needs_limit(c)) {
 		set_limit(c, DEFAULT_LIMIT);

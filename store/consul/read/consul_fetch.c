@@ -308,7 +308,7 @@ static void take_errors(struct fetch_lane *lane, const struct txn_answer *in,
 	struct fetch *f = lane->fetch;
 	struct consul_item **items =
 	    arena_alloc(a, (in->n_errors + 1) * sizeof(*items));
-	size_t settled = 0;
+	size_t n_answered = 0;
 
 	if (items == NULL) {
 		fail_memory(f);
@@ -320,13 +320,13 @@ static void take_errors(struct fetch_lane *lane, const struct txn_answer *in,
 	for (size_t i = 0; i < in->n_errors; i++) {
 		if (items[i] != NULL) {
 			take_error(f, items[i], &in->errors[i]);
-			settled++;
+			n_answered++;
 		} else if (wants_results(f)) {
 			fail_text(f, KV_BROKEN, "a read is refused",
 				  in->errors[i].text);
 		}
 	}
-	if (settled == 0 && has_denied(in)) {
+	if (n_answered == 0 && has_denied(in)) {
 		/* else the same transaction would be sent again for ever */
 		fail_text(f, KV_DENIED, "a read is refused",
 			  in->errors[0].text);

@@ -105,7 +105,7 @@ static void end_page(struct scan *s, bool more)
 		return;
 	}
 	if (s->asked_limit) {
-		consul_settle_limit(s->c);
+		consul_assume_default_limit(s->c);
 	}
 	page->more = more;
 	page->left = more ? l->names.n - l->next : 0;

@@ -169,7 +169,7 @@ bool etcd_ask_limit(struct etcd *e, struct etcd_call *call,
 /* Lowers the caps if the answer names a limit, and clears the call. */
 void etcd_take_limit(struct etcd *e, struct etcd_call *call);
 /* A scan has succeeded: assumes the default if the limit is still unknown. */
-void etcd_settle_limit(struct etcd *e);
+void etcd_assume_default_limit(struct etcd *e);
 
 /* ---- etcd_identify.c ---- */
 

@@ -79,7 +79,7 @@ static void end_scan(struct scan *s, const struct kv_err *err)
 
 	if (err == NULL) {
 		if (s->asked_limit) {
-			etcd_settle_limit(s->e);
+			etcd_assume_default_limit(s->e);
 		}
 		req->page = s->page;
 	} else {

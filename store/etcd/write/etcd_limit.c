@@ -84,7 +84,7 @@ void etcd_take_limit(struct etcd *e, struct etcd_call *call)
 	*call = (struct etcd_call){0};
 }
 
-void etcd_settle_limit(struct etcd *e)
+void etcd_assume_default_limit(struct etcd *e)
 {
 	if (etcd_needs_limit(e)) {
 		set_limit(e, ETCD_MAX_REQUEST);

@@ -26,7 +26,7 @@ static void drop_list(struct zk_walk *w, struct path_entry *node)
 
 /* The NODE was read. Frees its TO_LIST when there are no children, or makes it
  * independent, so that it can be requested. */
-static void settle_list(struct zk_walk *w, struct path_entry *node)
+static void release_list(struct zk_walk *w, struct path_entry *node)
 {
 	if (node->partner == NULL) {
 		return;
@@ -129,7 +129,7 @@ int zk_walk_take_node(struct zk_walk *w, struct path_entry *e,
 	} else {
 		e->known = true;
 	}
-	settle_list(w, e);
+	release_list(w, e);
 	return KV_OK;
 }
 

@@ -404,7 +404,7 @@ static void step(struct zk_writing *x)
 		if (x->plan.bytes > x->plan.packet) {
 			zk_writing_end_large(x);
 		} else if (zk_writing_find_parent_acls(x) &&
-			   zk_writing_settle_acls(x) &&
+			   zk_writing_prepare_acls(x) &&
 			   zk_writing_has_turn(x, true)) {
 			send_multi(x);
 		}

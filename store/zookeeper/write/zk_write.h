@@ -127,7 +127,7 @@ void zk_writing_keep_acl(struct zk_writing *x, struct zk_node *node,
 void zk_writing_recall_note_acl(struct zk_writing *x);
 /* The plan has a multi. True: it may be sent with the ACLs that it has. False:
  * the write checks its rights first, or has ended. */
-bool zk_writing_settle_acls(struct zk_writing *x) KV_MUSTCHECK;
+bool zk_writing_prepare_acls(struct zk_writing *x) KV_MUSTCHECK;
 
 /* ---- zk_parent_acl.c ---- */
 

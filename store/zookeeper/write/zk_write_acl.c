@@ -145,7 +145,7 @@ static void try_create(struct zk_writing *x, struct zk_node *node)
 	zk_writing_send(x, c);
 }
 
-bool zk_writing_settle_acls(struct zk_writing *x)
+bool zk_writing_prepare_acls(struct zk_writing *x)
 {
 	struct zk *zk = x->w->zk;
 	size_t at = zk_plan_partial_step(&x->plan);
