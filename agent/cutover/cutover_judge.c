@@ -22,16 +22,22 @@ static bool has_version(const struct state_row *row)
  * tell containers and TTL znodes from others, nor who deleted a znode. But what
  * was created after the cutover is kvmirror's, and so persistent (version_b is
  * the czxid). And containers hardly ever have data. */
-static bool may_have_expired(const struct cutover *c, struct slice key,
+static bool may_have_expired(const struct cutover *c,
+			     const struct adopt_vanished *vanished,
 			     const struct state_row *row)
 {
 	if (!c->judge.expires || row->kind != STATE_ROW_OWNED) {
 		return false;
 	}
+	/* The route has copied it again since the comparison, so the row
+	 * describes another znode than the one that was missing. */
+	if (vanished != NULL && row->version_b > vanished->missing_at) {
+		return true;
+	}
 	if (row->version_b > c->adopt->since) {
 		return false;
 	}
-	return !c->counters.no_ttl || key_table_has(&c->adopt->empty, key);
+	return !c->counters.no_ttl || (vanished != NULL && vanished->is_empty);
 }
 
 /* Does only one side have the key, which the route has never written? `extra`:
@@ -55,8 +61,10 @@ static int judge_key(struct cutover *c, struct state *st, struct slice key,
 {
 	struct cutover_judge *j = &c->judge;
 	bool extra = strcmp(kind, "extra") == 0;
+	const struct adopt_vanished *vanished =
+	    key_table_find(&c->adopt->vanished, key);
 	bool is_missing = strcmp(kind, "missing") == 0 ||
-			  key_table_has(&c->adopt->returned, key);
+			  (vanished != NULL && vanished->has_returned);
 	bool is_old_only = extra && c->st.order.back;
 	bool quarantined = false;
 	int status;
@@ -74,7 +82,7 @@ static int judge_key(struct cutover *c, struct state *st, struct slice key,
 				      &c->job_err);
 	if (quarantined || state_row_is_yielded(row)) {
 		finding_add_key(&j->unmirrored, key);
-	} else if (is_missing && may_have_expired(c, key, row)) {
+	} else if (is_missing && may_have_expired(c, vanished, row)) {
 		finding_add_key(&j->expired, key);
 		if (j->restore.n <
 		    UNREPORTED_MAX / 2) { /* the rest: next time */

@@ -12,8 +12,7 @@ void adopt_init(struct adopt *a)
 void adopt_clear(struct adopt *a)
 {
 	arena_free(&a->arena);
-	key_table_clear(&a->returned);
-	key_table_clear(&a->empty);
+	key_table_clear(&a->vanished);
 	key_table_clear(&a->protected_deletes);
 	kv_free(a->leased.keys);
 	adopt_init(a);
@@ -156,17 +155,21 @@ static bool is_kept(const struct adopt *a, const struct merge_item *item)
 	return unfit_was_refused(a->unfit, item->source_key, old->index);
 }
 
-static void note_if_missing(struct adopt *a, const struct merge_item *item,
-			    const struct reconcile_side *old)
+static void note_if_vanished(struct adopt *a, const struct merge_item *item,
+			     const struct reconcile_side *old)
 {
-	bool is_missing = !old->present || old->is_made_parent;
+	bool is_empty = item->target->value.n == 0;
+	struct adopt_vanished *found;
 
-	if (old->is_made_parent) {
-		(void)key_table_add(&a->returned, item->key);
+	if (!old->is_made_parent && (old->present || !is_empty)) {
+		return;
 	}
-	if (is_missing && item->target->value.n == 0) {
-		(void)key_table_add(&a->empty, item->key);
-	}
+	found = key_table_add(&a->vanished, item->key);
+	/* A parent was missing until its creation (version.b is the czxid). */
+	*found = (struct adopt_vanished){
+	    .missing_at = old->present ? old->version.b - 1 : old->index,
+	    .has_returned = old->is_made_parent,
+	    .is_empty = is_empty};
 }
 
 /* The stores differ in this key, and the switch writes neither of them. */
@@ -180,7 +183,7 @@ static void leave_different(struct adopt *a, const struct merge_item *item,
 	a->left += in->source.present && !both ? 1 : 0;
 	a->missing += in->source.present ? 0 : 1;
 	if (a->since != 0 && item->target != NULL) {
-		note_if_missing(a, item, &in->source);
+		note_if_vanished(a, item, &in->source);
 	}
 	/* If both have the key, both keep what they have. */
 	if (in->source.present && !both && a->since != 0) {

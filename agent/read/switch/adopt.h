@@ -49,6 +49,15 @@ struct adopt_replaced {
 	uint64_t at_both;
 };
 
+/* A key that the old store may have removed by itself. */
+struct adopt_vanished {
+	uint64_t missing_at; /* the old store's index as of which it was gone */
+	/* It is back only as the parent of a new copy, and counts as missing.
+	 */
+	bool has_returned;
+	bool is_empty; /* at the primary */
+};
+
 struct adopt {
 	/* The source's index at the first switch; 0: this is not the way back.
 	 */
@@ -78,10 +87,9 @@ struct adopt {
 		size_t n, cap;
 	} leased;
 	struct arena arena;
-	/* On the way back: the keys that have returned to the old store only as
-	 * the parent of a new copy, and so count as missing; and the missing
-	 * keys whose value is empty. */
-	struct key_table returned, empty;
+	/* On the way back: a struct adopt_vanished for each key that the old
+	 * store lacks, if its value is empty or it has returned. */
+	struct key_table vanished;
 	/* The keys of replaced.deleted that have an ACL. */
 	struct key_table protected_deletes;
 };

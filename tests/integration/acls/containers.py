@@ -72,6 +72,19 @@ def container_returns_just_before_switch(case, acls):
     switch_back(case, acls)
 
 
+@row
+def container_returns_during_look(case):
+    """The job comes just before the comparison, which then races with the route's second copy of the container."""
+    relay = Relay(case.new.address, case.new.prefix + KEY)
+    case.new.address = relay.address
+    drain_after_cutover(case, "copy")
+    expect_no_report(case)
+    relay.before_next_request = lambda: case.new.create(NEXT_JOB, b"job")
+    case.command("cutover", "app", "--back", "--dry-run")
+    case.expect(case.new.has(NEXT_JOB), "the dry run has not read the key at the primary")
+    switch_back(case, "copy")
+
+
 @rows(**ACLS)
 def value_is_deleted(case, acls):
     drain_after_cutover(case, acls)

@@ -17,6 +17,7 @@ FAULTS_SHOWN = 6
 # Each way, each shape and each rule occurs. The slowest rows come first.
 SAMPLE = """
     primary_is_down unknown_scheme silent_source_returns silent_source_failover returning_container emptied_above_foreign_child
+    container_returns_during_look
     container_stays_away-protected container_returns-protected container_returns_just_before_switch-open container_is_written-null
     container_is_no_difference-protected verify_finds_what_no_server_removes-open
     value_is_deleted-protected reverse-leaves_source reverse-include rejoin-exclude refill-nonempty_both pair-leaves_both ha-same_prefix
