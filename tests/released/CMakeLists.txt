@@ -14,12 +14,24 @@ target_link_libraries(released_abbreviations PRIVATE kv_testlib)
 kv_test(released/abbreviations unit released_abbreviations)
 set_property(TEST released/abbreviations PROPERTY WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 
+# released_test(NAME SCRIPT RELEASES): releases.bash explains the last argument.
+function(released_test name script releases)
+  kv_test(${name} integration ${BASH_PROGRAM} ${script})
+  set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT
+    "KVMIRROR=$<TARGET_FILE:kvmirror>" "REHOME=$<TARGET_FILE:rehome>"
+    "ZKHAND=$<TARGET_FILE:zkhand>" "KVTEST_RELEASES=${releases}"
+    "KVTEST_CONSUL=${CMAKE_BINARY_DIR}/consul-bin/consul")
+endfunction()
+
+# A script that repeats its work for each release becomes two tests, so that the basic
+# run has only the oldest and the newest.
 file(GLOB RELEASED_TESTS CONFIGURE_DEPENDS test_*.sh)
 foreach(script ${RELEASED_TESTS})
   get_filename_component(name ${script} NAME_WE)
-  kv_test(released/${name} integration ${BASH_PROGRAM} ${script})
-  set_property(TEST released/${name} APPEND PROPERTY ENVIRONMENT
-    "KVMIRROR=$<TARGET_FILE:kvmirror>" "REHOME=$<TARGET_FILE:rehome>"
-    "ZKHAND=$<TARGET_FILE:zkhand>"
-    "KVTEST_CONSUL=${CMAKE_BINARY_DIR}/consul-bin/consul")
+  released_test(released/${name} ${script} ends)
+  file(STRINGS ${script} selects_releases REGEX "^select_releases")
+  if(selects_releases)
+    released_test(released/middle/${name} ${script} middle)
+  endif()
 endforeach()
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${RELEASED_TESTS})

@@ -4,6 +4,7 @@
 # installed headers and of tests/lib/mem_store.[ch].
 . "$(dirname "$0")/../fixtures/lib.sh"
 HERE=$(cd "$(dirname "$0")" && pwd)
+. "$HERE/releases.bash"
 LIBRARY=$(dirname "$KVMIRROR")/store
 need cc
 cd "$T" || exit 1
@@ -28,11 +29,12 @@ layout_program() {
 	echo '}'
 }
 
-for release in "$HERE"/*/backend.tar.gz; do
+select_releases backend.tar.gz
+for release in "${RELEASES[@]}"; do
 	old=$(mktemp -d -p "$T")
-	check unpack tar -xf "$release" -C "$old"
+	check unpack tar -xf "$release/backend.tar.gz" -C "$old"
 
-	layout_program "${release%/*}/headers.inc" "$old" >layout.c
+	layout_program "$release/headers.inc" "$old" >layout.c
 	check "the layout then" cc -D_GNU_SOURCE -I"$old" layout.c -o before
 	check "the layout now" cc -D_GNU_SOURCE -I"$HERE/../.." layout.c -o now
 	check "the layout" ./before

@@ -4,6 +4,7 @@
 # says all that it said.
 . "$(dirname "$0")/../fixtures/lib.sh"
 HERE=$(cd "$(dirname "$0")" && pwd)
+. "$HERE/releases.bash"
 . "$HERE/cases.bash"
 need sqlite3 jq gzip
 
@@ -22,8 +23,9 @@ index_moves() {
 	[ "${is#index }" -gt "${was#index }" ] || fail "after a change: $was, $is"
 }
 
-for folder in "$HERE"/*/; do
-	released_unpack "${folder%/}" "$T/$(basename "$folder")"
+select_releases
+for folder in "${RELEASES[@]}"; do
+	released_unpack "$folder" "$T/$(basename "$folder")"
 	cases_run "$T/codes" "$T/answers.json"
 	diff "$folder/codes" "$T/codes" >"$T/codes.diff" ||
 		fail "exit codes, then and now: $(cat "$T/codes.diff")"

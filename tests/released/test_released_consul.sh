@@ -3,6 +3,7 @@
 # files and the journal of a released version (see make_consul.sh).
 . "$(dirname "$0")/consul.bash"
 HERE=$(cd "$(dirname "$0")" && pwd)
+. "$HERE/releases.bash"
 cd "$T" || exit 1
 
 # restore_dc FOLDER: the server and the configurations, and no state files.
@@ -27,7 +28,9 @@ ledger_goes_on() {
 	stop_agent
 }
 
-for folder in "$HERE"/*/consul; do
+select_releases consul
+for release in "${RELEASES[@]}"; do
+	folder=$release/consul
 	note "$folder, with its state files"
 	restore_dc "$folder"
 	for name in plain ha; do

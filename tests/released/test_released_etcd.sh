@@ -4,6 +4,7 @@
 # files and without them.
 . "$(dirname "$0")/etcd.bash"
 HERE=$(cd "$(dirname "$0")" && pwd)
+. "$HERE/releases.bash"
 cd "$T" || exit 1
 export XDG_STATE_HOME=$T/state
 
@@ -173,7 +174,9 @@ cards_are_read() {
 	stop_agent
 }
 
-for folder in "$HERE"/*/etcd; do
+select_releases etcd
+for release in "${RELEASES[@]}"; do
+	folder=$release/etcd
 	note "$folder, with its state files"
 	restore_released "$folder"
 	gzip -dc "$folder/switched.db.gz" >switched.db

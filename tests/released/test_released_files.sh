@@ -3,6 +3,7 @@
 # state with all that it can hold (make.sh says what), and the stores.
 . "$(dirname "$0")/../fixtures/lib.sh"
 HERE=$(cd "$(dirname "$0")" && pwd)
+. "$HERE/releases.bash"
 . "$HERE/cases.bash"
 need sqlite3 jq gzip
 
@@ -266,8 +267,9 @@ marks_are_accepted_once() {
 export XDG_STATE_HOME=$T/state
 marks_are_accepted_once
 version_2_opens
-for folder in "$HERE"/*/; do
-	released_unpack "${folder%/}" "$T/$(basename "$folder")"
+select_releases
+for folder in "${RELEASES[@]}"; do
+	released_unpack "$folder" "$T/$(basename "$folder")"
 	expect_resume
 	equal "schema, which older versions must refuse" 13 "$(file_sql run.db 'PRAGMA user_version')"
 	rows_count
@@ -284,7 +286,7 @@ for folder in "$HERE"/*/; do
 		attributes_are_kept
 		guards_hold
 	fi
-	[[ $folder != */d5fd5efc/ ]] || excluded_copies_stay
+	[[ $folder != */d5fd5efc ]] || excluded_copies_stay
 	[ ! -e lost.db ] || lost_values_return
 	[ ! -e strict.db ] || first_copy_waits
 	history_begins

@@ -13,6 +13,7 @@ set(BASIC_TESTS
   "integration/test_(migration|readme|cli_sync_file)")
 set(BASIC_EXCEPT
   "gates/(tidy|scripts)"
+  "released/middle/.*"
   "unit/test_(state_crash|state_damage|sqlite_history)"
   "simulation/stories-ha_(cost|team|pause)")
 
