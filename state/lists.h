@@ -24,7 +24,10 @@ enum state_cause {
 	STATE_CAUSE_UNFIT = 0,	       /* its name or its size */
 	STATE_CAUSE_SOURCE_HIDDEN = 1, /* the source does not let it be read */
 	STATE_CAUSE_TARGET_HIDDEN = 2,
-	STATE_CAUSE_NO_ROOM = 3,  /* at the target; or it is contested there */
+	/* At the target. A contested key has this cause too, because older
+	 * versions retry it and know no other number. Only the text of its
+	 * reason tells the two apart (CONTESTED_REASON in the agent). */
+	STATE_CAUSE_NO_ROOM = 3,
 	STATE_CAUSE_NO_RIGHT = 4, /* to write it at the target */
 	STATE_CAUSE_UNSAVED = 5,  /* the target's value cannot be saved */
 	STATE_CAUSES

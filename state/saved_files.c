@@ -71,6 +71,8 @@ char *saved_file_name(const char *state, const char *route, uint64_t time_ms,
 	char *path;
 
 	(void)time_text_compact(time_ms, when);
+	/* A time of exactly midnight means a routine file, whose name has only
+	 * the date. */
 	if (saved_file_is_routine(time_ms)) {
 		when[DATE_CHARS] = '\0';
 	}
@@ -159,6 +161,8 @@ static bool parse_name(const char *state, const char *name, struct arena *arena,
 	    strncmp(name + own, MIDDLE, strlen(MIDDLE)) != 0) {
 		return false;
 	}
+	/* A date without a time is read as midnight, which is how the rest of
+	 * the agent recognizes a routine file: see saved_file_is_routine(). */
 	f->is_routine = parse_routine_tail(name + n - tail, &f->time_ms);
 	if (!f->is_routine) {
 		bool is_lost = strstr(name + n - tail, LOST) != NULL;

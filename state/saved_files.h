@@ -34,8 +34,9 @@ char *saved_file_pattern(const char *state, const char *route) KV_MUSTCHECK;
 /* Is it named like such a file, or like that of a rejoin? */
 bool saved_file_has_name(const char *path);
 
-/* A route's routine saves share one file a day. Its time is the start of that
- * day in UTC, which no other new file gets. */
+/* A checkpoint and the journal identify a file by its time alone, so the time
+ * also encodes the file's kind. A route's routine saves share one file a day,
+ * whose time is exactly midnight in UTC. Every other file avoids that time. */
 static inline uint64_t saved_file_day(uint64_t time_ms)
 {
 	return time_ms - time_ms % ((uint64_t)24 * 3600 * 1000);

@@ -18,6 +18,8 @@ int contested_load(struct state *st, int64_t route,
 {
 	*entries = NULL;
 	*n = 0;
+	/* A contested key is stored like one for which the target has no room:
+	 * STATE_CAUSE_NO_ROOM, in this class. Only its reason differs. */
 	if (counts->classes[STATE_CLASS_OTHER] == 0) {
 		return KV_OK;
 	}
