@@ -9,8 +9,8 @@
 
 #include "store/store_ops.h"
 
-/* A backend adds these to st->flags in `open`. store.h has the bits before
- * them, and the headers in internal/ have those after them. */
+/* A backend adds these to st->flags in `open`. internal/README.md lists all
+ * bits. */
 enum store_trait {
 	/* A listing fails rather than leave out a key that may not be read. */
 	STORE_LISTS_ALL_OR_FAILS = 1 << 8,

@@ -26,7 +26,7 @@ static inline bool store_kept_has_parents(enum store_kept kept)
 	return kept == STORE_KEPT_ZNODES || kept == STORE_KEPT_ACLS;
 }
 
-/* More flags of store_open(). */
+/* More flags of store_open(). README.md lists all bits. */
 enum {
 	/* A view of the past stays readable, even if writes prune it. */
 	STORE_AS_SOURCE = 1 << 16,
@@ -36,7 +36,7 @@ enum {
 	 * put keeps the key's Flags, and a new znode inherits its ACL. */
 	STORE_LEAVES_ATTRS = 1 << 18,
 	/* KV_DENIED instead of a znode that inherits a partly hidden ACL. */
-	STORE_INHERITS_WHOLE_ACLS = 1 << 22, /* limits.h has 19 and 20 */
+	STORE_INHERITS_WHOLE_ACLS = 1 << 22,
 	/* From this bit on, the flags hold an enum store_kept. */
 	STORE_KEPT_SHIFT = 24
 };

@@ -13,7 +13,7 @@
 
 #include "store/internal/page_nodes.h"
 
-/* A flag of store_open; backup.h and limits.h have the bits before it. */
+/* A flag of store_open(). README.md lists all bits. */
 enum {
 	/* Consul's watch also sets store_change.inferred for a put, if the key
 	 * was deleted and created again between two of its rounds. For

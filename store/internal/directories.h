@@ -6,7 +6,7 @@
 #include "store/internal/page_nodes.h"
 #include "store/store_ops.h"
 
-/* Flags of store_open; backup.h has the bits after them. */
+/* More flags of store_open(). README.md lists all bits. */
 enum {
 	/* In place of STORE_DIRECTORIES, if either end has data=leaves or
 	 * data=nonempty. No directory is a key then, whatever its ACL: it may

@@ -7,7 +7,7 @@
 
 #include "store/store.h"
 
-/* More flags of a store; backup.h has the bits next to them. */
+/* More flags of a store. README.md lists all bits. */
 enum {
 	/* For store_open(): the caller predicts writes without sending them. */
 	STORE_PREDICTS_WRITES = 1 << 19,

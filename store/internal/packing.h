@@ -8,8 +8,8 @@
 
 #include "store/store_ops.h"
 
-/* A flag that the backend of such a server sets in `open`; directories.h has
- * the next bit. */
+/* A flag that the backend of such a server sets in `open`. README.md lists all
+ * bits. */
 enum { STORE_RETAINS_WRITES = 1 << 14 };
 
 #define STORE_PACKED_BYTES ((size_t)128 * 1024)
