@@ -76,7 +76,8 @@ static void report_work(struct worker_job *job)
 
 		(void)json_object_set_new_nocheck(
 		    f->leaders, r->name,
-		    report_leader(st, r->name, f->wall_ms, &r->view));
+		    report_leader(agent_registry(f->agent), st, r->name,
+				  f->wall_ms, &r->view));
 	}
 }
 

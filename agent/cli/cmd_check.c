@@ -14,6 +14,7 @@
 #include "state/summary.h"
 #include "store/base/files/path.h"
 #include "store/base/text/shell_word.h"
+#include "store/internal/folder.h"
 #include "store/uri.h"
 
 /* The switches in the state file, as far as it is there and can be read. */
@@ -153,7 +154,8 @@ static bool can_be_file(const char *path)
 
 /* Checks the path of a store that is a file or a folder. `state` is absolute,
  * or NULL. */
-static int check_store_file(const char *text, const char *state,
+static int check_store_file(const struct store_registry *registry,
+			    const char *text, const char *state,
 			    struct kv_err *err)
 {
 	struct uri *u;
@@ -162,7 +164,7 @@ static int check_store_file(const char *text, const char *state,
 	    u == NULL || u->path == NULL ? NULL : path_absolute(u->path);
 	struct stat sb;
 
-	if (path != NULL && fingerprint_is_folder(u)) {
+	if (path != NULL && store_uri_is_folder(registry, text)) {
 		if (stat(u->path, &sb) == 0 && !S_ISDIR(sb.st_mode)) {
 			status = kv_fail(err, KV_BAD_ARGUMENT,
 					 "%s: not a folder", u->path);
@@ -182,7 +184,8 @@ static int check_store_file(const char *text, const char *state,
 }
 
 /* `run` finds these mistakes when it opens the state file and the stores. */
-static int check_paths(const struct conf *conf, struct conf_mistakes *all,
+static int check_paths(const struct store_registry *registry,
+		       const struct conf *conf, struct conf_mistakes *all,
 		       struct kv_err *err)
 {
 	char *state = conf->state == NULL ? NULL : path_absolute(conf->state);
@@ -199,7 +202,8 @@ static int check_paths(const struct conf *conf, struct conf_mistakes *all,
 	for (size_t i = 0; i < 2 * conf->n_routes && status == KV_OK; i++) {
 		const struct conf_route *r = &conf->routes[i / 2];
 
-		if (check_store_file(i % 2 == 0 ? r->source : r->target, state,
+		if (check_store_file(registry,
+				     i % 2 == 0 ? r->source : r->target, state,
 				     err) != KV_OK) {
 			status = kv_wrap(err, "%s:%u: route '%s'", all->path,
 					 r->line, r->name);
@@ -210,7 +214,8 @@ static int check_paths(const struct conf *conf, struct conf_mistakes *all,
 	return status;
 }
 
-static int warn_of_rollback(const struct conf *conf,
+static int warn_of_rollback(const struct store_registry *registry,
+			    const struct conf *conf,
 			    struct conf_mistakes *warnings, struct kv_err *err)
 {
 	int status = KV_OK;
@@ -218,7 +223,7 @@ static int warn_of_rollback(const struct conf *conf,
 	for (size_t i = 0; i < conf->n_routes && status == KV_OK; i++) {
 		const struct conf_route *r = &conf->routes[i];
 
-		if (check_rollback_is_set(r, err) != KV_OK) {
+		if (check_rollback_is_set(registry, r, err) != KV_OK) {
 			status = kv_wrap(err, "%s:%u: warning: route '%s'",
 					 warnings->path, r->line, r->name);
 			status = conf_mistake(warnings, status, err);
@@ -242,10 +247,11 @@ static int check_file(const struct cli *cli, const struct cli_args *args,
 		status = conf_mistake(all, status, err);
 	}
 	if (status == KV_OK) {
-		status = check_paths(*conf, all, err);
+		status = check_paths(cli->registry, *conf, all, err);
 	}
 	if (status == KV_OK) {
-		status = warn_of_rollback(*conf, all->warnings, err);
+		status =
+		    warn_of_rollback(cli->registry, *conf, all->warnings, err);
 	}
 	if (status == KV_OK && (*conf)->n_routes > 0) {
 		status = check_routes(cli->registry, *conf, all, shared, err);

@@ -14,6 +14,7 @@
 #include "agent/route/identity/fingerprint.h"
 #include "store/base/files/path.h"
 #include "store/base/hash.h"
+#include "store/internal/folder.h"
 #include "store/uri.h"
 
 /* "$XDG_STATE_HOME/kvmirror" or "~/.local/state/kvmirror", a new string. */
@@ -98,7 +99,9 @@ static int canonical(const struct store_registry *registry, const char *text,
 	if (status != KV_OK) {
 		return status;
 	}
-	where = u->path == NULL ? endpoints(u) : fingerprint_path(u);
+	where = u->path == NULL
+		    ? endpoints(u)
+		    : fingerprint_path(u, store_uri_is_folder(registry, text));
 	*out = kv_asprintf(
 	    "%s:%s%s%s%s", u->scheme, u->path == NULL ? "//" : "", where,
 	    u->path != NULL && u->prefix_n > 0 ? "?prefix=" : "", u->prefix);

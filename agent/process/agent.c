@@ -269,6 +269,11 @@ struct sched *agent_sched(struct agent *a)
 	return a->p.sched;
 }
 
+const struct store_registry *agent_registry(const struct agent *a)
+{
+	return a->p.registry;
+}
+
 const char *agent_saves_beside(const struct agent *a)
 {
 	return a->saves.state;

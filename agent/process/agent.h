@@ -106,6 +106,7 @@ struct agent_load {
 void agent_load(struct agent *a, struct agent_load *load);
 
 struct sched *agent_sched(struct agent *a);
+const struct store_registry *agent_registry(const struct agent *a);
 
 /* Opens a route and its stores. Takes over what `conf` holds, also on failure;
  * it is empty afterwards. KV_BAD_ARGUMENT, KV_BACKEND_NOT_SUPPORTED and

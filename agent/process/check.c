@@ -345,21 +345,23 @@ int check_ha(const struct store_registry *registry, const struct conf *conf,
 	return rv;
 }
 
-static bool can_go_back(const char *source)
+static bool can_go_back(const struct store_registry *registry,
+			const char *source)
 {
-	struct uri *u = NULL;
-	bool can = uri_parse(source, &u, NULL) == KV_OK &&
-		   !fingerprint_is_known_by_path(u);
+	struct store *named = NULL;
+	bool can = store_name(registry, source, &named, NULL) == KV_OK &&
+		   !fingerprint_is_known_by_path(named);
 
-	uri_free(u);
+	store_forget(named);
 	return can;
 }
 
-int check_rollback_is_set(const struct conf_route *route,
+int check_rollback_is_set(const struct store_registry *registry,
+			  const struct conf_route *route,
 			  struct kv_err *warning)
 {
 	if (route->ha_ttl_ms == 0 || route->sets_rollback || route->way_back ||
-	    !can_go_back(route->source)) {
+	    !can_go_back(registry, route->source)) {
 		return KV_OK;
 	}
 	return kv_fail(
@@ -388,7 +390,7 @@ static const char *why_not_strict(struct pair_end *end)
 {
 	struct pair_end *partner;
 
-	if (!can_go_back(end->conf->source)) {
+	if (fingerprint_is_known_by_path(end->source)) {
 		return "for a dir: or file: source";
 	}
 	if (pair_find(end, NULL, &partner, NULL) == KV_OK && partner != NULL) {

@@ -30,7 +30,8 @@ int check_ha(const struct store_registry *registry, const struct conf *conf,
 
 /* Fails with a warning if the route has `ha`, and follows a restored source
  * only because that is the default. */
-int check_rollback_is_set(const struct conf_route *route,
+int check_rollback_is_set(const struct store_registry *registry,
+			  const struct conf_route *route,
 			  struct kv_err *warning) KV_MUSTCHECK;
 
 /* Refuses a route whose state file (NULL: none), or whose SQLite file, is in

@@ -258,8 +258,9 @@ static void note_obstacle(struct situation *s, const char *obstacle)
 static json_t *advice_of_route(struct situation s, const json_t *route,
 			       const struct agent_route *r)
 {
-	struct lost_values lost = {.files = note_replaced(&s, route),
-				   .stores = bring_back_of(&r->conf)};
+	struct lost_values lost = {
+	    .files = note_replaced(&s, route),
+	    .stores = bring_back_of(agent_registry(r->agent), &r->conf)};
 	char *obstacle = find_obstacle(r, s.reason);
 	struct route_status st;
 	json_t *advice;

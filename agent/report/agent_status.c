@@ -157,13 +157,14 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 	struct route_counts counts;
 	json_t *route,
 	    *saved = json_object_get(p->leaders, agent_conf(r)->name);
-	struct report_status s = {.source = agent_uri(r, AGENT_SOURCE),
-				  .target = agent_uri(r, AGENT_TARGET),
-				  .stores = bring_back_of(agent_conf(r)),
-				  .updated_ms = sched_wall(agent_sched(a)),
-				  .state = p->state,
-				  .limits = agent_conf(r),
-				  .old_store = old_store_status(r)};
+	struct report_status s = {
+	    .source = agent_uri(r, AGENT_SOURCE),
+	    .target = agent_uri(r, AGENT_TARGET),
+	    .stores = bring_back_of(agent_registry(a), agent_conf(r)),
+	    .updated_ms = sched_wall(agent_sched(a)),
+	    .state = p->state,
+	    .limits = agent_conf(r),
+	    .old_store = old_store_status(r)};
 
 	agent_status(r, &s.route);
 	s.phase = route_phase_name(s.route.phase);

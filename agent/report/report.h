@@ -58,6 +58,7 @@ struct report_view {
 };
 
 struct report_file {
+	const struct store_registry *registry;
 	const char *path;
 	struct state *state;
 	bool in_use;	    /* an agent has it open */
@@ -76,7 +77,8 @@ struct report_file {
 /* Opens the file to read it. After an error nothing is open. Errors are those
  * of state_open. KV_BROKEN: somebody removed the file while an agent runs on
  * it. */
-int report_file_open(struct report_file *f, const char *path,
+int report_file_open(struct report_file *f,
+		     const struct store_registry *registry, const char *path,
 		     struct kv_err *err) KV_MUSTCHECK;
 void report_file_close(struct report_file *f);
 
@@ -89,7 +91,8 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 
 /* The same on the worker of a standby: the status that the leader has put into
  * the journal. view->unread gets an error of the state file. */
-json_t *report_leader(struct state *st, const char *name, uint64_t now_ms,
+json_t *report_leader(const struct store_registry *registry, struct state *st,
+		      const char *name, uint64_t now_ms,
 		      struct report_view *view) KV_MUSTCHECK;
 /* Fills in all of `view` but `unread`, on the loop of a standby. */
 void report_fill_view(const struct agent_route *r, struct report_view *view);

@@ -10,6 +10,7 @@
 #include "agent/rules/advice/ways_out.h"
 #include "agent/rules/switch/doubt.h"
 #include "agent/upkeep/left_out.h"
+#include "store/internal/folder.h"
 
 /* The route's last switch; all zeros: it has had none. */
 static const struct state_cut *cut_of(const struct report_file *f,
@@ -247,7 +248,7 @@ static struct bring_back stores_of(const struct report_file *f,
 
 	for (size_t i = 0; f->conf != NULL && i < f->conf->n_routes; i++) {
 		const struct conf_route *route = &f->conf->routes[i];
-		struct bring_back stores = bring_back_of(route);
+		struct bring_back stores = bring_back_of(f->registry, route);
 		size_t n = strlen(route->name);
 
 		if (strcmp(name, route->name) == 0) {
@@ -263,6 +264,7 @@ static struct bring_back stores_of(const struct report_file *f,
 	return (struct bring_back){
 	    .source = s->source,
 	    .target = s->target,
+	    .source_is_folder = store_uri_is_folder(f->registry, s->source),
 	    .escapes = saved != NULL && fingerprint_escapes(saved),
 	    .is_once = s->done && strcmp(name, "sync") == 0};
 }
@@ -398,11 +400,15 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	return KV_OK;
 }
 
-json_t *report_leader(struct state *st, const char *name, uint64_t now_ms,
+json_t *report_leader(const struct store_registry *registry, struct state *st,
+		      const char *name, uint64_t now_ms,
 		      struct report_view *view)
 {
-	struct report_file f = {
-	    .state = st, .in_use = true, .opened_ms = now_ms, .view = view};
+	struct report_file f = {.registry = registry,
+				.state = st,
+				.in_use = true,
+				.opened_ms = now_ms,
+				.view = view};
 	struct state_summary none = {.name = (char *)name}, *r = NULL;
 	struct kv_err err = {0};
 	json_t *object = NULL;
@@ -481,14 +487,16 @@ static void add_cut_routes(struct report_file *f)
 	}
 }
 
-int report_file_open(struct report_file *f, const char *path,
+int report_file_open(struct report_file *f,
+		     const struct store_registry *registry, const char *path,
 		     struct kv_err *err)
 {
 	struct timespec now;
 	int status;
 
 	(void)clock_gettime(CLOCK_REALTIME, &now);
-	*f = (struct report_file){.path = path,
+	*f = (struct report_file){.registry = registry,
+				  .path = path,
 				  .opened_ms = (uint64_t)now.tv_sec * 1000 +
 					       (uint64_t)now.tv_nsec / 1000000};
 	status = state_open(path, STATE_READ, &f->state, err);

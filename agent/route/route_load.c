@@ -152,9 +152,8 @@ static bool follow_identities(const struct route *r, const struct route_load *l,
 	bool has_followed = false;
 
 	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
-		bool is_from_uri =
-		    l->needs_proof[s] ||
-		    fingerprint_is_known_by_path(store_uri(stores[s]));
+		bool is_from_uri = l->needs_proof[s] ||
+				   fingerprint_is_known_by_path(stores[s]);
 
 		if (is_from_uri && l->sameness[s] == SAMENESS_SAME &&
 		    l->identity[s][0] != '\0') {
@@ -230,8 +229,7 @@ static int check_workspace(const struct route *r, struct route_load *l,
 	const struct store *store = is_source ? r->env.source : r->env.target;
 	char *path;
 
-	if (saved->keys == 0 ||
-	    !fingerprint_is_known_by_path(store_uri(store)) ||
+	if (saved->keys == 0 || !fingerprint_is_known_by_path(store) ||
 	    fingerprint_ledger_fit(saved->stores, l->stores) ==
 		LEDGER_DOES_NOT_FIT) {
 		return KV_OK;

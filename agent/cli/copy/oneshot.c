@@ -234,13 +234,14 @@ void oneshot_warn(const struct oneshot *o, const char *command)
 
 json_t *oneshot_replaced(const struct oneshot *o)
 {
-	struct report_replaced r = {.values = o->last.saved_values,
-				    .known = &o->last.replaced,
-				    .state = agent_saves_beside(o->agent),
-				    .route = o->conf.name,
-				    .stores = bring_back_of(&o->conf),
-				    .forgotten = o->last.forgotten,
-				    .pass_ms = o->follow ? 0 : o->began_ms};
+	struct report_replaced r = {
+	    .values = o->last.saved_values,
+	    .known = &o->last.replaced,
+	    .state = agent_saves_beside(o->agent),
+	    .route = o->conf.name,
+	    .stores = bring_back_of(agent_registry(o->agent), &o->conf),
+	    .forgotten = o->last.forgotten,
+	    .pass_ms = o->follow ? 0 : o->began_ms};
 
 	return report_replaced(&r);
 }

@@ -419,7 +419,8 @@ static int add_ways_back(struct file *f)
 int status_show_file(struct status *s, const char *path)
 {
 	struct file f = {.s = s};
-	int status = report_file_open(&f.saved, path, &s->err);
+	int status =
+	    report_file_open(&f.saved, s->cli->registry, path, &s->err);
 
 	if (status != KV_OK) {
 		return status;
@@ -437,7 +438,8 @@ int status_show_file(struct status *s, const char *path)
 	if (f.agent != NULL && report_has_idle_route(&f.saved)) {
 		/* A standby may just have replaced its routes' rows. */
 		report_file_close(&f.saved);
-		status = report_file_open(&f.saved, path, &s->err);
+		status =
+		    report_file_open(&f.saved, s->cli->registry, path, &s->err);
 	}
 	if (status != KV_OK) {
 		json_decref(f.agent);

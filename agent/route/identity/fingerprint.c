@@ -18,29 +18,25 @@
 #include "conf/settings.h"
 #include "store/base/files/input.h"
 #include "store/base/files/path.h"
-
-bool fingerprint_is_folder(const struct uri *u)
-{
-	return strcmp(u->scheme, "dir") == 0;
-}
+#include "store/internal/folder.h"
 
 static bool is_document(const struct uri *u)
 {
 	return strcmp(u->scheme, "file") == 0;
 }
 
-bool fingerprint_is_known_by_path(const struct uri *u)
+bool fingerprint_is_known_by_path(const struct store *st)
 {
-	return fingerprint_is_folder(u) || is_document(u);
+	return store_is_folder(st) || is_document(store_uri(st));
 }
 
-char *fingerprint_path(const struct uri *u)
+char *fingerprint_path(const struct uri *u, bool is_folder)
 {
 	if (is_document(u) && input_is_stream(u->path)) {
 		return kv_strdup("-");
 	}
-	return fingerprint_is_known_by_path(u) ? path_as_written(u->path)
-					       : path_absolute(u->path);
+	return is_folder || is_document(u) ? path_as_written(u->path)
+					   : path_absolute(u->path);
 }
 
 /* Appends a field to the text, which may be NULL. */
@@ -78,7 +74,7 @@ static void append_store(char **text, const char *name, const struct store *st)
 		append_endpoint(text, u->endpoints[i]);
 	}
 	if (u->path != NULL) {
-		char *absolute = fingerprint_path(u);
+		char *absolute = fingerprint_path(u, store_is_folder(st));
 
 		append(text, "path", absolute);
 		kv_free(absolute);

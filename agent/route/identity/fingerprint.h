@@ -18,14 +18,12 @@
 #include "state/summary.h"
 #include "store/store.h"
 
-/* Does the URI name a folder, not a file or a server? */
-bool fingerprint_is_folder(const struct uri *u);
 /* Is it a folder or a document, whose only identity is its path? */
-bool fingerprint_is_known_by_path(const struct uri *u);
+bool fingerprint_is_known_by_path(const struct store *st);
 /* The absolute path that names the URI's file or folder; free it with kv_free.
- * Links on the way to such a store are not resolved: git-sync swaps one for
- * each commit, and the store stays the same. */
-char *fingerprint_path(const struct uri *u) KV_MUSTCHECK;
+ * Links on the way to a folder or a document are not resolved: git-sync swaps
+ * one for each commit, and the store stays the same. */
+char *fingerprint_path(const struct uri *u, bool is_folder) KV_MUSTCHECK;
 
 /* Makes the two texts of a route; free both with kv_free. */
 void route_fingerprint(const struct conf_route *conf,

@@ -117,7 +117,7 @@ static void note_origin(struct recognize *x, const struct store_origin *origin)
 	    .identity_is_unique = has_own_identity && saved[0] != '\0',
 	    .went_back = origin->index <
 			 (is_source ? cp->source_index : cp->target_index),
-	    .is_folder = fingerprint_is_known_by_path(store_uri(st)),
+	    .is_folder = fingerprint_is_known_by_path(st),
 	    .has_left_old_path = x->has_left_old_path};
 	memcpy(x->identity, origin->identity, STORE_IDENTITY_MAX);
 }

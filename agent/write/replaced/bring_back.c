@@ -7,6 +7,7 @@
 #include "agent/context/text/escape.h"
 #include "agent/write/replaced/replaced.h"
 #include "state/saved_files.h"
+#include "store/internal/folder.h"
 
 static bool has_scheme(const char *uri, const char *scheme)
 {
@@ -16,9 +17,9 @@ static bool has_scheme(const char *uri, const char *scheme)
 }
 
 /* A document cannot be written, and a folder is usually a checkout. */
-static bool is_edited_by_hand(const char *uri)
+static bool source_is_edited_by_hand(const struct bring_back *b)
 {
-	return has_scheme(uri, "file") || has_scheme(uri, "dir");
+	return b->source_is_folder || has_scheme(b->source, "file");
 }
 
 static bool has_znodes(const char *uri)
@@ -26,13 +27,27 @@ static bool has_znodes(const char *uri)
 	return has_scheme(uri, "zk") || has_scheme(uri, "zks");
 }
 
-struct bring_back bring_back_of(const struct conf_route *conf)
+static struct bring_back from_settings(const struct conf_route *conf,
+				       bool source_is_folder)
 {
 	return (struct bring_back){.source = conf->source,
 				   .target = conf->target,
+				   .source_is_folder = source_is_folder,
 				   .escapes =
 				       conf->escape == CONF_ESCAPE_PERCENT,
 				   .is_once = conf->is_once};
+}
+
+struct bring_back bring_back_of(const struct store_registry *registry,
+				const struct conf_route *conf)
+{
+	return from_settings(conf, store_uri_is_folder(registry, conf->source));
+}
+
+struct bring_back bring_back_of_open(const struct store *source,
+				     const struct conf_route *conf)
+{
+	return from_settings(conf, store_is_folder(source));
 }
 
 enum bring_back_way bring_back_way(const struct bring_back *b)
@@ -42,7 +57,7 @@ enum bring_back_way bring_back_way(const struct bring_back *b)
 	if (b->target_is_primary || is_restore) {
 		return BRING_BACK_TO_TARGET;
 	}
-	if (is_edited_by_hand(b->source)) {
+	if (source_is_edited_by_hand(b)) {
 		return b->is_once ? BRING_BACK_TO_TARGET
 				  : BRING_BACK_TO_PAUSED_TARGET;
 	}

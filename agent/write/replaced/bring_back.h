@@ -12,10 +12,11 @@
 /* The route that has saved the values. */
 struct bring_back {
 	const char *source, *target; /* URIs */
-	bool escapes;		     /* escape: percent */
-	bool is_once;		     /* a `sync` without --follow */
-	bool source_went_back;	     /* that is why the values were saved */
-	bool target_is_primary;	     /* the route has switched since */
+	bool source_is_folder;
+	bool escapes;		/* escape: percent */
+	bool is_once;		/* a `sync` without --follow */
+	bool source_went_back;	/* that is why the values were saved */
+	bool target_is_primary; /* the route has switched since */
 	/* The file is copied in steps, so the ledger of one would make the next
 	 * skip keys. */
 	bool is_stateless;
@@ -28,7 +29,11 @@ enum bring_back_way {
 };
 
 /* Fills in what the settings say. The result borrows from them. */
-struct bring_back bring_back_of(const struct conf_route *conf);
+struct bring_back bring_back_of(const struct store_registry *registry,
+				const struct conf_route *conf);
+/* The same for a route whose source is open. */
+struct bring_back bring_back_of_open(const struct store *source,
+				     const struct conf_route *conf);
 enum bring_back_way bring_back_way(const struct bring_back *b);
 /* "source" or "target" */
 const char *bring_back_overwrites(enum bring_back_way way);

@@ -143,7 +143,7 @@ static void count_dropped(struct replaced *r, uint64_t values)
 static void log_file(const struct replaced *r)
 {
 	const struct conf_route *conf = r->env->conf;
-	struct bring_back stores = bring_back_of(conf);
+	struct bring_back stores = bring_back_of_open(r->env->source, conf);
 	enum bring_back_way way = bring_back_way(&stores);
 	char *command;
 	enum log_level level = saved_file_is_routine(r->open.time_ms)
@@ -260,6 +260,7 @@ static const struct file *file_of_group(struct replaced *r)
 	    r->env->pos.cp.doubt.forgotten + SAVED_FILE_REHEARSAL_MS;
 
 	if (r->occasion == REPLACED_ROUTINE) {
+		/* Only this time marks the file as a routine one. */
 		return file_at(r, saved_file_day(sched_wall(r->env->sched)));
 	}
 	if (wall_ms > rehearsal_ms && saves_rehearsal(r)) {
@@ -268,6 +269,7 @@ static const struct file *file_of_group(struct replaced *r)
 	}
 	if (needs_new_file(r, f)) {
 		r->newest_ms = KV_MAX(wall_ms, r->newest_ms + 1);
+		/* Midnight would make it the day's file of routine saves. */
 		if (saved_file_is_routine(r->newest_ms)) {
 			r->newest_ms++;
 		}

@@ -233,6 +233,8 @@ static void test_key_with_special_row(void **state KV_UNUSED)
 
 /* ---- a file ---- */
 
+static const struct store_registry no_backends;
+
 static void test_file(void **state)
 {
 	struct state_row row = world_row("/a", STATE_ROW_OWNED, 5);
@@ -247,7 +249,7 @@ static void test_file(void **state)
 	world_put(&w, &row, 1);
 	OK(&w, state_orders_save(w.st, "main", &orders, &w.err));
 	world_close(&w);
-	OK(&w, report_file_open(&f, w.path, &w.err));
+	OK(&w, report_file_open(&f, &no_backends, w.path, &w.err));
 	assert_int_equal(f.n, 1);
 	OK(&w, report_saved(&f, &f.routes[0], false, &route, &w.err));
 	assert_string_equal(text(route, "name"), "main");
@@ -265,7 +267,8 @@ static void test_file(void **state)
 	json_decref(route);
 	report_file_close(&f);
 	(void)strcat(w.path, "x");
-	FAILS(&w, KV_KEY_NOT_FOUND, report_file_open(&f, w.path, &w.err));
+	FAILS(&w, KV_KEY_NOT_FOUND,
+	      report_file_open(&f, &no_backends, w.path, &w.err));
 	world_tear_down(&w);
 }
 
@@ -277,7 +280,7 @@ static void test_dropped_meanwhile(void **state KV_UNUSED)
 	json_t *route;
 
 	world_begin(&w);
-	OK(&w, report_file_open(&f, w.path, &w.err));
+	OK(&w, report_file_open(&f, &no_backends, w.path, &w.err));
 	OK(&w, state_cut_discard(w.st, "other", "", "main", &w.err));
 	OK(&w, state_cut_sweep(w.st, &w.err));
 	OK(&w, report_saved(&f, &f.routes[0], false, &route, &w.err));
@@ -305,7 +308,7 @@ static void test_running(void **state)
 		json_t *route;
 
 		OK(&w, state_live_save(w.st, w.route, &live, &w.err));
-		OK(&w, report_file_open(&f, w.path, &w.err));
+		OK(&w, report_file_open(&f, &no_backends, w.path, &w.err));
 		OK(&w, report_saved(&f, &f.routes[0], false, &route, &w.err));
 		assert_string_equal(text(route, "phase"), rows[i].phase);
 		json_decref(route);
