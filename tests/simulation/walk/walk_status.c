@@ -308,12 +308,32 @@ void status_watch(struct walk *w)
 
 /* ---- wait ---- */
 
-static bool holds_deletes(struct node *n, const struct tree *t)
+static bool awaits_delete(const struct walk *w, const struct tree *t,
+			  size_t key)
 {
-	struct view views[WALK_TREES];
+	return tree_rev(w, t, key, t->primary) == NULL &&
+	       tree_rev(w, t, key, tree_mirror(t)) != NULL;
+}
 
+/* May deletes be held at this moment? `status` answers later, and the hold can
+ * end meanwhile if an application creates one of its keys again. */
+static bool may_hold_deletes(struct node *n, const struct tree *t)
+{
+	const struct walk *w = n->w;
+	struct view views[WALK_TREES];
+	bool awaited_delete[WALK_KEYS] = {false};
+
+	for (size_t key = 0; key < w->n_keys; key++) {
+		awaited_delete[key] = awaits_delete(w, t, key);
+	}
 	status_look(n, views);
-	return views[t - n->w->trees].hold[0] != '\0';
+	for (size_t key = 0; key < w->n_keys; key++) {
+		if (awaited_delete[key] &&
+		    tree_rev(w, t, key, t->primary) != NULL) {
+			return true;
+		}
+	}
+	return views[t - w->trees].hold[0] != '\0';
 }
 
 void status_wait(struct node *n)
@@ -336,7 +356,7 @@ void status_wait(struct node *n)
 	v = tree_compare(w, t, how);
 	how.allows_held = true;
 	if_held = tree_compare(w, t, how);
-	if (!v.is_accepted && holds_deletes(n, t)) {
+	if (!v.is_accepted && may_hold_deletes(n, t)) {
 		v = if_held;
 	}
 	if (!walk_accepts(w, &v) && !walk_excuses(w, tree_waiver(t))) {
