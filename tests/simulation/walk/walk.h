@@ -41,7 +41,8 @@
  *      killed, both stores end with that. It replaces check 1 meanwhile.
  *
  * Checks 1 and 3 are waived once faults have left a machine without any trace
- * of the last switch. Check 2 never is.
+ * of the last switch. Check 2 never is. Once two agents have run without `ha`,
+ * only a full comparison has to make the stores equal.
  */
 #ifndef WALK_H
 #define WALK_H
@@ -353,6 +354,13 @@ static inline enum excuse tree_waiver(const struct tree *t)
 static inline bool walk_has_new_address(const struct walk *w)
 {
 	return w->has_new_address[SITE_EAST] || w->has_new_address[SITE_WEST];
+}
+
+/* Have two agents run at once without `ha`? Each takes the other's writes for a
+ * client's, so the mirror need not converge (kubernetes.md). */
+static inline bool walk_had_two_agents(const struct walk *w)
+{
+	return w->had_two_writers && !w->has_ha;
 }
 
 static inline bool node_has_agent(const struct node *n)

@@ -81,10 +81,13 @@ static enum excuse key_excuse(const struct walk *w, const struct tree_key *k,
 	enum excuse why = value == 0 ? excuse_extra(w, k, how)
 				     : excuse_lack(w, k, value, how);
 
-	if (why == EXCUSE_NONE && !how.is_full) {
+	if (why != EXCUSE_NONE || how.is_full) {
+		return why;
+	}
+	if (k->unnoticed != EXCUSE_NONE) {
 		return k->unnoticed;
 	}
-	return why;
+	return walk_had_two_agents(w) ? EXCUSE_TWO_AGENTS : EXCUSE_NONE;
 }
 
 bool key_differs(const struct walk *w, const struct tree *t, size_t key)

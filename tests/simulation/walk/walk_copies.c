@@ -110,6 +110,14 @@ void copy_note_deleted(const struct node *n, struct tree *t, size_t key)
 			   strstr(n->setup.settings, "delete: never") == NULL;
 }
 
+/* A route that was already following has no reason to look at a key that a
+ * second agent has made equal. */
+static bool may_be_overlooked(const struct node *n, const struct tree_key *k)
+{
+	return walk_had_two_agents(n->w) &&
+	       k->unknown[n - n->w->nodes] == EXCUSE_OTHER_LEDGER;
+}
+
 void copies_note_adopted(const struct node *n, struct tree *t,
 			 uint64_t since_ms)
 {
@@ -119,7 +127,8 @@ void copies_note_adopted(const struct node *n, struct tree *t,
 	for (size_t key = 0; key < n->w->n_keys; key++) {
 		const struct tree_key *k = &t->keys[key];
 
-		if (k->changed_ms < since_ms && !key_differs(n->w, t, key)) {
+		if (k->changed_ms < since_ms && !key_differs(n->w, t, key) &&
+		    !may_be_overlooked(n, k)) {
 			note_known(n, t, key);
 		}
 	}

@@ -81,6 +81,7 @@
 /* Each of these is explained where it applies. */
 #define SINGLE_CHECK_MAP(X)                         \
 	X(HANDING_OVER, handing_over)               \
+	X(TWO_AGENTS, two_agents)                   \
 	X(LATE_CHANGE, late_change)                 \
 	X(SESSION_KEY, session_key)                 \
 	X(ACCEPTED, accepted)                       \
