@@ -303,10 +303,11 @@ struct walk {
 	struct sim_event next_write;
 	unsigned writes_left;
 
-	uint64_t trouble_ms;	 /* the last fault, start or switch */
-	bool has_switched;	 /* or has tried to */
-	bool has_new_address[2]; /* on any machine, by site_world */
-	bool had_alias;		 /* on one machine only */
+	uint64_t trouble_ms;	  /* the last fault, start or switch */
+	bool has_switched;	  /* or has tried to */
+	bool has_new_address[2];  /* on any machine, by site_world */
+	uint32_t identity_era[2]; /* in which each store got its identity */
+	bool had_alias;		  /* on one machine only */
 	/* The last command that may have switched was a cutover of both trees,
 	 * which had the same primary before. */
 	bool switched_together;
@@ -589,6 +590,8 @@ bool key_went_back(const struct walk *w, const struct tree *t, size_t key,
 		   enum site_world source);
 /* Call this right after a restore that has kept the identity. */
 void limits_note_restore(struct walk *w, enum site_world side);
+/* Call this after an application has put the key at the primary. */
+void limits_note_put(const struct walk *w, struct tree *t, size_t key);
 /* Call this if its index has passed the former one before any agent saw it. */
 void limits_note_overtaken(struct walk *w, enum site_world side);
 /* May the copy of `value` be replaced unsaved, as nothing shows the restore? */

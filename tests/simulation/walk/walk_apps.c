@@ -134,6 +134,9 @@ static void change(struct walk *w, struct tree *t, size_t key,
 	fake_end(world);
 	t->keys[key].changed_ms = walk_now(w);
 	t->keys[key].is_delete_due = false;
+	if (who == FAKE_OWNER && number != 0) {
+		limits_note_put(w, t, key);
+	}
 	trace("%s %llu: %s %s %s %s", world->name,
 	      (unsigned long long)world->index,
 	      who == FAKE_OWNER ? "an application" : "a stray client",

@@ -297,7 +297,9 @@ void fault_restore_to(struct walk *w, enum site_world side,
 	} else {
 		fake_restore_moment(world, to, gets_identity);
 	}
-	if (!gets_identity) {
+	if (gets_identity) {
+		w->identity_era[side] = world->era;
+	} else {
 		limits_note_restore(w, side);
 	}
 	note_restore(w, side, to.index == 0);

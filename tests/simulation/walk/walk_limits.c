@@ -153,16 +153,13 @@ void limits_note_restore(struct walk *w, enum site_world side)
 
 /* A listing has no values, so a key looks unchanged if an application has
  * rewritten it at the very index of the value that the restore took. */
-static void note_reused_indexes(const struct walk *w, struct tree *t)
+void limits_note_put(const struct walk *w, struct tree *t, size_t key)
 {
-	for (size_t key = 0; key < w->n_keys; key++) {
-		const struct fake_rev *lost =
-		    lost_original(w, t, key, t->primary);
+	const struct fake_rev *lost = lost_original(w, t, key, t->primary);
 
-		if (lost != NULL &&
-		    tree_rev(w, t, key, t->primary)->index == lost->index) {
-			t->keys[key].unnoticed = EXCUSE_REUSED_INDEX;
-		}
+	if (lost != NULL && lost->era >= w->identity_era[t->primary] &&
+	    tree_rev(w, t, key, t->primary)->index == lost->index) {
+		t->keys[key].unnoticed = EXCUSE_REUSED_INDEX;
 	}
 }
 
@@ -185,9 +182,7 @@ static void note_single_loss(const struct walk *w, struct tree *t)
 void limits_note_overtaken(struct walk *w, enum site_world side)
 {
 	for (struct tree *t = w->trees; t < w->trees + w->n_trees; t++) {
-		if (side == t->primary) {
-			note_reused_indexes(w, t);
-		} else {
+		if (side != t->primary) {
 			note_single_loss(w, t);
 		}
 	}
