@@ -277,6 +277,14 @@ struct walk_members {
 	struct sim_event repair;
 };
 
+/* Faults that the agents may not have dealt with yet. See walk_limits.c. */
+struct recent_faults {
+	bool has_new_settings;
+	/* By site_world: the index from before a restore, until the store has
+	 * passed it again; or 0. */
+	uint64_t former_index[2];
+};
+
 struct walk {
 	struct site site;
 	struct sim_rand rand;
@@ -297,6 +305,7 @@ struct walk {
 	struct command commands[WALK_COMMANDS];
 	struct trap trap;
 	struct walk_members members;
+	struct recent_faults recent;
 
 	struct value *values;
 	size_t n_values, cap_values;
@@ -403,6 +412,8 @@ bool walk_reached(void *ctx, const char *point);
 /* Since when nothing has disturbed the agents; SITE_FOREVER if it still does.
  */
 uint64_t walk_calm_since(const struct walk *w);
+/* Has that calm lasted for WALK_SETTLE_MS? */
+bool walk_is_settled(const struct walk *w);
 
 /* ---- walk_operator.c ---- */
 
@@ -592,8 +603,8 @@ bool key_went_back(const struct walk *w, const struct tree *t, size_t key,
 void limits_note_restore(struct walk *w, enum site_world side);
 /* Call this after an application has put the key at the primary. */
 void limits_note_put(const struct walk *w, struct tree *t, size_t key);
-/* Call this if its index has passed the former one before any agent saw it. */
-void limits_note_overtaken(struct walk *w, enum site_world side);
+/* Call this after a restore, and after each step. */
+void limits_follow_recent(struct walk *w);
 /* May the copy of `value` be replaced unsaved, as nothing shows the restore? */
 enum excuse limits_excuse_loss(const struct walk *w, size_t value,
 			       size_t new_value, enum site_world source);

@@ -286,6 +286,7 @@ void fault_restore_to(struct walk *w, enum site_world side,
 {
 	struct fake_world *world = &w->site.worlds[side];
 	uint64_t former = world->index;
+	uint64_t *former_index = &w->recent.former_index[side];
 
 	w->trouble_ms = walk_now(w);
 	trace("%s: goes back to index %llu of era %u%s", world->name,
@@ -299,17 +300,17 @@ void fault_restore_to(struct walk *w, enum site_world side,
 	}
 	if (gets_identity) {
 		w->identity_era[side] = world->era;
+		*former_index = 0;
 	} else {
+		*former_index = KV_MAX(*former_index, former);
 		limits_note_restore(w, side);
 	}
 	note_restore(w, side, to.index == 0);
 	if (to.index != 0 && !walk_one_in(w, 3)) {
 		overtake(w, side, former);
 		apps_beat(w, side);
-		if (!gets_identity) {
-			limits_note_overtaken(w, side);
-		}
 	}
+	limits_follow_recent(w);
 }
 
 void fault_restore(struct walk *w, enum site_world side)
@@ -481,6 +482,7 @@ static void rename_route(struct node *n)
 static void change_settings(struct node *n)
 {
 	n->w->counts->settings_changed++;
+	n->w->recent.has_new_settings = true;
 	n->setup.settings = plan_draw_settings(n->w);
 	node_reload(n);
 }

@@ -163,27 +163,77 @@ void limits_note_put(const struct walk *w, struct tree *t, size_t key)
 	}
 }
 
+/* ---- a restored mirror whose index has caught up ---- */
+
+/* Has a restore taken the mirror's copy of a value that the primary keeps? */
+static bool has_lost_copy(const struct walk *w, const struct tree *t,
+			  size_t key)
+{
+	const struct fake_key *copy = tree_key(w, t, key, tree_mirror(t));
+
+	if (copy == NULL || !fake_now(copy)->start) {
+		return false;
+	}
+	return t->keys[key].has_drifted && key_differs(w, t, key) &&
+	       tree_rev(w, t, key, t->primary) != NULL;
+}
+
 /* If a mirror has lost just one key, a client may have deleted it. */
 static void note_single_loss(const struct walk *w, struct tree *t)
 {
-	size_t n_different = 0, last = 0;
+	size_t n_lost = 0, last = 0;
 
 	for (size_t key = 0; key < w->n_keys; key++) {
-		if (key_differs(w, t, key)) {
-			n_different++;
+		if (has_lost_copy(w, t, key)) {
+			n_lost++;
 			last = key;
 		}
 	}
-	if (n_different == 1 && tree_rev(w, t, last, tree_mirror(t)) == NULL) {
+	if (n_lost == 1 && tree_rev(w, t, last, tree_mirror(t)) == NULL) {
 		t->keys[last].unnoticed = EXCUSE_SINGLE_LOSS;
 	}
 }
 
-void limits_note_overtaken(struct walk *w, enum site_world side)
+/* The comparison after a change of settings leaves clients' changes alone, and
+ * its own writes then make the mirror look intact. */
+static void note_losses_at_new_settings(const struct walk *w, struct tree *t)
+{
+	for (size_t key = 0; key < w->n_keys; key++) {
+		if (has_lost_copy(w, t, key)) {
+			t->keys[key].unnoticed = EXCUSE_NEW_SETTINGS;
+		}
+	}
+}
+
+static void note_caught_up(struct walk *w, enum site_world side)
 {
 	for (struct tree *t = w->trees; t < w->trees + w->n_trees; t++) {
-		if (side != t->primary) {
-			note_single_loss(w, t);
+		if (side != tree_mirror(t)) {
+			continue;
 		}
+		if (w->recent.has_new_settings) {
+			note_losses_at_new_settings(w, t);
+		}
+		note_single_loss(w, t);
+	}
+}
+
+/* A lower index shows a restore only until other writes have raised it. After a
+ * long calm, every agent has had the chance to see it, and to compare. */
+void limits_follow_recent(struct walk *w)
+{
+	bool has_recent = w->recent.has_new_settings;
+
+	for (enum site_world side = SITE_EAST; side <= SITE_WEST; side++) {
+		uint64_t *former = &w->recent.former_index[side];
+
+		if (*former != 0 && w->site.worlds[side].index >= *former) {
+			*former = 0;
+			note_caught_up(w, side);
+		}
+		has_recent = has_recent || *former != 0;
+	}
+	if (has_recent && walk_is_settled(w)) {
+		w->recent = (struct recent_faults){0};
 	}
 }

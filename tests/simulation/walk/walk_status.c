@@ -87,14 +87,6 @@ static struct view read_view(const json_t *status, const char *name)
 	return v;
 }
 
-static bool is_settled(const struct walk *w)
-{
-	uint64_t since_ms = walk_calm_since(w);
-
-	return since_ms != SITE_FOREVER &&
-	       walk_now(w) >= since_ms + WALK_SETTLE_MS;
-}
-
 static bool copies_nothing(const struct view *v)
 {
 	/* It may not lead a route whose stores it cannot recognize. */
@@ -135,7 +127,7 @@ static bool has_same_routes(const struct walk *w)
 /* Why may a standby be unfit, or a route have no leader? */
 static enum excuse excuse_standby(const struct walk *w)
 {
-	if (!is_settled(w)) {
+	if (!walk_is_settled(w)) {
 		return EXCUSE_NOT_SETTLED;
 	}
 	return has_same_routes(w) ? EXCUSE_NONE : EXCUSE_OTHER_ROUTES;
@@ -172,7 +164,7 @@ static bool shows_former_leader(struct walk *w, const struct view *v)
 static enum excuse excuse_direction(const struct walk *w, const struct tree *t,
 				    const struct view *v)
 {
-	if (!is_settled(w)) {
+	if (!walk_is_settled(w)) {
 		return EXCUSE_NOT_SETTLED;
 	}
 	/* A machine with other addresses may not learn of a switch. That does
@@ -192,7 +184,7 @@ static void check_caught_up(const struct node *n, struct tree *t,
 	struct comparison how = {0};
 	struct verdict verdict;
 
-	if (!is_settled(w) || copies_nothing(v) || v->is_standby ||
+	if (!walk_is_settled(w) || copies_nothing(v) || v->is_standby ||
 	    v->primary != t->primary || strcmp(v->phase, "FOLLOWING") != 0) {
 		return;
 	}

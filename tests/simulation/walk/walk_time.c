@@ -176,6 +176,7 @@ void walk_step(struct walk *w, uint64_t limit_ms)
 		supervise(&w->nodes[i]);
 	}
 	commands_reap(w);
+	limits_follow_recent(w);
 	maybe_spring_trap(w);
 }
 
@@ -225,4 +226,12 @@ uint64_t walk_calm_since(const struct walk *w)
 		since = KV_MAX(since, w->site.running[i]->frozen_until_ms);
 	}
 	return since > walk_now(w) ? SITE_FOREVER : since;
+}
+
+bool walk_is_settled(const struct walk *w)
+{
+	uint64_t since_ms = walk_calm_since(w);
+
+	return since_ms != SITE_FOREVER &&
+	       walk_now(w) >= since_ms + WALK_SETTLE_MS;
 }
