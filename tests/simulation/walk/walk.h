@@ -209,6 +209,12 @@ struct setup {
 	const char *settings;	    /* of each route */
 };
 
+/* A copy of a state file. */
+struct backup {
+	struct slice state;
+	struct fake_moment stores[2]; /* at that time, by site_world */
+};
+
 /* A machine, with the supervisor that restarts its agent. */
 struct node {
 	struct walk *w;
@@ -219,8 +225,10 @@ struct node {
 	struct process *agent; /* the last one, or NULL */
 	bool was_told_to_stop;
 	struct sim_event restart;
-	struct slice *backups; /* of its state file */
+	struct backup *backups;
 	size_t n_backups, cap_backups;
+	/* The last replacement of its state file; empty if that was a loss. */
+	struct backup restored;
 };
 
 enum verb {
@@ -601,6 +609,8 @@ bool key_went_back(const struct walk *w, const struct tree *t, size_t key,
 		   enum site_world source);
 /* Call this right after a restore that has kept the identity. */
 void limits_note_restore(struct walk *w, enum site_world side);
+/* Call this after the node's state file has gone back to n->restored. */
+void limits_note_old_state(const struct node *n);
 /* Call this after an application has put the key at the primary. */
 void limits_note_put(const struct walk *w, struct tree *t, size_t key);
 /* Call this after a restore, and after each step. */

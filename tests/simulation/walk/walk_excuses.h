@@ -44,6 +44,7 @@
 	X(NEW_SETTINGS, new_settings)                                  \
 	/* A restore of the primary does not show (undetected.md). */  \
 	X(REUSED_INDEX, reused_index)                                  \
+	X(STATE_AS_OLD, state_as_old)                                  \
 	X(NOT_IN_SAMPLE, not_in_sample)
 
 /* A route leaves a key different on purpose. */

@@ -329,8 +329,8 @@ static void restore_store(struct node *n)
 
 /* ---- state files ---- */
 
-/* An empty `state` removes the file. */
-static bool replace_state(struct node *n, struct slice state)
+/* An empty backup removes the file. */
+static bool replace_state(struct node *n, struct backup backup)
 {
 	const struct process *holder = n->machine->holder;
 
@@ -338,7 +338,8 @@ static bool replace_state(struct node *n, struct slice state)
 		return false;
 	}
 	node_kill(n);
-	n->machine->state = state;
+	n->machine->state = backup.state;
+	n->restored = backup;
 	for (size_t i = 0; i < n->w->n_trees; i++) {
 		copies_lose_ledger(n, &n->w->trees[i], EXCUSE_STATE_LOST);
 	}
@@ -348,7 +349,7 @@ static bool replace_state(struct node *n, struct slice state)
 
 void fault_lose_state(struct node *n)
 {
-	if (replace_state(n, (struct slice){0})) {
+	if (replace_state(n, (struct backup){0})) {
 		trace("%s: the state file is gone", n->machine->name);
 		n->w->counts->states_lost++;
 	}
@@ -367,6 +368,7 @@ static void restore_state(struct node *n)
 		trace("%s: the state file goes back to backup %zu",
 		      n->machine->name, i + 1);
 		n->w->counts->states_restored++;
+		limits_note_old_state(n);
 	}
 }
 

@@ -140,11 +140,53 @@ static void note_revived_keys(const struct walk *w, struct tree *t)
 	}
 }
 
+/* Has a restore given the key the value that the node's restored ledger still
+ * has for it? With `ha`, the journal replaces that ledger. */
+static bool matches_old_ledger(const struct node *n, const struct tree *t,
+			       size_t key)
+{
+	const struct walk *w = n->w;
+	enum site_world mirror = tree_mirror(t);
+	const struct fake_rev *now = tree_rev(w, t, key, t->primary);
+	const struct fake_key *copy = tree_key(w, t, key, mirror);
+	bool has_old_row =
+	    n->restored.state.n > 0 && !w->has_ha &&
+	    t->keys[key].unknown[n - w->nodes] == EXCUSE_STATE_LOST;
+
+	if (!has_old_row || copy == NULL || now == NULL || !now->start) {
+		return false;
+	}
+	return value_number(now) ==
+	       value_number(fake_then(copy, n->restored.stores[mirror]));
+}
+
+/* The route sees no change of such a key, and its own later copy looks like a
+ * client's write. */
+static void note_old_rows(const struct node *n, struct tree *t)
+{
+	for (size_t key = 0; key < n->w->n_keys; key++) {
+		if (matches_old_ledger(n, t, key) &&
+		    key_differs(n->w, t, key)) {
+			t->keys[key].unnoticed = EXCUSE_STATE_AS_OLD;
+		}
+	}
+}
+
+void limits_note_old_state(const struct node *n)
+{
+	for (size_t i = 0; i < n->w->n_trees; i++) {
+		note_old_rows(n, &n->w->trees[i]);
+	}
+}
+
 void limits_note_restore(struct walk *w, enum site_world side)
 {
 	for (struct tree *t = w->trees; t < w->trees + w->n_trees; t++) {
 		if (side == t->primary) {
 			note_revived_keys(w, t);
+			for (size_t i = 0; i < w->n_nodes; i++) {
+				note_old_rows(&w->nodes[i], t);
+			}
 		} else {
 			note_newer_copies(w, t);
 		}

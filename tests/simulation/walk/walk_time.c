@@ -98,13 +98,19 @@ void node_stop(struct node *n)
 
 void node_keep_backup(struct node *n)
 {
-	struct slice state = machine_copy_state(n->machine);
+	struct backup backup = {.state = machine_copy_state(n->machine)};
 
-	if (state.n > 0) {
+	for (enum site_world side = SITE_EAST; side <= SITE_WEST; side++) {
+		const struct fake_world *world = &n->w->site.worlds[side];
+
+		backup.stores[side] =
+		    (struct fake_moment){world->era, world->index};
+	}
+	if (backup.state.n > 0) {
 		region_grow(&n->w->site.region, (void **)&n->backups,
 			    &n->cap_backups, n->n_backups + 1,
 			    sizeof *n->backups);
-		n->backups[n->n_backups++] = state;
+		n->backups[n->n_backups++] = backup;
 		trace("%s: backup %zu of the state file", n->machine->name,
 		      n->n_backups);
 	}
