@@ -203,14 +203,23 @@ static bool is_split(const struct direction_in *in, enum mark_side side)
 	       outranks(&there->near, &here->near);
 }
 
+/* Of two switches with one generation, the target's counts. But a failover is
+ * newer than a cutover or a rejoin of its generation: those read both stores,
+ * and would have seen it. */
+static bool is_tie(const struct mark *source, const struct mark *target)
+{
+	if (source->way == MARK_WAITING && target->way == MARK_RUNNING) {
+		return false;
+	}
+	return is_switch(source) && is_switch(target) &&
+	       source->generation == target->generation;
+}
+
 static void find_flow(const struct direction_in *in, struct direction_out *out)
 {
 	const struct mark *source = newest_for(in, MARK_SOURCE);
 	const struct mark *target = newest_for(in, MARK_TARGET);
-	/* Of two switches with one generation, the target's counts. */
-	bool is_tie = is_switch(source) && is_switch(target) &&
-		      source->generation == target->generation;
-	bool source_wins = !is_tie && outranks(source, target);
+	bool source_wins = !is_tie(source, target) && outranks(source, target);
 
 	out->newest = source_wins ? source : target;
 	if (is_pending(out->newest)) {

@@ -9,6 +9,8 @@
  *   generation G    none, unreadable, or <= G   is cut: writes nothing
  *   generation G    above G                     runs
  *
+ * A failover counts as above a cutover or a rejoin of the same generation.
+ *
  * If the newest of all is pending, neither direction runs. A notice or cut row
  * of --forget voids all older ones of the same two trees. A mark at the target
  * or a notice at the source that is not understood cuts the route. So does the

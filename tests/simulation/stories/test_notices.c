@@ -135,6 +135,37 @@ static void a_slow_clock_outranks_a_rejoin_and_a_finish(void **state KV_UNUSED)
 	assert_ptr_equal(primary_of(host_a, "app"), east);
 }
 
+/* The last failover reads neither the one before it nor its rejoin, and gets
+ * the generation of that rejoin. */
+static void a_failover_wins_a_tie_with_a_rejoin(void **state KV_UNUSED)
+{
+	/* All later generations are counted from that of this cutover. */
+	host_a->clock_ahead_ms = (int64_t)HOUR;
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	kill_agent(host_a);
+	host_a->clock_ahead_ms = 0;
+	start_agent(host_a);
+	mirrors_from(host_a, "app", west);
+	run(host_a, "cutover app --back", 0, "");
+	run(host_a, "cutover app", 0, "");
+	refuse(west, FAKE_WRITES, NOTICES, KV_DENIED);
+	run(host_a, "failover app --back --force", 0, "");
+	run(host_a, "failover app --rejoin", 0, "");
+	kill_agent(host_a);
+	take_down(east);
+	run(host_b, "failover app", 0, "");
+	put(west, "/app/a", "2");
+	repair(east);
+	repair(west);
+	start_agent(host_a);
+	AWAIT(primary_of(host_a, "app") == west);
+	assert_true(has(east, "/app/a", "1"));
+	run(host_a, "failover app --rejoin", 0, "");
+	assert_true(has(east, "/app/a", "2"));
+	mirrors_from(host_a, "app", west);
+}
+
 static void an_outage_changes_no_direction(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
@@ -660,6 +691,7 @@ int main(int argc, char **argv)
 	    STORY(a_source_without_an_answer_may_have_a_notice),
 	    STORY(a_slow_clock_does_not_lose_a_failover),
 	    STORY(a_slow_clock_outranks_a_rejoin_and_a_finish),
+	    STORY(a_failover_wins_a_tie_with_a_rejoin),
 	    STORY(an_outage_changes_no_direction),
 	    STORY(a_forgotten_mark_does_not_return),
 	    STORY(nor_does_it_at_another_address),

@@ -92,6 +92,14 @@ static const struct story stories[] = {
      {ANSWERED, .has.mark = WAITING(2)},
      {ANSWERED, .has.mark = RUNNING(1), .cut_row = RUNNING(1)},
      PRIMARY_SWITCH, DIRECTION_AWAITS_REJOIN, ACTION_FOLLOW, S},
+    {"... with the generation of a rejoin that it could not read",
+     {ANSWERED, .has.mark = WAITING(2)},
+     {ANSWERED, .has.mark = RUNNING(2), .cut_row = RUNNING(2)},
+     PRIMARY_KEEP, DIRECTION_AWAITS_REJOIN, ACTION_FOLLOW, S},
+    {"... or of another failover",
+     {ANSWERED, .has.mark = WAITING(2)},
+     {ANSWERED, .has.mark = WAITING(2), .cut_row = WAITING(2)},
+     PRIMARY_LOOK, DIRECTION_CUT, ACTION_TRY, T},
     {"a group's cutover was interrupted",
      {.answer = ANSWERED}, {ANSWERED, .has.mark = PENDING(1)},
      PRIMARY_KEEP, DIRECTION_UNDECIDED, ACTION_INQUIRE, T},
@@ -359,6 +367,28 @@ static int rank_for(const struct side sides[2], enum mark_side side)
 	return best < forgotten_rank(sides) ? -1 : best;
 }
 
+/* Of the newest record with this way that makes the side primary. */
+static int rank_of_way(const struct side sides[2], enum mark_side side,
+		       enum way_back_state way)
+{
+	int best = rank_if(&sides[side].has.mark, way);
+
+	best = KV_MAX(best, rank_if(&sides[side].cut_row, way));
+	return KV_MAX(best, rank_if(&sides[mark_other(side)].has.notice, way));
+}
+
+/* Only a failover can win a tie, and only against a way back that runs. */
+static bool may_win_tie(const struct side sides[2], enum mark_side side)
+{
+	enum mark_side other = mark_other(side);
+	int tie = rank_for(sides, side);
+
+	return tie >= 0 && rank_for(sides, other) == tie &&
+	       rank_of_way(sides, side, MARK_WAITING) == tie &&
+	       rank_of_way(sides, other, MARK_WAITING) < tie &&
+	       rank_of_way(sides, other, MARK_FINISHED) < tie;
+}
+
 static bool has_only_switches(const struct side sides[2])
 {
 	for (int side = S; side <= T; side++) {
@@ -389,8 +419,9 @@ static void check_flow(struct side sides[2])
 
 	RULE(!runs || !runs_back);
 	if (has_only_switches(sides)) {
-		RULE(runs == (target < 0 || source > target));
-		RULE(runs_back == (target > source));
+		RULE(runs == (target < 0 || source > target) ||
+		     may_win_tie(sides, S));
+		RULE(runs_back == (target > source) || may_win_tie(sides, T));
 	}
 	/* --forget has no power over the mark of other trees. */
 	if (sides[T].has.near.there && source < 0 && !sides[S].has.near.there) {
