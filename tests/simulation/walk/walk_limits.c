@@ -156,6 +156,9 @@ static bool matches_old_ledger(const struct node *n, const struct tree *t,
 	if (!has_old_row || copy == NULL || now == NULL || !now->start) {
 		return false;
 	}
+	if (n->restored.stores[t->primary].era < w->identity_era[t->primary]) {
+		return false; /* the new identity shows the restore */
+	}
 	return value_number(now) ==
 	       value_number(fake_then(copy, n->restored.stores[mirror]));
 }
