@@ -334,6 +334,32 @@ static bool all_run(struct sim *sim)
 	return all && ha->leader != NULL && ha->setting != HA_FIRST;
 }
 
+/* The same, and no agent is frozen or cut off. */
+static bool all_are_back(struct sim *sim)
+{
+	struct ha *ha = sim->ha;
+	bool all = all_run(sim);
+
+	for (size_t i = 0; i < ha->n; i++) {
+		const struct ha_agent *a = &ha->agents[i];
+
+		all = all && sim->sched.now_ms >= KV_MAX(a->frozen_until_ms,
+							 a->sched.cut_until_ms);
+	}
+	return all;
+}
+
+/* An agent that returns takes the lead if its state file knows more than the
+ * journal. It waits for up to a TTL first, and so may the next one. */
+static bool await_last_leader(struct sim *sim)
+{
+	if (!sim_run_until(sim, all_are_back, PATIENCE_MS)) {
+		return false;
+	}
+	sim_run_for(sim, 4 * (uint64_t)sim->ha->ttl_ms);
+	return sim_run_until(sim, all_run, PATIENCE_MS);
+}
+
 static bool has_leader(struct sim *sim)
 {
 	return sim->agent.life == LIFE_UP;
@@ -379,10 +405,7 @@ void ha_rest(struct sim *sim)
 
 	sim->source.kind.latency = KV_MIN(sim->source.kind.latency, 3);
 	sim->target.kind.latency = KV_MIN(sim->target.kind.latency, 3);
-	/* Freezes, partitions and pauses between attempts come to an end. */
-	(void)all_run(sim);
-	sim_run_for(sim, 4 * (uint64_t)ha->ttl_ms);
-	if (!sim_run_until(sim, all_run, PATIENCE_MS)) {
+	if (!await_last_leader(sim)) {
 		run_fail("no agent leads");
 	} else if (ha->setting == HA_ON && one_in(sim, 2)) {
 		sim_run_for(sim, 30000);
