@@ -134,11 +134,13 @@ void ha_check_journal(struct sim *sim)
 
 /* ---- writes ---- */
 
-/* Every agent writes its own card, with or without a lock. */
-static bool is_card(struct slice key)
+/* Every agent writes its own cards, with or without a lock. The same holds for
+ * a probe, whose random name nobody else uses. */
+static bool needs_no_lock(struct slice key)
 {
 	return slice_starts(key, slice_str("/.kvmirror/ha/agents/")) ||
-	       slice_starts(key, slice_str("/.kvmirror/ha/routes/"));
+	       slice_starts(key, slice_str("/.kvmirror/ha/routes/")) ||
+	       slice_starts(key, slice_str("/.kvmirror/probe-"));
 }
 
 void ha_applied(struct fake_world *w, struct fake_key *key,
@@ -152,7 +154,7 @@ void ha_applied(struct fake_world *w, struct fake_key *key,
 		check_applied(w, key, op, ctx);
 		return;
 	}
-	if (w->sender != w->holder && !is_card(key->key) &&
+	if (w->sender != w->holder && !needs_no_lock(key->key) &&
 	    !EXCUSED(sim->counts, ha_unfenced, w->sender <= ha->unfenced)) {
 		run_fail("client %u wrote %.*s, and %u has the lock", w->sender,
 			 KEY(key->key), w->holder);
