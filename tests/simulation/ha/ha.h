@@ -67,6 +67,7 @@ struct ha {
 	bool damaged;			/* the journal may lack something */
 	bool repairs;			/* a base was begun since */
 	bool pause_at_risk;		/* the pause is from before that */
+	bool pause_is_lost;		/* ... and the new holder lacks it */
 	uint64_t hold, hold_ms;		/* the leader's, and since when */
 	uint64_t journal_writes;
 };

@@ -244,13 +244,23 @@ static void note_holder(struct sim *sim)
 	}
 	trace("the state goes back%s", pause ? ", with its pause" : "");
 	sim_agent_went_back(sim, 0);
-	if (sim->person.rests &&
-	    EXCUSED(sim->counts, ha_pause_lost, !pause && ha->pause_at_risk)) {
-		sim->person.rests = false;
-	}
+	ha->pause_is_lost = !pause && ha->pause_at_risk;
 	for (size_t i = 0; i < sim->n_keys; i++) {
 		sim->keys[i].hold_lost = true;
 	}
+}
+
+/* The last leader may still answer a pause that it had written to the journal
+ * before the damage. */
+static void forget_lost_pause(struct sim *sim)
+{
+	struct ha *ha = sim->ha;
+
+	if (sim->person.rests &&
+	    EXCUSED(sim->counts, ha_pause_lost, ha->pause_is_lost)) {
+		sim->person.rests = false;
+	}
+	ha->pause_is_lost &= sim->person.waits;
 }
 
 /* ---- who leads ---- */
@@ -294,6 +304,7 @@ void ha_look(struct sim *sim)
 	if (ha->lock != sim->target.lock_lease) {
 		note_holder(sim);
 	}
+	forget_lost_pause(sim);
 	for (size_t i = 0; i < ha->n; i++) {
 		struct ha_agent *a = &ha->agents[i];
 
