@@ -137,8 +137,10 @@ static void set_put(struct apply *a, struct batch_item *it,
 		    const struct reconcile_in *in,
 		    const struct store_pair *pair)
 {
-	bool was_delete =
-	    it->why == DELETE_REPORTED || it->why == DELETE_SKIPPED;
+	/* A key that is only read again may recall the reason of a delete that
+	 * has waited. The stream may have passed the later put by then. */
+	bool was_delete = it->is_delete && (it->why == DELETE_REPORTED ||
+					    it->why == DELETE_SKIPPED);
 
 	if (was_delete && it->read_index == 0 && a->role != ROLE_SETTLES &&
 	    !a->env->pair.active && in->share == SHARE_NONE &&

@@ -180,6 +180,15 @@ repeat $restarts crash; repeat $restarts start
 wait 1m; target show; wait 2m; expect /app/new = none and quarantine = 0
 source put /open 2; settle; expect state.intents = 0
 
+# The new watch begins after the puts, so only the comparison can copy them.
+== keys that return while their deletes wait are copied
+vary style 0..1; hide_copies $style
+source delete /app/a; source delete /app/b; until quarantine = 2; wait 5s; crash
+target show; target delete /app/a; target delete /app/b
+source put /app/a 2; source put /app/b 2; source put /open 2; source compact
+start; until counters.reconciles > $reconciles; wait 2m
+expect /app/a = 2 and /app/b = 2 and quarantine = 0
+
 define deny_writes
 hide_copies 0; source put /app/k00..39 2; until quarantine = 40; wait 3s
 
