@@ -612,8 +612,10 @@ static bool may_be_hidden(const struct route_env *env,
 	    out->verdict == RECONCILE_DELETE) {
 		return false;
 	}
+	/* A replaced target may lack every key, and the guard of a put finds a
+	 * hidden copy. Nothing would find one whose row is merely dropped. */
 	if (mi->target == NULL && store_listings_hide_keys(env->target) &&
-	    !env_has_new_target(env)) {
+	    (!env_has_new_target(env) || out->verdict == RECONCILE_FORGET)) {
 		return true;
 	}
 	return mi->source == NULL && !mi->skipped &&

@@ -189,6 +189,13 @@ source put /app/a 2; source put /app/b 2; source put /open 2; source compact
 start; until counters.reconciles > $reconciles; wait 2m
 expect /app/a = 2 and /app/b = 2 and quarantine = 0
 
+== a hidden copy stays ours although the target was restored
+hide_copies 0; target show; let backup = target.index
+source put /open 2; settle; crash
+target restore $backup; target hide /app/; source delete /app/a
+start; until counters.reconciles > $reconciles; settle
+target show; wait 2m; expect /app/a = none and /open = 2 and foreign = 0
+
 define deny_writes
 hide_copies 0; source put /app/k00..39 2; until quarantine = 40; wait 3s
 
