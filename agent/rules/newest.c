@@ -58,10 +58,12 @@ static int by_key_then_newest(const void *x, const void *y)
 
 size_t newest_at_source(const struct state_row *rows, size_t n,
 			const struct state_intent *intents, size_t n_intents,
-			struct arena *arena, struct state_row **out)
+			uint64_t saved_to, struct arena *arena,
+			struct state_row **out)
 {
 	struct state_row *all =
 	    arena_alloc(arena, (n + n_intents + 1) * sizeof *all);
+	uint64_t known_to = KV_MAX(saved_to, n > 0 ? rows[0].source_index : 0);
 	struct slice previous = {0};
 	size_t n_all = 0, kept = 0;
 
@@ -71,8 +73,9 @@ size_t newest_at_source(const struct state_row *rows, size_t n,
 	for (size_t i = 0; i < n_intents; i++) {
 		const struct state_intent *in = &intents[i];
 
-		/* A row that `rows` lacks may supersede an older one. */
-		if (in->source_index > (n > 0 ? rows[0].source_index : 0)) {
+		/* An older intent may be superseded: by a row that `rows`
+		 * lacks, or by a delete that the checkpoint covers. */
+		if (in->source_index > known_to) {
 			all[n_all++] = (struct state_row){
 			    .key = in->key,
 			    .kind = in->is_delete ? STATE_ROW_GONE

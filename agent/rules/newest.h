@@ -20,9 +20,11 @@ size_t newest_without_open(struct state_row *rows, size_t n,
 
 /* The last changes of the source that the rows and the intents know of, one for
  * each key that it has, newest first. They may lack their versions.
+ * `saved_to` is the checkpoint's index.
  * Returns how many there are in *out, which is in the arena. */
 size_t newest_at_source(const struct state_row *rows, size_t n,
 			const struct state_intent *intents, size_t n_intents,
-			struct arena *arena, struct state_row **out);
+			uint64_t saved_to, struct arena *arena,
+			struct state_row **out);
 
 #endif /* KV_NEWEST_H */

@@ -736,7 +736,7 @@ static void rows_work(struct worker_job *job)
 	}
 	if (c->err.status == KV_OK) {
 		c->n = newest_at_source(c->written, c->n_written, intents, n,
-					&c->arena, &c->rows);
+					c->saved_to, &c->arena, &c->rows);
 		c->n_written = newest_without_deleted(c->written, c->n_written,
 						      intents, n);
 	}

@@ -220,6 +220,26 @@ static void the_fuse_remembers_inferred_deletes(void **state KV_UNUSED)
 	assert_int_equal(count_keys(west, "/app/k", ""), 18);
 }
 
+/* A put of an agent without `ha` may land late, so its intent is still open
+ * when the key's delete is saved. */
+static void an_outdated_intent_causes_no_comparison(void **state KV_UNUSED)
+{
+	west->kind.caps.write_timeout_ms = 7 * SECONDS;
+	begin_mirror(APP);
+	put(east, "/app/new", "1");
+	AWAIT(has(west, "/app/new", "1"));
+	kill_agent(host_a);
+	erase(east, "/app/new");
+	machine_write_conf(host_a, HA APP);
+	machine_write_conf(host_b, HA APP);
+	start_agent(host_a);
+	AWAIT(has(west, "/app/new", NULL));
+	start_agent(host_b);
+	pass_time(SECONDS);
+	take_over();
+	run(host_b, "status --json", 0, "\"reconciles\":1,");
+}
+
 /* ---- a standby ---- */
 
 static void expect_content_standby(void)
@@ -294,6 +314,7 @@ int main(int argc, char **argv)
 	    STORY(a_write_that_landed_in_part_is_finished),
 	    STORY(an_adopted_key_stays_mirrored),
 	    STORY(the_fuse_remembers_inferred_deletes),
+	    STORY(an_outdated_intent_causes_no_comparison),
 	    STORY(a_standby_accepts_edited_copies),
 	    STORY(a_standby_accepts_that_the_target_wins),
 	    STORY(a_lost_note_proves_nothing),
