@@ -251,6 +251,19 @@ static bool lists_as_foreign(const struct gather *g,
 	return has;
 }
 
+/* After a reorder, two routes with equal values may both own the key. */
+static bool has_earlier_owner(const struct gather *g,
+			      const struct gather_route *r, size_t key)
+{
+	for (size_t i = 0; i < g->n; i++) {
+		if (g->routes[i].rank < r->rank &&
+		    model_owns(&g->routes[i], key)) {
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Only keys that an earlier route owns count as overridden, and all of them do.
  */
 static void check_overridden(const struct gather *g,
@@ -260,11 +273,8 @@ static void check_overridden(const struct gather *g,
 	uint64_t overridden = 0;
 
 	for (size_t k = 0; k < KEYS; k++) {
-		for (size_t i = 0; i < g->n; i++) {
-			overridden += r->keys[k].row == STATE_ROW_YIELDED &&
-				      g->routes[i].rank < r->rank &&
-				      model_owns(&g->routes[i], k);
-		}
+		overridden += r->keys[k].row == STATE_ROW_YIELDED &&
+			      has_earlier_owner(g, r, k);
 	}
 	if (st->overridden != overridden) {
 		run_fail("%s counts %llu overridden keys instead of %llu",
