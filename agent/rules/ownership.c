@@ -36,6 +36,18 @@ bool ownership_is_responsible(struct state_stakes stakes)
 	return false;
 }
 
+bool ownership_is_handed(struct state_stakes stakes)
+{
+	for (size_t i = 0; i < stakes.n; i++) {
+		const struct state_stake *s = &stakes.at[i];
+
+		if (s->rank == RANK_SELF && s->kind == STAKE_HANDED) {
+			return true;
+		}
+	}
+	return false;
+}
+
 bool ownership_is_abandoned(struct state_stakes stakes)
 {
 	for (size_t i = 0; i < stakes.n; i++) {

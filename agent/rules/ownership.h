@@ -17,6 +17,8 @@ bool ownership_is_outranked(struct state_stakes stakes);
 /* Has this route more of a stake than to wait? Then other routes may have left
  * the key to it, so it must either own the key or hand it over. */
 bool ownership_is_responsible(struct state_stakes stakes);
+/* Has another route handed the key to this one? */
+bool ownership_is_handed(struct state_stakes stakes);
 /* Do routes wait for an owner that no longer exists? */
 bool ownership_is_abandoned(struct state_stakes stakes);
 

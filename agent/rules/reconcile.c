@@ -428,13 +428,21 @@ static struct reconcile_out decide_equal(const struct reconcile_in *in)
 				       "both stores have the same value");
 }
 
+/* Has the route only waited for an earlier one, which has now given the key up?
+ * Then it has never kept a client's change. If it did so for a changed setting,
+ * the key would pass to a later route, which would write its own value. */
+static bool is_next_in_turn(const struct reconcile_in *in)
+{
+	return in->is_handed && in->row->kind == STATE_ROW_OVERRIDDEN;
+}
+
 /* The ledger's row is YIELDED: the target won earlier, or its change was kept.
  * The two sides still differ. If the target was replaced by another server, a
  * missing key was never there. If it was leased, it went with its client. */
 static struct reconcile_out decide_yielded(const struct reconcile_in *in)
 {
-	bool keeps_change =
-	    in->drift == CONF_DRIFT_KEEP || in->is_settings_pass;
+	bool keeps_change = in->drift == CONF_DRIFT_KEEP ||
+			    (in->is_settings_pass && !is_next_in_turn(in));
 
 	if (!in->target.present &&
 	    (reconcile_has_new_target(in) || in->row->leased)) {

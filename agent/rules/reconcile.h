@@ -152,6 +152,7 @@ struct reconcile_in {
 	/* ---- all zero for a plain mirror */
 	enum reconcile_direction direction;
 	enum reconcile_share share;
+	bool is_handed; /* another route has just left the key to this one */
 	enum reconcile_pair pair;
 
 	/* ---- only in a pair */

@@ -150,14 +150,12 @@ static bool needs_only_target(const struct route_env *env,
 		return false;
 	}
 	for (size_t i = 0; i < it->shared.stakes.n; i++) {
-		const struct state_stake *s = &it->shared.stakes.at[i];
-
-		if (stake_is_open_write(s) ||
-		    (s->rank == RANK_SELF && s->kind == STAKE_HANDED)) {
+		if (stake_is_open_write(&it->shared.stakes.at[i])) {
 			return false;
 		}
 	}
-	return by_row_trusts_change(env, it);
+	return !ownership_is_handed(it->shared.stakes) &&
+	       by_row_trusts_change(env, it);
 }
 
 void apply_shared_lookup(struct apply *a, struct batch_item *it,
@@ -235,6 +233,7 @@ static bool is_override(const struct batch_item *it,
 
 void apply_shared_read(struct batch_item *it, struct reconcile_in *in)
 {
+	in->is_handed = ownership_is_handed(it->shared.stakes);
 	in->share = ownership_judge(it->shared.stakes, in);
 	it->shared.share = in->share;
 	it->shared.left = find_left(it, in);

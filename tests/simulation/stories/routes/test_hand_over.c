@@ -1,0 +1,48 @@
+/* test_hand_over.c: a key at a shared target passes to the next route. */
+#include "../story.h"
+
+#define SHARER(name, settings)                                  \
+	"- {name: " name ", source: 'fake://east:1/" name "', " \
+	"target: 'fake://west:1/app'" settings "}\n"
+#define THREE_ROUTES(first, second) \
+	"routes:\n" SHARER("app", first) SHARER("cfg", second) SHARER("low", "")
+
+/* The second route gets the key during a comparison for its own new filter,
+ * which repairs no drift. It must not pass the key on to the third route. */
+static void a_new_filter_does_not_skip_the_next_route(void **state KV_UNUSED)
+{
+	put(east, "/low/own", "1");
+	begin_mirror(THREE_ROUTES("", ""));
+	put(east, "/cfg/a", "second");
+	put(east, "/low/a", "third");
+	run(host_a, "wait cfg", 0, "");
+	run(host_a, "wait low", 0, "");
+	put(west, "/app/a", "client");
+
+	run(host_a, "ctl pause cfg", 0, "");
+	run(host_a, "ctl pause low", 0, "");
+	reload(host_a, THREE_ROUTES(", exclude: [/a]", ", exclude: [/b]"));
+	run(host_a, "wait app", 0, "");
+
+	/* The route reads the key during the comparison, and again afterwards.
+	 * The crash comes before it can act on the second read. */
+	refuse(west, FAKE_READS, "/app/a", KV_OK); /* it only counts */
+	(void)start(host_a, "ctl resume cfg");
+	AWAIT(refusals(west) == 2);
+	kill_agent(host_a);
+	start_agent(host_a);
+	pass_time(10 * SECONDS);
+	run(host_a, "ctl resume low", 0, "");
+	pass_time(10 * SECONDS);
+	assert_true(has(west, "/app/a", "second"));
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest tests[] = {
+	    STORY(a_new_filter_does_not_skip_the_next_route),
+	};
+
+	story_take_arguments(argc, argv);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
