@@ -14,5 +14,6 @@ struct superseded_route env_superseded(const struct route_env *env)
 	    .has_no_history = store_capabilities(env->source)->local_indexes,
 	    .was_in_doubt = env->pos.cp.doubt.released != 0,
 	    .replaces_replay = env->fuse.replaces_replay,
+	    .shares_target = env->shared.n_others > 0,
 	    .never_deletes = env->conf->delete_policy == CONF_DELETE_NEVER};
 }

@@ -169,10 +169,23 @@ static bool is_outdated_copy(struct superseded_route route,
 	return is_value_of_intent(route, in);
 }
 
+/* Is the value the route's own only because it equals an open put? Sources that
+ * share a target often have equal values, so another route may have written it.
+ */
+static bool may_be_other_routes(struct superseded_route route,
+				const struct reconcile_in *in)
+{
+	bool is_in_ledger = state_row_is_ours(in->row) && is_value_of_row(in);
+
+	return route.shares_target && !is_in_ledger &&
+	       reconcile_shows_open_put(in);
+}
+
 bool superseded(struct superseded_route route, const struct reconcile_in *in,
 		const struct reconcile_out *out)
 {
-	return is_outdated_copy(route, in, out) && !is_recreated(route, in);
+	return is_outdated_copy(route, in, out) && !is_recreated(route, in) &&
+	       !may_be_other_routes(route, in);
 }
 
 /* Is a doubt about the source's history the only reason to save the value? */

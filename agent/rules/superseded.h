@@ -25,6 +25,7 @@ struct superseded_route {
 	bool was_in_doubt;
 	/* Its reconcile only replaces a replay, and no setting has changed. */
 	bool replaces_replay;
+	bool shares_target; /* other routes write the same keys */
 };
 
 /* A change that the watch has reported. */
