@@ -307,6 +307,9 @@ struct fake_world {
 	/* Told of each operation of the agent that took effect. */
 	void (*applied)(struct fake_world *w, struct fake_key *key,
 			const struct store_op *op, void *ctx);
+	/* May be NULL. The client does not learn the outcome of this write. */
+	void (*unanswered)(unsigned client, const struct store_write *req,
+			   void *ctx);
 	/* May be NULL. The key went with its lease. */
 	void (*expired)(struct fake_world *w, struct fake_key *key, void *ctx);
 	/* May be NULL. Sees each request that arrives, with its first key or

@@ -462,6 +462,11 @@ static void set_ops(struct store_write *req, int status)
 
 static void fail_write(struct fake_req *fr, int status, const char *why)
 {
+	struct fake_world *w = fr->fs->w;
+
+	if (status == KV_UNKNOWN_OUTCOME && w->unanswered != NULL) {
+		w->unanswered(fr->fs->client, write_of(fr), w->ctx);
+	}
 	write_of(fr)->out_of_turn = false;
 	set_ops(write_of(fr),
 		status == KV_UNKNOWN_OUTCOME ? status : KV_CANCELED);

@@ -1,9 +1,10 @@
 # Several routes that share their target.
 add_executable(gather check_rest.c check_transactions.c check_write.c findings.c
-  gather_main.c model.c operator.c plan.c plant.c process.c saves.c users.c)
+  gather_main.c model.c open_writes.c operator.c plan.c plant.c process.c saves.c
+  users.c)
 foreach(call admission_enter admission_blocks_others
     reconcile replaced_is_on replaced_save shared_hand_over state_stakes
-    state_commit state_orders_load state_released_page superseded_save_need)
+    state_begin state_commit state_orders_load state_released_page superseded_save_need)
   target_link_options(gather PRIVATE -Wl,--wrap=${call})
 endforeach()
 target_link_libraries(gather PRIVATE sim_core sim_packed sqlite_setup)

@@ -119,6 +119,17 @@ static bool has_accepted_change(const struct gather *g,
 	       r->keys[key].row == STATE_ROW_YIELDED;
 }
 
+/* A write that was sent before a reorder may replace the value of a route that
+ * is now earlier. If it got no answer, only its own route can find that out. */
+static bool awaits_paused_writer(const struct gather *g, size_t key)
+{
+	const struct target_key *t = &g->keys[key];
+
+	return t->is_of_old_order &&
+	       open_writes_has_unanswered(t->writer, key) &&
+	       (t->writer->is_paused || t->writer->is_cut_off);
+}
+
 /* Returns the counter of the reason why the key may differ, or NULL. */
 static uint64_t *find_excuse(const struct gather *g, size_t key,
 			     bool has_reconciled)
@@ -140,6 +151,15 @@ static uint64_t *find_excuse(const struct gather *g, size_t key,
 	}
 	for (size_t i = 0; i < g->n && excuse == NULL; i++) {
 		excuse = excuse_by_route(g, &g->routes[i], key);
+	}
+	if (excuse == NULL && awaits_paused_writer(g, key)) {
+		return &g->counts->excused_paused_write;
+	}
+	/* A route leaves its copy of a key that it excludes. It cannot tell
+	 * that copy from another route's equal value. */
+	if (excuse == NULL && g->keys[key].may_be_left &&
+	    model_winner(g, key) == NULL) {
+		return &g->counts->excused_equal_left;
 	}
 	return excuse;
 }
@@ -297,7 +317,8 @@ static void check_lists(struct gather *g, const struct gather_route *r)
 			 FOREIGN_KEY);
 	}
 	for (size_t k = 0; k < KEYS; k++) {
-		if (lists_as_foreign(g, r, key_names[k]) && !is_foreign(g, k)) {
+		if (lists_as_foreign(g, r, key_names[k]) && !is_foreign(g, k) &&
+		    !g->keys[k].may_be_left) {
 			report_finding(g, LISTS_AS_FOREIGN, r, k);
 		}
 	}

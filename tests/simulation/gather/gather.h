@@ -49,6 +49,9 @@ extern const char *const key_names[KEYS];
 	X(excused_late_write)   \
 	X(excused_old_order)    \
 	X(excused_judged_twice) \
+	X(excused_equal_value)  \
+	X(excused_equal_left)   \
+	X(excused_paused_write) \
 	X(excused_paused)       \
 	X(excused_held)         \
 	X(excused_foreign)      \
@@ -108,7 +111,8 @@ struct route_key {
 	/* Since the route last wrote the key, it has had a conflict there, or a
 	 * client has deleted the key. */
 	bool has_met_client;
-	struct slice accepted; /* the value of its last conflict */
+	struct slice accepted;		/* the value of its last conflict */
+	struct open_write *open_writes; /* see open_writes.c */
 };
 
 struct gather_route {
@@ -134,6 +138,11 @@ struct target_key {
 	bool is_clients;	     /* a client has made the last change */
 	bool has_conflicted[ROUTES]; /* that route took the value for foreign */
 	bool is_saved;
+	const struct gather_route *writer; /* NULL: a client, or nobody */
+	/* Its write was sent before a reorder, and has landed after it. */
+	bool is_of_old_order;
+	bool has_looked_alike[ROUTES]; /* see open_writes_look_alike() */
+	bool may_be_left;	       /* such a route has excluded the key */
 };
 
 struct gather {
@@ -256,6 +265,27 @@ void model_note_filter(struct gather *g, struct gather_route *r, size_t key,
 void model_note_write(struct gather *g, const struct gather_route *writer,
 		      size_t key, struct slice value);
 void model_read_state(struct gather *g);
+/* The route with that row in the state file, or NULL. */
+struct gather_route *model_find_route(struct gather *g, int64_t id);
+
+/* ---- open_writes.c ---- */
+
+struct state_commit;
+
+/* For fake_world.unanswered. */
+void open_writes_note_lost(unsigned client, const struct store_write *req,
+			   void *ctx);
+void open_writes_note_crash(struct gather *g);
+void open_writes_note_commit(struct gather_route *r,
+			     const struct state_commit *c);
+/* Has an open write of the key got no answer? */
+bool open_writes_has_unanswered(const struct gather_route *r, size_t key);
+bool open_writes_has_delete(const struct gather_route *r, size_t key);
+/* Is the target's value from another route's put that got no answer, while this
+ * route has an open put or delete of an equal value? Then the value does not
+ * show whose it is. */
+bool open_writes_look_alike(const struct gather *g,
+			    const struct gather_route *r, size_t key);
 
 /* ---- check_write.c, check_rest.c and check_transactions.c ---- */
 

@@ -71,8 +71,12 @@ void model_note_write(struct gather *g, const struct gather_route *writer,
 		      size_t key, struct slice value)
 {
 	g->may_conflict[key] |= writer == NULL;
-	g->keys[key] =
-	    (struct target_key){.value = value, .is_clients = writer == NULL};
+	g->keys[key] = (struct target_key){
+	    .value = value,
+	    .is_clients = writer == NULL,
+	    .writer = writer,
+	    .is_of_old_order =
+		writer != NULL && g->target.sent_ms <= g->reordered_ms};
 	for (size_t i = 0; i < g->n; i++) {
 		struct gather_route *r = &g->routes[i];
 
@@ -246,15 +250,44 @@ static void note_owned(struct gather_route *r, const struct state_row *row)
 	}
 }
 
+struct gather_route *model_find_route(struct gather *g, int64_t id)
+{
+	struct gather_route *found = NULL;
+
+	for (size_t i = 0; i < g->n; i++) {
+		struct gather_route *r = &g->routes[i];
+
+		if (r->id == 0 && route_of(g, r) != NULL) {
+			r->id = route_env_of(route_of(g, r))->route;
+		}
+		if (r->id == id) {
+			found = r;
+		}
+	}
+	return found;
+}
+
+/* A commit may decide whose the target's value is, and end open writes. */
+static void note_look_alikes(struct gather *g, size_t key)
+{
+	struct target_key *t = &g->keys[key];
+
+	for (size_t i = 0; i < g->n; i++) {
+		const struct gather_route *r = &g->routes[i];
+
+		t->has_looked_alike[i] |= open_writes_look_alike(g, r, key);
+		t->may_be_left |=
+		    t->has_looked_alike[i] && r->keys[key].is_excluded;
+	}
+}
+
 static void note_commit(struct gather *g, struct gather_route *r,
 			const struct state_commit *c)
 {
-	if (r->id == 0 && route_of(g, r) != NULL) {
-		r->id = route_env_of(route_of(g, r))->route;
+	for (size_t k = 0; k < KEYS; k++) {
+		note_look_alikes(g, k);
 	}
-	if (r->id != c->route) {
-		return;
-	}
+	open_writes_note_commit(r, c);
 	for (size_t i = 0; i < c->n_conflicts; i++) {
 		check_conflict(g, r, key_number(c->conflicts[i].key));
 	}
@@ -274,10 +307,11 @@ int __wrap_state_commit(struct state *st, const struct state_commit *c,
 			struct kv_err *err)
 {
 	struct gather *g = &the_gather;
+	struct gather_route *r = model_find_route(g, c->route);
 
 	g->has_new_commit = true;
-	for (size_t i = 0; i < g->n; i++) {
-		note_commit(g, &g->routes[i], c);
+	if (r != NULL) {
+		note_commit(g, r, c);
 	}
 	return __real_state_commit(st, c, err);
 }

@@ -16,6 +16,7 @@ static void draw_world(struct gather *g, const struct seeds_run *run, size_t i)
 	w->counts = &g->fake_counts;
 	w->trace = trace_is_on() ? trace_world : NULL;
 	w->applied = check_applied;
+	w->unanswered = open_writes_note_lost;
 	w->ctx = g;
 	w->kind.at = one_in(g, 2);
 	w->kind.czxid = !is_source && one_in(g, 2);

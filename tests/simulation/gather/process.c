@@ -108,6 +108,7 @@ void process_crash(struct gather *g)
 {
 	trace("agent: crashes");
 	g->counts->crashes++;
+	open_writes_note_crash(g);
 	harness_crash(&g->harness);
 	for (size_t i = 0; i < g->n; i++) {
 		g->routes[i].awaits_answer = false;
