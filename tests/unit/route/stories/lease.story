@@ -78,3 +78,10 @@ copy_then_skip; target put /l1 theirs
 start; settle; expect /l1 = theirs and /l2 = none and foreign = 1
 target put /p theirs; source put /p 4^
 settle; expect /p = theirs; no_conflict_or_drift
+
+== skip leaves a client's key that appears with a restore of the target
+set leases skip; set conflict target-wins
+source put /k 1; source put /p 1; start; settle; source put /k 2^; settle; stop
+target replace; target put /k theirs
+start; wait 1m; reconcile; wait 1m
+expect /k = theirs and /p = 1; expect foreign = 1 and held_keys = 0
