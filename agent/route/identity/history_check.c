@@ -90,15 +90,20 @@ static bool is_kept(const struct route_env *env)
 	return env->conf->leases == CONF_LEASES_KEEP && !env->leases.fresh;
 }
 
-/* Counts the keys that have ended with their lease. */
+/* Has the key ended with its lease? */
+static bool has_expired(const struct history_check *c,
+			const struct sample_key *k)
+{
+	return k->finding == ROW_MISSING && k->row.leased && !is_kept(c->env);
+}
+
 static size_t count_expired(const struct history_check *c)
 {
 	const struct sample *s = &c->read[TARGET];
 	size_t n = 0;
 
-	for (size_t i = 0; i < s->n && !is_kept(c->env); i++) {
-		if (s->keys[i].finding == ROW_MISSING &&
-		    s->keys[i].row.leased) {
+	for (size_t i = 0; i < s->n; i++) {
+		if (has_expired(c, &s->keys[i])) {
 			n++;
 		}
 	}
@@ -112,6 +117,34 @@ static bool version_implies_hash(const struct route_env *env,
 {
 	return env->pos.cp.complete &&
 	       !store_capabilities(st)->unversioned_attrs;
+}
+
+static bool is_being_written(const struct history_check *c, struct slice key)
+{
+	for (size_t i = 0; i < c->n_open; i++) {
+		if (slice_eq(c->open[i].key, key)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* A strict check may read the key that has caused it before the route has
+ * written it again. That is no second loss. A write reports by itself that its
+ * key is missing. */
+static bool lacks_another_key(const struct history_check *c)
+{
+	const struct sample *s = &c->read[TARGET];
+
+	for (size_t i = 0; i < s->n; i++) {
+		const struct sample_key *k = &s->keys[i];
+
+		if (k->finding == ROW_MISSING && !has_expired(c, k) &&
+		    !is_being_written(c, k->row.key)) {
+			return true;
+		}
+	}
+	return false;
 }
 
 static enum history judge_target_keys(struct history_check *c,
@@ -132,7 +165,10 @@ static enum history judge_target_keys(struct history_check *c,
 	    !c->env->pair.active) {
 		return HISTORY_REPLACED;
 	}
-	if (missing > 0 && (present == 0 || c->strict)) {
+	if (missing > 0 && present == 0) {
+		return HISTORY_DOUBTED;
+	}
+	if (c->strict && lacks_another_key(c)) {
 		return HISTORY_DOUBTED;
 	}
 	for (size_t i = 0; i < s->n; i++) {
@@ -740,6 +776,11 @@ static void rows_work(struct worker_job *job)
 		c->n_written = newest_without_deleted(c->written, c->n_written,
 						      intents, n);
 	}
+	if (c->err.status == KV_OK && c->strict) {
+		c->err.status =
+		    state_intents_load(env->state, env->route, &c->arena,
+				       &c->open, &ids, &c->n_open, &c->err);
+	}
 }
 
 static void rows_done(struct worker_job *job)
@@ -815,7 +856,7 @@ static void begin(struct history_check *c)
 	c->is_from_journal = journal_was_loaded(c->env->journal);
 	c->source_index = c->env->pos.cp.source_index;
 	c->target_index = c->env->pos.cp.target_index;
-	c->n = c->n_written = 0;
+	c->n = c->n_written = c->n_open = 0;
 	kv_err_clear(&c->err);
 	arena_reset(&c->arena);
 	if (c->env->state == NULL) {

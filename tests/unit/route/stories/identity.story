@@ -60,3 +60,10 @@ source put /a 2; settle; expect /a = 2 and reconciled = 0
 == one key that somebody deleted at the target raises no doubt
 source put /a 1; source put /b 1; start; settle; set reconciled 0
 target delete /b; source put /b 2; settle; expect /b = 2 and reconciled = 0
+
+== nor does it if the check reads the key before it is written again
+source put /a 1; source put /b 1; start; settle; set reconciled 0
+target delete /b; source put /b 2; until counters.conflicts = 1
+target set holds_writes 1; wait 1m
+target set holds_writes 0; target disconnect
+settle; expect /b = 2 and reconciled = 0
