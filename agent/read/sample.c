@@ -55,6 +55,7 @@ static void take_key(const struct sample *s, struct sample_key *k,
 		k->view = SAMPLE_PAST;
 	}
 	k->pair = named_find(read, k->name);
+	k->created = named_created(read, k->name);
 	k->finding = named_compare(read, k->name, s->side, &k->row);
 	k->has_reused_version = k->finding == ROW_SAME && k->with_value &&
 				!row_has_content(&k->row, k->pair);
@@ -141,6 +142,8 @@ void sample_read(struct sample *s)
 		k->view = SAMPLE_PRESENT;
 		k->previous = k->finding;
 		k->finding = ROW_UNKNOWN;
+		k->previous_created = k->created;
+		k->created = 0;
 		k->pair = NULL;
 		k->has_reused_version = false;
 		if (!k->is_skipped) {

@@ -32,6 +32,9 @@ struct sample_key {
 	enum row_finding finding;
 	enum row_finding previous;     /* the finding of the read before */
 	const struct store_pair *pair; /* or NULL */
+	/* The index at which the key was created, in this read and in the one
+	 * before. 0: it is missing, or the store does not record that. */
+	uint64_t created, previous_created;
 	/* It was read with its value, and has the row's version but other
 	 * content: a store that went back gives out the same versions again. */
 	bool has_reused_version;

@@ -274,13 +274,20 @@ static void own_indexes_cb(struct sample *s)
 	finish(c);
 }
 
+/* The key was read as it is now, and then as of the checkpoint. Was it deleted
+ * in between? It may have been created again. */
+static bool was_deleted_since(const struct sample_key *k)
+{
+	return k->previous == ROW_MISSING || k->previous_created > k->at;
+}
+
 /* Can the row be behind the checkpoint within one history? What the reverse
  * route of a pair writes may leave a row as it was. So may a put that the route
  * has dropped, because the key was deleted by then. */
 static bool may_lag(const struct history_check *c, const struct sample_key *k)
 {
 	return c->env->pair.active ||
-	       (k->finding == ROW_NEWER && k->previous == ROW_MISSING);
+	       (k->finding == ROW_NEWER && was_deleted_since(k));
 }
 
 /* Was the key, as of the checkpoint, changed or deleted after its row? Only a
@@ -369,7 +376,7 @@ static void present_cb(struct sample *s)
 	}
 }
 
-/* Does may_lag() have to know whether one of the older keys still exists? That
+/* Does may_lag() have to know whether one of the older keys was deleted? That
  * is rare, so at first only the newest keys are read as they are now. */
 static bool needs_present(const struct sample *s)
 {

@@ -202,6 +202,7 @@ struct sim_plan {
 	X(excused_drain_fault)           \
 	X(excused_saved_new_era)         \
 	X(excused_saved_in_doubt)        \
+	X(excused_saved_key_recreated)   \
 	X(excused_ha_unfenced)           \
 	X(excused_ha_pause_lost)
 

@@ -690,6 +690,29 @@ static bool may_doubt(const struct sim *sim)
 	       sim->source.compacted > 1;
 }
 
+/* Has the source deleted a key since the checkpoint and created it again, but
+ * does not record that? If the route has dropped a put of that key, nothing
+ * explains why its row is behind. */
+static bool hides_recreated_key(const struct sim *sim)
+{
+	const struct fake_kind *kind = &sim->source.kind;
+	bool records_creation = kind->czxid || kind->caps.leases;
+
+	if (records_creation) {
+		return false;
+	}
+	for (size_t i = 0; i < sim->source.n_keys; i++) {
+		const struct fake_key *fk = sim->source.keys[i];
+
+		if (fake_at(&sim->source, fk, sim->last_saved) != NULL &&
+		    fake_now(fk)->present &&
+		    fake_now(fk)->created > sim->last_saved) {
+			return true;
+		}
+	}
+	return false;
+}
+
 static void check_positions(struct sim *sim)
 {
 	const struct route_status *st = &sim->agent.status;
@@ -705,7 +728,9 @@ static void check_positions(struct sim *sim)
 		if (st->saved < sim->last_saved &&
 		    !EXCUSED(sim->counts, saved_new_era, sim->source.era > 0) &&
 		    !EXCUSED(sim->counts, saved_in_doubt,
-			     st->saved == 0 && may_doubt(sim))) {
+			     st->saved == 0 && may_doubt(sim)) &&
+		    !EXCUSED(sim->counts, saved_key_recreated,
+			     st->saved == 0 && hides_recreated_key(sim))) {
 			run_fail("saved went back from %llu to %llu",
 				 (unsigned long long)sim->last_saved,
 				 (unsigned long long)st->saved);

@@ -67,3 +67,12 @@ target delete /b; source put /b 2; until counters.conflicts = 1
 target set holds_writes 1; wait 1m
 target set holds_writes 0; target disconnect
 settle; expect /b = 2 and reconciled = 0
+
+== a put that was dropped raises no doubt, even if its key is created again
+vary is_back 0..1
+lab leases; source put /k 1; source put /other 1; start; settle
+target put /k theirs
+source begin; source put /k 2; source put /other 2; source commit
+let dropped = source.index; until stores.guards_failed = 1; source delete /k
+until saved = $dropped; crash; repeat $is_back source put /k 3
+start; settle; expect counters.reconciles = 1
