@@ -629,6 +629,7 @@ static bool refuse(struct fake_req *fr)
 		/* As etcd may: it does the write, and reports that it is full.
 		 */
 		if (req->behind == NULL && now % 4 == 0) {
+			w->counts->unknown_done++;
 			(void)perform_all(w, req->ops, req->n_ops, req->loose,
 					  ties_of(req));
 			write_of(fr)->settled = true;
