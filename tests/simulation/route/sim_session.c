@@ -20,6 +20,11 @@ void sim_session_init(struct sim *sim)
 	if (!p->leases || p->older_state || p->target_eras || sim->ha != NULL) {
 		return;
 	}
+	/* Only ZooKeeper has the limit. Unlike Consul, it lists the top of what
+	 * it hides, so the route knows that its count is incomplete. */
+	if (p->target_hides && !sim->target.kind.czxid) {
+		return;
+	}
 	sim_rand_init(&own, sim->seed, 92);
 	if (sim_chance(&own, 1, 2)) {
 		sim->target.kind.session_limit =
