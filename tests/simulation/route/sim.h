@@ -200,6 +200,7 @@ struct sim_plan {
 	X(excused_claim_beyond_source)   \
 	X(excused_claim_open_intent)     \
 	X(excused_drain_fault)           \
+	X(excused_drain_too_short)       \
 	X(excused_saved_new_era)         \
 	X(excused_saved_in_doubt)        \
 	X(excused_saved_key_recreated)   \
@@ -224,6 +225,7 @@ struct sim_agent {
 	/* At a close with a drain: until when it may take (0: none), what had
 	 * been seen and saved, and how much had gone wrong until then. */
 	uint64_t drain_until_ms, drain_seen, drain_saved, drain_faults;
+	uint64_t drain_moved_ms; /* its start, or its last write since */
 };
 
 /* See sim_orders.c. */

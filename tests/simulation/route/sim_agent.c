@@ -260,6 +260,7 @@ void sim_agent_close(struct sim *sim)
 	    sim->sched.now_ms > sim->fault_ms + 1000 &&
 	    sim->sched.steps > sim->fault_step + 100) {
 		a->drain_until_ms = sim->sched.now_ms + drain;
+		a->drain_moved_ms = sim->sched.now_ms;
 		a->drain_seen = a->status.seen;
 		a->drain_saved = a->status.saved;
 		a->drain_faults = check_faults(sim);

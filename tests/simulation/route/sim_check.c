@@ -15,6 +15,10 @@
 #define KEY(k) (int)(k)->target.n, (const char *)(k)->target.p
 #define VALUE(v) (int)(v).n, (const char *)(v).p
 
+/* A busy route needs no longer from one write to the next, even to a distant
+ * target. */
+#define BETWEEN_WRITES_MS 2000
+
 void check_disturb(struct sim *sim)
 {
 	sim->in_sync = false;
@@ -357,6 +361,7 @@ void check_applied(struct fake_world *w, struct fake_key *key,
 		return;
 	}
 	if (op == NULL) {
+		sim->agent.drain_moved_ms = sim->sched.now_ms;
 		check_transactions(sim);
 		return;
 	}
@@ -636,6 +641,16 @@ uint64_t check_faults(const struct sim *sim)
 	return n + f->unknown_never + f->unknown_later;
 }
 
+/* Did the time run out while the route was still writing? One that had stopped
+ * earlier has no excuse. */
+static bool was_drain_too_short(const struct sim *sim)
+{
+	const struct sim_agent *a = &sim->agent;
+
+	return a->drain_until_ms <= sim->sched.now_ms &&
+	       a->drain_until_ms <= a->drain_moved_ms + BETWEEN_WRITES_MS;
+}
+
 void check_drained(struct sim *sim)
 {
 	const struct sim_agent *a = &sim->agent;
@@ -654,7 +669,9 @@ void check_drained(struct sim *sim)
 	    n == 0) {
 		run_fail("state_summaries: %s", err.text);
 	} else if (routes[0].checkpoint.index < a->drain_seen) {
-		if (!EXCUSED(sim->counts, drain_fault, had_fault)) {
+		if (!EXCUSED(sim->counts, drain_fault, had_fault) &&
+		    !EXCUSED(sim->counts, drain_too_short,
+			     was_drain_too_short(sim))) {
 			run_fail("drained to %llu, and had seen %llu",
 				 (unsigned long long)routes[0].checkpoint.index,
 				 (unsigned long long)a->drain_seen);
