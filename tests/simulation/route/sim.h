@@ -179,6 +179,7 @@ struct sim_plan {
 	X(excused_hold_returned)         \
 	X(excused_maybe_adopted)         \
 	X(excused_unordered_target)      \
+	X(excused_late_put_after_delete) \
 	X(excused_fuse_released)         \
 	X(excused_fuse_proven_deletes)   \
 	X(excused_fuse_new_filter)       \

@@ -64,6 +64,17 @@ static bool find_rev(const struct sim *sim, const struct fake_key *fk,
 	return false;
 }
 
+/* Has a late put just created a key that a client had deleted? Its guard, the
+ * key's absence, holds again then, and no agent can call it back. */
+static bool is_late_put_after_delete(const struct sim *sim,
+				     const struct sim_key *k)
+{
+	const struct fake_key *fk = fake_find(&sim->target, k->target);
+	const struct fake_rev *was = &fk->revs[fk->n - 2];
+
+	return sim->target.late && !was->present && was->writer == FAKE_FOREIGN;
+}
+
 static void check_order(struct sim *sim, struct sim_key *k,
 			const struct fake_rev *r)
 {
@@ -80,6 +91,10 @@ static void check_order(struct sim *sim, struct sim_key *k,
 	if (find_rev(sim, fk, k->pos, r, &at)) {
 		k->pos = at;
 	} else if (find_rev(sim, fk, 0, r, &at)) {
+		if (EXCUSED(sim->counts, late_put_after_delete,
+			    is_late_put_after_delete(sim, k))) {
+			return;
+		}
 		run_fail("G2: %.*s %s%.*s goes back: revision %zu, was at %zu",
 			 KEY(k), r->present ? "= " : "deleted", VALUE(r->value),
 			 at, k->pos);
