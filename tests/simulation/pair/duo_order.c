@@ -225,10 +225,24 @@ static size_t restored(const struct fake_key *fk)
 	return n;
 }
 
+/* The revision that the backup of that world had, which revision `start` has
+ * brought back. */
+static size_t in_backup(const struct fake_world *w, const struct fake_key *fk,
+			size_t start)
+{
+	size_t n = start - 1;
+
+	while (!fk->revs[n].start && fk->revs[n].index > w->born) {
+		n--;
+	}
+	return n;
+}
+
 /* One side lost what it had last, which was the same as on the other side: did
  * the older value win there although that side is preferred? */
 static bool is_backup_over_newer(const struct duo *d, const struct duo_key *k,
-				 size_t side, struct duo_value was)
+				 size_t side, const struct duo_rev *over,
+				 struct duo_value was)
 {
 	const struct fake_world *from = &d->worlds[1 - side];
 	const struct fake_key *fk = fake_find(from, k->name);
@@ -236,6 +250,13 @@ static bool is_backup_over_newer(const struct duo *d, const struct duo_key *k,
 	struct duo_value lost;
 
 	if (start == 0 || d->plan.prefer_left != (side == 0)) {
+		return false;
+	}
+	/* A user may have written an earlier value again. The other side's copy
+	 * of that value is then older than the backup. */
+	if (is_newer(
+		k->history[1 - side].revs[in_backup(from, fk, start)].clock,
+		over->clock)) {
 		return false;
 	}
 	lost = (struct duo_value){fk->revs[start - 1].present,
@@ -257,7 +278,7 @@ void duo_order_wrote(struct duo *d, size_t side, struct duo_key *k)
 	struct duo_rev carried;
 
 	last(h)->by_us = true;
-	if (is_backup_over_newer(d, k, side, was) &&
+	if (is_backup_over_newer(d, k, side, &over, was) &&
 	    !EXCUSED(d->counts, backup_at_both, d->worlds[side].era > 0) &&
 	    !EXCUSED(d->counts, backup_late_write, d->worlds[side].late) &&
 	    !EXCUSED(d->counts, backup_older_state, d->plan.older_state)) {
