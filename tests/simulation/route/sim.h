@@ -45,6 +45,7 @@ struct sim_key {
 				 written since */
 	bool owe_conflict;    /* a conflict that must be listed */
 	bool withheld;	      /* the source has hidden it since an audit */
+	bool was_hidden;      /* ... or at any time */
 	bool resurrected;     /* came back with a restored target */
 	unsigned overwritten; /* somebody else's value was replaced by ours */
 	size_t forgotten;     /* see sim_agent_forget_deletes() */
@@ -169,6 +170,7 @@ struct sim_plan {
 	X(excused_delete_never)          \
 	X(excused_orphan_stays)          \
 	X(excused_resurrected)           \
+	X(excused_restored_left_out)     \
 	X(excused_foreign_stays)         \
 	X(excused_uncarried)             \
 	X(excused_clients_lease)         \

@@ -43,6 +43,35 @@ static bool may_differ(const struct sim *sim, const struct sim_key *k,
 		       k->orphan && (theirs || (!strict && sim->plan.leases)));
 }
 
+/* Has a restore put an older value in the place of the copy, and has nobody
+ * written the key since? */
+static bool has_restored_value(const struct sim *sim, const struct sim_key *k)
+{
+	const struct fake_key *fk = fake_find(&sim->target, k->target);
+
+	for (size_t i = fk->n - 1; i > 0 && fk->revs[i].start; i--) {
+		if (!slice_eq(fk->revs[i].value, fk->revs[i - 1].value)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Has the source ever had the key in a form that the route does not copy? */
+static bool was_left_out(const struct sim *sim, const struct sim_key *k)
+{
+	const struct fake_key *fk = fake_find(&sim->source, k->source);
+
+	for (size_t i = 0; fk != NULL && i < fk->n; i++) {
+		const struct fake_rev *r = &fk->revs[i];
+
+		if (r->present && (!sim_shows(sim, r) || !sim_fits(sim, r))) {
+			return true;
+		}
+	}
+	return k->was_hidden;
+}
+
 /* May the target have a key that the source lacks? */
 static bool may_stay(const struct sim *sim, const struct sim_key *k,
 		     const struct fake_rev *t, bool strict)
@@ -62,7 +91,15 @@ static bool may_stay(const struct sim *sim, const struct sim_key *k,
 
 		return EXCUSED(sim->counts, foreign_stays, !must_go);
 	}
-	return k->touched && may_differ(sim, k, strict);
+	if (k->touched && may_differ(sim, k, strict)) {
+		return true;
+	}
+	/* The ledger knows only the last copy, so an older one looks like a
+	 * client's value. With nothing to put in its place, the route gives the
+	 * key up. */
+	return EXCUSED(sim->counts, restored_left_out,
+		       sim->conf.delete_policy != CONF_DELETE_ALL &&
+			   has_restored_value(sim, k) && was_left_out(sim, k));
 }
 
 /* With `leases: skip`, not even `delete: all` takes a client's leased key. */

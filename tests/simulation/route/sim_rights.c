@@ -44,7 +44,11 @@ static void hide(struct sim *sim, struct fake_world *w)
 
 	w->hidden = slice_str(prefix);
 	for (size_t i = 0; w == &sim->source && i < sim->n_keys; i++) {
-		sim->keys[i].withheld |= fake_is_hidden(w, sim->keys[i].source);
+		struct sim_key *k = &sim->keys[i];
+
+		if (fake_is_hidden(w, k->source)) {
+			k->withheld = k->was_hidden = true;
+		}
 	}
 	sim->counts->rights_lost++;
 	check_disturb(sim);
