@@ -171,6 +171,7 @@ struct sim_plan {
 	X(excused_orphan_stays)          \
 	X(excused_resurrected)           \
 	X(excused_restored_left_out)     \
+	X(excused_restore_hidden)        \
 	X(excused_foreign_stays)         \
 	X(excused_uncarried)             \
 	X(excused_clients_lease)         \

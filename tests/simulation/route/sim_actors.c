@@ -419,9 +419,12 @@ static bool went_below(const struct sim *sim, const struct fake_world *w)
 	       (r->check.running ? r->check.target_index : cp->target_index);
 }
 
+enum reader { ALL_KEYS, READABLE_KEYS };
+
 /* Would somebody who reads its newest keys see that history is another one: a
  * key that went back, or several of which none is there? */
-static bool leaves_evidence(struct sim *sim, const struct fake_world *w)
+static bool leaves_evidence(struct sim *sim, const struct fake_world *w,
+			    enum reader reads)
 {
 	struct state_row *rows;
 	struct arena a;
@@ -441,6 +444,11 @@ static bool leaves_evidence(struct sim *sim, const struct fake_world *w)
 							       : k->target);
 		const struct fake_rev *r = fk == NULL ? NULL : fake_now(fk);
 
+		if (reads == READABLE_KEYS && fk != NULL &&
+		    fake_is_hidden(w, fk->key)) {
+			told--;
+			continue;
+		}
 		if (w == &sim->target && rows[i].leased &&
 		    (r == NULL || !r->present)) {
 			told--; /* its lease may have ended */
@@ -480,6 +488,32 @@ static bool was_probed(const struct sim *sim, const struct fake_world *w)
 				 : a->route->env.history.target_epoch);
 }
 
+/* Has a restore taken the key away, and has nobody written it since? */
+static bool is_lost(const struct fake_key *fk)
+{
+	for (size_t i = fk->n - 1; i > 0 && fk->revs[i].start; i--) {
+		if (fk->revs[i - 1].present) {
+			return !fake_now(fk)->present;
+		}
+	}
+	return false;
+}
+
+/* The target hides the keys that would show its restore. Once the right
+ * returns, each lost copy looks like a client's delete. */
+static void excuse_lost_copies(struct sim *sim)
+{
+	for (size_t i = 0; i < sim->n_keys; i++) {
+		struct sim_key *k = &sim->keys[i];
+		const struct fake_key *fk = fake_find(&sim->target, k->target);
+
+		if (!k->touched) {
+			k->touched = EXCUSED(sim->counts, restore_hidden,
+					     fk != NULL && is_lost(fk));
+		}
+	}
+}
+
 /* Where a store went back, its identity stays the same, and what goes on
  * meanwhile covers its tracks, nobody could tell: it gets a new identity. With
  * --ha it also does while no agent leads: any state may be the next to judge.
@@ -497,9 +531,12 @@ void actors_keep_evidence(struct sim *sim)
 		if (was_probed(sim, w)) {
 			w->era_unseen = false;
 		} else if ((sim->ha != NULL && sim->state == NULL) ||
-			   !leaves_evidence(sim, w)) {
+			   !leaves_evidence(sim, w, ALL_KEYS)) {
 			new_identity(w);
 			fake_cut(w);
+		} else if (w == &sim->target && w->hidden.n > 0 &&
+			   !leaves_evidence(sim, w, READABLE_KEYS)) {
+			excuse_lost_copies(sim);
 		}
 	}
 }
