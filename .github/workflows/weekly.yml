@@ -1,6 +1,5 @@
-# Looks for faults that the fixed samples of every CI run do not reach. About every other
-# week, a fresh seed meets one of the known failures that tests/README.md lists, so
-# look at which job has failed.
+# Looks for faults that the fixed samples of every CI run do not reach. tests/README.md
+# says what to do when a fresh seed fails.
 # This file passes actionlint, but it has not yet run on GitHub or any other host.
 name: Weekly
 

@@ -30,6 +30,6 @@ first=$((SRANDOM + 1))
 seeds=$first..$((first + $2 - 1))
 say "running the seeds $seeds"
 "$BUILD_ROOT/build-release/tests/simulation/$program" "${options[@]}" --seeds "$seeds" --keep-going || {
-	echo 'Replay each failed seed, and compare it with "Known failures" in tests/README.md.'
+	echo 'Replay each failed seed, and see "When a fresh seed fails" in tests/README.md.'
 	exit 1
 }
