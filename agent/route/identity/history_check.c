@@ -90,20 +90,15 @@ static bool is_kept(const struct route_env *env)
 	return env->conf->leases == CONF_LEASES_KEEP && !env->leases.fresh;
 }
 
-/* Has the key ended with its lease? */
-static bool has_expired(const struct history_check *c,
-			const struct sample_key *k)
-{
-	return k->finding == ROW_MISSING && k->row.leased && !is_kept(c->env);
-}
-
+/* Counts the keys that have ended with their lease. */
 static size_t count_expired(const struct history_check *c)
 {
 	const struct sample *s = &c->read[TARGET];
 	size_t n = 0;
 
-	for (size_t i = 0; i < s->n; i++) {
-		if (has_expired(c, &s->keys[i])) {
+	for (size_t i = 0; i < s->n && !is_kept(c->env); i++) {
+		if (s->keys[i].finding == ROW_MISSING &&
+		    s->keys[i].row.leased) {
 			n++;
 		}
 	}
@@ -117,34 +112,6 @@ static bool version_implies_hash(const struct route_env *env,
 {
 	return env->pos.cp.complete &&
 	       !store_capabilities(st)->unversioned_attrs;
-}
-
-static bool is_being_written(const struct history_check *c, struct slice key)
-{
-	for (size_t i = 0; i < c->n_open; i++) {
-		if (slice_eq(c->open[i].key, key)) {
-			return true;
-		}
-	}
-	return false;
-}
-
-/* A strict check may read the key that has caused it before the route has
- * written it again. That is no second loss. A write reports by itself that its
- * key is missing. */
-static bool lacks_another_key(const struct history_check *c)
-{
-	const struct sample *s = &c->read[TARGET];
-
-	for (size_t i = 0; i < s->n; i++) {
-		const struct sample_key *k = &s->keys[i];
-
-		if (k->finding == ROW_MISSING && !has_expired(c, k) &&
-		    !is_being_written(c, k->row.key)) {
-			return true;
-		}
-	}
-	return false;
 }
 
 static enum history judge_target_keys(struct history_check *c,
@@ -165,10 +132,7 @@ static enum history judge_target_keys(struct history_check *c,
 	    !c->env->pair.active) {
 		return HISTORY_REPLACED;
 	}
-	if (missing > 0 && present == 0) {
-		return HISTORY_DOUBTED;
-	}
-	if (c->strict && lacks_another_key(c)) {
+	if (missing > 0 && (present == 0 || c->strict)) {
 		return HISTORY_DOUBTED;
 	}
 	for (size_t i = 0; i < s->n; i++) {
@@ -772,21 +736,19 @@ static void rows_work(struct worker_job *job)
 	c->err.status =
 	    state_ledger_newest(env->state, env->route, HISTORY_CHECK_KEYS,
 				&c->arena, &c->written, &c->n_written, &c->err);
-	if (c->err.status == KV_OK && c->is_from_journal) {
+	/* A strict check runs beside the route's writes, so a key that it finds
+	 * missing may be one that the route is just deleting. */
+	if (c->err.status == KV_OK && (c->is_from_journal || c->strict)) {
 		c->err.status =
 		    state_intents_load(env->state, env->route, &c->arena,
 				       &intents, &ids, &n, &c->err);
 	}
 	if (c->err.status == KV_OK) {
-		c->n = newest_at_source(c->written, c->n_written, intents, n,
-					c->saved_to, &c->arena, &c->rows);
+		c->n = newest_at_source(c->written, c->n_written, intents,
+					c->is_from_journal ? n : 0, c->saved_to,
+					&c->arena, &c->rows);
 		c->n_written = newest_without_deleted(c->written, c->n_written,
 						      intents, n);
-	}
-	if (c->err.status == KV_OK && c->strict) {
-		c->err.status =
-		    state_intents_load(env->state, env->route, &c->arena,
-				       &c->open, &ids, &c->n_open, &c->err);
 	}
 }
 
@@ -863,7 +825,7 @@ static void begin(struct history_check *c)
 	c->is_from_journal = journal_was_loaded(c->env->journal);
 	c->source_index = c->env->pos.cp.source_index;
 	c->target_index = c->env->pos.cp.target_index;
-	c->n = c->n_written = c->n_open = 0;
+	c->n = c->n_written = 0;
 	kv_err_clear(&c->err);
 	arena_reset(&c->arena);
 	if (c->env->state == NULL) {

@@ -52,8 +52,6 @@ struct history_check {
 	size_t n_older;
 	struct state_row deleted[STATE_DELETED_AGES];
 	size_t n_deleted;
-	struct state_intent *open; /* only for a strict check */
-	size_t n_open;
 	struct sample read[2]; /* source, target */
 	unsigned pending;      /* outstanding ones of `read` */
 	bool defers_values;

@@ -61,12 +61,30 @@ source put /a 2; settle; expect /a = 2 and reconciled = 0
 source put /a 1; source put /b 1; start; settle; set reconciled 0
 target delete /b; source put /b 2; settle; expect /b = 2 and reconciled = 0
 
-== nor does it if the check reads the key before it is written again
-source put /a 1; source put /b 1; start; settle; set reconciled 0
-target delete /b; source put /b 2; until counters.conflicts = 1
-target set holds_writes 1; wait 1m
-target set holds_writes 0; target disconnect
-settle; expect /b = 2 and reconciled = 0
+== nor does a second key that the route itself is deleting
+# The check reads the newest keys, which include /c but not /b.
+vary latency 0..20
+target set latency $latency; source put /b 1; source put /young0..9 1; source put /c 1
+start; settle; set reconciled 0
+target delete /b; source delete /c; source put /b 2
+settle; expect /b = 2 and /c = none and reconciled = 0
+
+define beat_until_rewind BACKUP
+source put /h01..08 1; settle; source put /h01..08 2; settle
+wait 2m; source put /h01..08 3; settle
+target rewind $1; repeat 100 raise_target_index
+
+define raise_target_index
+target begin; target commit
+
+define beat KEY
+source put $1 4; wait 0
+
+== lost keys show a restore even while they are being written again
+target set latency 5; source put /base0..9 1; start; settle; let backup = target.index
+source put /cold 1; settle; beat_until_rewind $backup
+beat /h01; beat /h02; beat /h03; beat /h04; beat /h05; beat /h06; beat /h07; beat /h08
+wait 10m; expect /cold = 1
 
 == a put that was dropped raises no doubt, even if its key is created again
 vary is_back 0..1
