@@ -355,7 +355,7 @@ bool route_awaits_earlier_copy(const struct route *r);
 void route_let_later_ones_copy(const struct route *r);
 /* Call this when a reconcile has ended. If it began with a new ledger, the
  * later routes take over what only the old one had. */
-void route_hand_over_lost_keys(struct route *r);
+void route_restart_later_sharers(struct route *r);
 /* A rehearsal may have changed the keys of all routes of the target. They
  * reconcile after the route that was switched, when its keys are known again.
  * The first function saves that order, in a job, and the second starts them. */

@@ -424,7 +424,7 @@ static void finish_done(void *ctx)
 		r->reconciled_ms = sched_wall(r->env.sched);
 		verifier_forget(&r->verify);
 		copy_end(&r->copy);
-		route_hand_over_lost_keys(r);
+		route_restart_later_sharers(r);
 		position_set_settings_pass(&r->env, false);
 		route_progress(r);
 	}

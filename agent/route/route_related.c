@@ -225,7 +225,7 @@ void route_let_later_ones_copy(const struct route *r)
 	}
 }
 
-void route_hand_over_lost_keys(struct route *r)
+void route_restart_later_sharers(struct route *r)
 {
 	for (size_t i = r->env.shared.n_before; i < r->env.shared.n_others;
 	     i++) {
