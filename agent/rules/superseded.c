@@ -169,16 +169,22 @@ static bool is_outdated_copy(struct superseded_route route,
 	return is_value_of_intent(route, in);
 }
 
-/* Is the value the route's own only because it equals an open put? Sources that
+/* Does the value only equal the route's copy or its open put? Sources that
  * share a target often have equal values, so another route may have written it.
- */
+ * Only the row's version shows that none has. */
 static bool may_be_other_routes(struct superseded_route route,
 				const struct reconcile_in *in)
 {
-	bool is_in_ledger = state_row_is_ours(in->row) && is_value_of_row(in);
+	if (!route.shares_target) {
+		return false;
+	}
+	if (state_row_is_ours(in->row) && is_value_of_row(in)) {
+		struct store_version ours = {in->row->version_a,
+					     in->row->version_b};
 
-	return route.shares_target && !is_in_ledger &&
-	       reconcile_shows_open_put(in);
+		return !store_version_eq(in->target.version, ours);
+	}
+	return reconcile_shows_open_put(in);
 }
 
 bool superseded(struct superseded_route route, const struct reconcile_in *in,

@@ -67,20 +67,6 @@ static struct copy check_put(struct gather *g, struct gather_route *r,
 			     .was_excluded = rk->is_excluded};
 }
 
-/* A route whose delete is open finds its old value at the target, and deletes
- * or replaces it. It cannot know that an earlier route's unanswered put has
- * written an equal value since. Nothing is lost: the earlier route's source
- * still has it, and check_rest.c requires that it reaches the target again. */
-static bool is_mistaken_for_own(const struct gather *g,
-				const struct gather_route *r, size_t key)
-{
-	const struct gather_route *owner = g->keys[key].writer;
-
-	return open_writes_look_alike(g, r, key) &&
-	       open_writes_has_delete(r, key) && owner->rank < r->rank &&
-	       slice_eq(source_value(owner, key), g->keys[key].value);
-}
-
 static void check_saved(struct gather *g, const struct gather_route *writer,
 			size_t key)
 {
@@ -105,8 +91,6 @@ static void check_saved(struct gather *g, const struct gather_route *writer,
 		g->counts->destroyed_after_hold += was_held;
 	} else if (is_superseded) {
 		g->counts->destroyed_superseded++;
-	} else if (is_mistaken_for_own(g, writer, key)) {
-		g->counts->excused_equal_value++;
 	} else {
 		report_finding(g, DESTROYS_UNSAVED, writer, key);
 	}

@@ -49,7 +49,6 @@ extern const char *const key_names[KEYS];
 	X(excused_late_write)   \
 	X(excused_old_order)    \
 	X(excused_judged_twice) \
-	X(excused_equal_value)  \
 	X(excused_equal_left)   \
 	X(excused_paused_write) \
 	X(excused_paused)       \
@@ -280,7 +279,6 @@ void open_writes_note_commit(struct gather_route *r,
 			     const struct state_commit *c);
 /* Has an open write of the key got no answer? */
 bool open_writes_has_unanswered(const struct gather_route *r, size_t key);
-bool open_writes_has_delete(const struct gather_route *r, size_t key);
 /* Is the target's value from another route's put that got no answer, while this
  * route has an open put or delete of an equal value? Then the value does not
  * show whose it is. */

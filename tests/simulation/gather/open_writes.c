@@ -112,17 +112,6 @@ bool open_writes_has_unanswered(const struct gather_route *r, size_t key)
 	return false;
 }
 
-bool open_writes_has_delete(const struct gather_route *r, size_t key)
-{
-	for (struct open_write *w = r->keys[key].open_writes; w != NULL;
-	     w = w->next) {
-		if (w->is_delete) {
-			return true;
-		}
-	}
-	return false;
-}
-
 static bool has_unanswered_put(const struct route_key *rk, struct slice value)
 {
 	for (struct open_write *w = rk->open_writes; w != NULL; w = w->next) {

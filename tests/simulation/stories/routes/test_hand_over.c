@@ -37,16 +37,21 @@ static void a_new_filter_does_not_skip_the_next_route(void **state KV_UNUSED)
 	assert_true(has(west, "/app/a", "second"));
 }
 
-/* The route puts "same" at /k, and is paused before it can check the outcome.
- */
-static void lose_put_and_pause(const char *route, enum fake_fate fate)
+/* The route puts the value at /k, or deletes that key if it is NULL. It is
+ * paused before it can check the outcome. */
+static void lose_write_and_pause(const char *route, const char *value,
+				 enum fake_fate fate)
 {
 	char text[32];
 
 	west->fate = fate;
 	refuse(west, FAKE_WRITES, "/app/k", KV_UNKNOWN_OUTCOME);
 	(void)snprintf(text, sizeof text, "/%s/k", route);
-	put(east, text, "same");
+	if (value != NULL) {
+		put(east, text, value);
+	} else {
+		erase(east, text);
+	}
 	AWAIT(refusals(west) > 0);
 	refuse(west, FAKE_READS, "/app/k", KV_NOT_REACHABLE);
 	(void)snprintf(text, sizeof text, "ctl pause %s", route);
@@ -61,8 +66,8 @@ static void an_equal_open_put_does_not_supersede_a_value(void **state KV_UNUSED)
 	begin_mirror(THREE_ROUTES("", ""));
 	run(host_a, "wait cfg", 0, "");
 	run(host_a, "wait low", 0, "");
-	lose_put_and_pause("cfg", FATE_NEVER);
-	lose_put_and_pause("app", FATE_DONE);
+	lose_write_and_pause("cfg", "same", FATE_NEVER);
+	lose_write_and_pause("app", "same", FATE_DONE);
 	assert_true(has(west, "/app/k", "same"));
 
 	put(east, "/cfg/k", "newer");
@@ -73,11 +78,31 @@ static void an_equal_open_put_does_not_supersede_a_value(void **state KV_UNUSED)
 	AWAIT(has(west, "/app/k", "same"));
 }
 
+/* The second route repeats its delete, and meets the first route's value. */
+static void a_repeated_delete_saves_an_equal_value(void **state KV_UNUSED)
+{
+	put(east, "/low/own", "1");
+	begin_mirror(THREE_ROUTES("", ""));
+	put(east, "/cfg/k", "same");
+	run(host_a, "wait cfg", 0, "");
+	run(host_a, "wait low", 0, "");
+	lose_write_and_pause("cfg", NULL, FATE_DONE);
+	lose_write_and_pause("app", "same", FATE_DONE);
+	assert_true(has(west, "/app/k", "same"));
+
+	run(host_a, "ctl resume cfg", 0, "");
+	AWAIT(has(west, "/app/k", NULL));
+	assert_int_equal(count_keys(disk, "/k", "same"), 1);
+	run(host_a, "ctl resume app", 0, "");
+	AWAIT(has(west, "/app/k", "same"));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	    STORY(a_new_filter_does_not_skip_the_next_route),
 	    STORY(an_equal_open_put_does_not_supersede_a_value),
+	    STORY(a_repeated_delete_saves_an_equal_value),
 	};
 
 	story_take_arguments(argc, argv);
