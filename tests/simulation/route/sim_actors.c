@@ -507,7 +507,7 @@ static void excuse_lost_copies(struct sim *sim)
 		struct sim_key *k = &sim->keys[i];
 		const struct fake_key *fk = fake_find(&sim->target, k->target);
 
-		if (!k->touched) {
+		if (!k->touched && fake_is_hidden(&sim->target, k->target)) {
 			k->touched = EXCUSED(sim->counts, restore_hidden,
 					     fk != NULL && is_lost(fk));
 		}
