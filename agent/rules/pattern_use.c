@@ -75,9 +75,7 @@ static const char *option_of(const struct uri *u, const char *name)
 /* Then an exclude may name a file by its whole path, prefix included. */
 static bool excludes_files(const struct uri *u)
 {
-	return strcmp(u->scheme, "dir") == 0 &&
-	       (option_of(u, "expand") != NULL ||
-		option_of(u, "strip") != NULL);
+	return option_of(u, "expand") != NULL || option_of(u, "strip") != NULL;
 }
 
 struct slice pattern_base(const struct uri *u)
