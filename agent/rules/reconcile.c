@@ -429,8 +429,8 @@ static struct reconcile_out decide_equal(const struct reconcile_in *in)
 }
 
 /* Has the route only waited for an earlier one, which has now given the key up?
- * Then it has never kept a client's change. If it did so for a changed setting,
- * the key would pass to a later route, which would write its own value. */
+ * Such a route has never accepted a client's change. If the comparison for a
+ * changed setting kept that change, the key would go to a later route. */
 static bool is_next_in_turn(const struct reconcile_in *in)
 {
 	return in->is_handed && in->row->kind == STATE_ROW_OVERRIDDEN;
