@@ -704,8 +704,7 @@ bool seed_item(void *ctx, const struct merge_item *item)
 	struct reconcile_out out;
 	struct merge_item taken;
 	struct state_row row;
-	bool revived = item->source == NULL && !item->skipped &&
-		       !item->outside &&
+	bool revived = item->source == NULL && !item->outside &&
 		       revived_is(s->env, item->target, item->row);
 
 	if (s->state == SEED_ABORTING) {

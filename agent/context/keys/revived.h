@@ -52,10 +52,7 @@ void revived_note_foreign(struct route_env *env);
 void revived_note_verified(struct route_env *env, struct slice key);
 
 /* Has a restore brought back this key, which the source lacks? `target` and
- * `row` may be NULL.
- *
- * Do not ask for a key that `leases: skip` leaves out. Such a key is deleted
- * without a hold once it has a row, although it may be a client's. */
+ * `row` may be NULL. */
 bool revived_is(const struct route_env *env, const struct store_pair *target,
 		const struct state_row *row);
 

@@ -614,7 +614,7 @@ static void decide_item(struct apply *a, struct batch_item *it,
 		drop_excluded(a, it, &in);
 		return;
 	}
-	if (source == NULL && !skipped && it->why == DELETE_FOUND &&
+	if (source == NULL && it->why == DELETE_FOUND &&
 	    in.share == SHARE_NONE && revived_is(env, target, &it->row)) {
 		it->row = revived_take(env, it->key, target);
 		it->why = DELETE_DOUBTED;

@@ -79,9 +79,9 @@ start; settle; expect /l1 = theirs and /l2 = none and foreign = 1
 target put /p theirs; source put /p 4^
 settle; expect /p = theirs; no_conflict_or_drift
 
-== skip leaves a client's key that appears with a restore of the target
-set leases skip; set conflict target-wins
-source put /k 1; source put /p 1; start; settle; source put /k 2^; settle; stop
-target replace; target put /k theirs
-start; wait 1m; reconcile; wait 1m
-expect /k = theirs and /p = 1; expect foreign = 1 and held_keys = 0
+# It would block the lock after a failover.
+== skip removes its own copy of a leased key that a restore of the target brings back
+set leases skip; source put /k 1; source put /p 1; start; settle; let backup = target.index
+source put /k 2^; source put /p 2; settle; expect /k = none; stop
+target restore $backup; start; wait 1m; reconcile; wait 1m
+expect /k = none and /p = 2 and foreign = 0
