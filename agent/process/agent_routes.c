@@ -339,8 +339,10 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 	PRE(r->route == NULL && !r->removed);
 	PRE(!r->cut);
 	r->refused = status != KV_OK;
-	if (!is_pass(r)) { /* a rejoin has saved all that it replaces */
+	if (!is_pass(r) || rejoins) {
 		p.saves = a->saves;
+	}
+	if (!is_pass(r)) {
 		p.snapshot_days = &a->snapshot_days;
 	}
 	if (status == KV_OK) {

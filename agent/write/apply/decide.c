@@ -248,6 +248,16 @@ static bool was_lost(const struct route_env *env, const struct reconcile_in *in,
 	       (may_be_lost || env->fuse.is_total_loss);
 }
 
+/* A rejoin has saved the values that differed. One that both stores had is not
+ * in its file, and the primary may have lost that since. */
+static enum save_need need_in_rejoin(const struct reconcile_in *in,
+				     enum save_need need)
+{
+	bool was_equal = in->row != NULL && in->row->kind == STATE_ROW_OWNED;
+
+	return was_equal && need != SAVE_NOT ? SAVE_ROUTINE : SAVE_NOT;
+}
+
 enum save_need decide_save_need(const struct route_env *env,
 				const struct reconcile_in *in,
 				const struct reconcile_out *out,
@@ -263,6 +273,9 @@ enum save_need decide_save_need(const struct route_env *env,
 	}
 	need = superseded_save_need(env_superseded(env), in, out,
 				    may_be_lost || snapshot_day_saves_all(env));
+	if (env->rejoins) {
+		return need_in_rejoin(in, need);
+	}
 	if (need == SAVE_REQUIRED || out->verdict != RECONCILE_PUT) {
 		return need;
 	}

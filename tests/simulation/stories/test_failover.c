@@ -304,6 +304,34 @@ static void a_rejoin_stops_if_the_primary_goes_back(void **state KV_UNUSED)
 	assert_true(has(east, "/app/a", "1"));
 }
 
+/* Heartbeats hide the restore, so the key that it has lost looks deleted. */
+static void a_rejoin_saves_a_key_that_goes_missing(void **state KV_UNUSED)
+{
+	struct fake_moment backup;
+	struct process *rejoin;
+
+	infer_deletes(west);
+	begin_mirror(APP);
+	backup = (struct fake_moment){west->era, west->index};
+	put(east, "/app/new", "only copy");
+	pass_time(SECONDS);
+	put_many(east, "/app/beat", 20);
+	pass_time(SECONDS);
+	take_down(east);
+	put(east, "/app/late", "uncopied");
+	run(host_a, "failover app", 0, "");
+	repair(east);
+	rejoin = start(host_a, "failover app --rejoin");
+	await_point("rejoin.saved");
+	fake_restore_moment(west, backup, false);
+	west->index += 1000; /* other trees are busy */
+	put_many(west, "/app/beat", 20);
+	ends(rejoin, 0, "saved 1 key");
+	assert_true(has(east, "/app/new", NULL));
+	assert_int_equal(count_keys(disk, "/new", "only copy"), 1);
+	assert_int_equal(count_keys(disk, "/late", "uncopied"), 1);
+}
+
 static void
 a_failed_saving_pass_does_not_count_as_passed(void **state KV_UNUSED)
 {
@@ -636,6 +664,7 @@ int main(int argc, char **argv)
 	    STORY(a_failover_names_what_the_target_has_won),
 	    STORY(a_failover_back_outranks_an_unseen_finish),
 	    STORY(a_rejoin_stops_if_the_primary_goes_back),
+	    STORY(a_rejoin_saves_a_key_that_goes_missing),
 	    STORY(a_failed_saving_pass_does_not_count_as_passed),
 	    STORY(a_file_that_is_full_stops_the_rejoin),
 	    STORY(a_file_that_cannot_be_read_stops_the_rejoin),
