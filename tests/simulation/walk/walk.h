@@ -613,6 +613,8 @@ void limits_note_restore(struct walk *w, enum site_world side);
 void limits_note_old_state(const struct node *n);
 /* Call this after an application has put the key at the primary. */
 void limits_note_put(const struct walk *w, struct tree *t, size_t key);
+/* Call this before a client puts a new value at the mirror's key. */
+void limits_note_stray_put(const struct walk *w, struct tree *t, size_t key);
 /* Call this after a restore, and after each step. */
 void limits_follow_recent(struct walk *w);
 /* May the copy of `value` be replaced unsaved, as nothing shows the restore? */

@@ -350,6 +350,7 @@ static void write_equal_stray(struct walk *w, struct tree *t, size_t key)
 
 void apps_put_stray(struct walk *w, struct tree *t, size_t key)
 {
+	limits_note_stray_put(w, t, key);
 	write_stray(w, t, key, new_value(w, t, key));
 }
 

@@ -40,6 +40,7 @@
 	/* A restore of the mirror looks like drift (conflicts.md). */ \
 	X(MIRROR_LOOKS_EDITED, mirror_looks_edited)                    \
 	X(SINGLE_LOSS, single_loss)                                    \
+	X(LOSS_BESIDE_EDIT, loss_beside_edit)                          \
 	/* A change of settings repairs no drift (undetected.md). */   \
 	X(NEW_SETTINGS, new_settings)                                  \
 	/* A restore of the primary does not show (undetected.md). */  \

@@ -239,6 +239,39 @@ static void note_single_loss(const struct walk *w, struct tree *t)
 	}
 }
 
+/* Has a restore removed the copy, with neither the mirror's identity nor its
+ * index left to show that? */
+static bool is_removed_unseen(const struct walk *w, const struct tree *t,
+			      size_t key)
+{
+	enum site_world mirror = tree_mirror(t);
+
+	if (!has_lost_copy(w, t, key) || tree_rev(w, t, key, mirror) != NULL) {
+		return false;
+	}
+	return w->recent.former_index[mirror] == 0 &&
+	       fake_now(tree_key(w, t, key, mirror))[-1].era >=
+		   w->identity_era[mirror];
+}
+
+/* If a client puts one of two lost keys, it may have deleted the other. */
+void limits_note_stray_put(const struct walk *w, struct tree *t, size_t key)
+{
+	size_t n_others = 0, other = 0;
+
+	for (size_t i = 0; i < w->n_keys; i++) {
+		if (i != key && t->keys[i].has_drifted &&
+		    key_differs(w, t, i)) {
+			n_others++;
+			other = i;
+		}
+	}
+	if (n_others == 1 && has_lost_copy(w, t, key) &&
+	    is_removed_unseen(w, t, other)) {
+		t->keys[other].unnoticed = EXCUSE_LOSS_BESIDE_EDIT;
+	}
+}
+
 /* The comparison after a change of settings leaves clients' changes alone, and
  * its own writes then make the mirror look intact. */
 static void note_losses_at_new_settings(const struct walk *w, struct tree *t)
