@@ -228,7 +228,7 @@ int agent_open(const struct agent_params *p, struct agent **out,
 	a = kv_calloc(1, sizeof *a);
 	a->p = *p;
 	a->worker = worker;
-	if (!p->dry_run && !p->idle) {
+	if (!p->dry_run) {
 		a->saves = (struct replaced_place){
 		    .registry = p->registry,
 		    .state =

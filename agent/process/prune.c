@@ -109,7 +109,8 @@ void agent_prune_soon(struct agent *a)
 {
 	struct prune *p = &a->prune;
 
-	if (a->saves.registry == NULL || a->saves.state == NULL ||
+	/* An idle agent only serves one command, and removes no files. */
+	if (a->saves.registry == NULL || a->saves.state == NULL || a->p.idle ||
 	    a->stopping) {
 		return;
 	}

@@ -305,7 +305,7 @@ static void a_rejoin_stops_if_the_primary_goes_back(void **state KV_UNUSED)
 }
 
 /* Heartbeats hide the restore, so the key that it has lost looks deleted. */
-static void a_rejoin_saves_a_key_that_goes_missing(void **state KV_UNUSED)
+static void lose_key_during_rejoin(bool has_agent)
 {
 	struct fake_moment backup;
 	struct process *rejoin;
@@ -320,6 +320,9 @@ static void a_rejoin_saves_a_key_that_goes_missing(void **state KV_UNUSED)
 	take_down(east);
 	put(east, "/app/late", "uncopied");
 	run(host_a, "failover app", 0, "");
+	if (!has_agent) {
+		kill_agent(host_a);
+	}
 	repair(east);
 	rejoin = start(host_a, "failover app --rejoin");
 	await_point("rejoin.saved");
@@ -330,6 +333,16 @@ static void a_rejoin_saves_a_key_that_goes_missing(void **state KV_UNUSED)
 	assert_true(has(east, "/app/new", NULL));
 	assert_int_equal(count_keys(disk, "/new", "only copy"), 1);
 	assert_int_equal(count_keys(disk, "/late", "uncopied"), 1);
+}
+
+static void a_rejoin_saves_a_key_that_goes_missing(void **state KV_UNUSED)
+{
+	lose_key_during_rejoin(true);
+}
+
+static void a_rejoin_without_an_agent_saves_it_too(void **state KV_UNUSED)
+{
+	lose_key_during_rejoin(false);
 }
 
 static void
@@ -665,6 +678,7 @@ int main(int argc, char **argv)
 	    STORY(a_failover_back_outranks_an_unseen_finish),
 	    STORY(a_rejoin_stops_if_the_primary_goes_back),
 	    STORY(a_rejoin_saves_a_key_that_goes_missing),
+	    STORY(a_rejoin_without_an_agent_saves_it_too),
 	    STORY(a_failed_saving_pass_does_not_count_as_passed),
 	    STORY(a_file_that_is_full_stops_the_rejoin),
 	    STORY(a_file_that_cannot_be_read_stops_the_rejoin),
