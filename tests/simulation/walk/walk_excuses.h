@@ -37,6 +37,7 @@
 #define UNNOTICED_MAP(X)                                               \
 	/* kvmirror does not watch the target (conflicts.md). */       \
 	X(DRIFT, drift)                                                \
+	X(DRIFT_AGAIN, drift_again)                                    \
 	/* A restore of the mirror looks like drift (conflicts.md). */ \
 	X(MIRROR_LOOKS_EDITED, mirror_looks_edited)                    \
 	X(SINGLE_LOSS, single_loss)                                    \

@@ -182,11 +182,50 @@ void limits_note_old_state(const struct node *n)
 	}
 }
 
+static bool is_clients_write(const struct fake_rev *r)
+{
+	return r->writer == FAKE_FOREIGN && !r->start;
+}
+
+/* Did the mirror have that value, and have only clients changed it since? */
+static bool clients_have_replaced(const struct fake_key *copy, size_t value)
+{
+	for (size_t i = copy->n - 1; i > 0 && is_clients_write(&copy->revs[i]);
+	     i--) {
+		if (value_number(&copy->revs[i - 1]) == value) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* An application's write ends the excuse for a client's edit of the copy. If a
+ * restore undoes that write before a route has copied it, the edit stays. */
+static void note_undone_writes(const struct walk *w, struct tree *t)
+{
+	for (size_t key = 0; key < w->n_keys; key++) {
+		const struct fake_rev *now = tree_rev(w, t, key, t->primary);
+		const struct fake_key *copy =
+		    tree_key(w, t, key, tree_mirror(t));
+		size_t value = value_number(now);
+
+		if (now == NULL || copy == NULL ||
+		    value == value_number(now - 1)) {
+			continue;
+		}
+		if (clients_have_replaced(copy, value)) {
+			t->keys[key].unnoticed = EXCUSE_DRIFT_AGAIN;
+			t->keys[key].has_drifted = true;
+		}
+	}
+}
+
 void limits_note_restore(struct walk *w, enum site_world side)
 {
 	for (struct tree *t = w->trees; t < w->trees + w->n_trees; t++) {
 		if (side == t->primary) {
 			note_revived_keys(w, t);
+			note_undone_writes(w, t);
 			for (size_t i = 0; i < w->n_nodes; i++) {
 				note_old_rows(&w->nodes[i], t);
 			}
