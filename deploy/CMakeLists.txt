@@ -39,8 +39,8 @@ unit(kvmirror@.service kvmirror-%i %S/kvmirror-%i /etc/kvmirror/%i.yaml)
 
 # Man pages from the manual, completion from the program's own tables.
 set(PAGES ${GEN}/kvmirror.1.gz ${GEN}/kvmirror.yaml.5.gz)
-set(MAN_SOURCES docs/commands.md docs/cutover.md docs/http-api.md docs/settings.md
-  docs/security.md man/kvmirror.md man/kvmirror.yaml.md)
+set(MAN_SOURCES docs/reference/commands.md docs/reference/cutover.md docs/reference/http-api.md
+  docs/reference/settings.md docs/reference/security.md man/kvmirror.md man/kvmirror.yaml.md)
 add_custom_command(OUTPUT ${PAGES}
   COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/man/make-man.sh ${PROJECT_SOURCE_DIR} ${GEN}
     ${PROJECT_VERSION}

@@ -186,7 +186,7 @@ jobs:
         run: |
           docs=$GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/deploy/docs
           gh release create "$GITHUB_REF_NAME" files/* --verify-tag --title "kvmirror $VERSION" --notes-file - <<END
-          See [Installing]($docs/install.md) and [Upgrading]($docs/upgrading.md).
+          See [Installing]($docs/install.md) and [Upgrading]($docs/reference/upgrading.md).
 
           - Image: \`$IMAGE:$VERSION\`
           - Helm chart: \`oci://$IMAGE/charts/kvmirror --version $VERSION\`

@@ -1,7 +1,7 @@
 /* metrics.h: all that Prometheus reads, in its text format.
  *
  * metrics.c has a table with a row for each series of a route.
- * deploy/docs/metrics.md explains the metrics to users.
+ * deploy/docs/reference/metrics.md explains the metrics to users.
  */
 #ifndef KV_METRICS_H
 #define KV_METRICS_H

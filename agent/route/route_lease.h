@@ -1,5 +1,6 @@
 /* route_lease.h: what the setting `leases` needs: which stores can do it, how
- * they are opened, and which routes may have it. See deploy/docs/leases.md.
+ * they are opened, and which routes may have it. See
+ * deploy/docs/reference/leases.md.
  *
  *   drop   leased keys of the source are ordinary keys at the target
  *   keep   they hang on a lease at the target, too, which the agent renews

@@ -66,7 +66,7 @@ static const char *source_reason(const struct route *r)
 }
 
 /* Says why a reconcile is needed; NULL: the route can resume. The texts are in
- * the log, and in deploy/docs/troubleshooting.md. */
+ * the log, and in deploy/docs/reference/troubleshooting.md. */
 static const char *reconcile_reason(const struct route *r)
 {
 	const struct state_checkpoint *cp = &r->env.pos.cp;

@@ -129,7 +129,7 @@ routes:
     #         expire if kvmirror is down for longer than lease_ttl
     #   skip  not at all; earlier copies are deleted
     # A standby needs skip, or copied locks never expire after a failover. Then
-    # a cutover does not wait for lock holders. See deploy/docs/leases.md.
+    # a cutover does not wait for lock holders. See deploy/docs/reference/leases.md.
     leases: drop
 
     # How long kvmirror's lease lasts without being renewed: 5s to 24h.

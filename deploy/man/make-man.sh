@@ -1,9 +1,9 @@
 #!/bin/sh
 # make-man.sh SOURCE_FOLDER OUT_FOLDER VERSION: builds kvmirror.1 and kvmirror.yaml.5
-# from the Markdown files beside it and from sections of the manual in deploy/docs.
+# from the Markdown files beside it and from sections of the manual in deploy/docs/reference.
 set -eu
 
-docs=$1/deploy/docs
+docs=$1/deploy/docs/reference
 awk=$1/deploy/man/page.awk
 out=$2
 
@@ -24,11 +24,11 @@ kvmirror copies keys from one key\-value store to another and keeps the copy up 
 date. It works between etcd, ZooKeeper, Consul, SQLite files and folders, in any direction.
 It also loads exports, and YAML, JSON and properties files.
 MAN
-	part ../man/kvmirror.md 'Example'
+	part ../../man/kvmirror.md 'Example'
 	part commands.md 'Commands'
-	part ../man/kvmirror.md 'Commands and their options'
+	part ../../man/kvmirror.md 'Commands and their options'
 	part commands.md 'Exit codes'
-	part ../man/kvmirror.md 'Negative results'
+	part ../../man/kvmirror.md 'Negative results'
 	part commands.md 'Signals'
 	part cutover.md 'Cutover'
 	part settings.md 'Durations|Logging'
@@ -49,7 +49,7 @@ MAN
 	part settings.md 'The configuration file|Example|Settings of a route|Durations'
 	part http-api.md 'admin and health'
 	part security.md 'Listeners'
-	part ../man/kvmirror.yaml.md 'Syntax and limits|Effects of settings'
+	part ../../man/kvmirror.yaml.md 'Syntax and limits|Effects of settings'
 	cat <<'MAN'
 .SH SEE ALSO
 .BR kvmirror (1)

@@ -1,6 +1,6 @@
 # page.awk: converts sections of a Markdown page to man macros.
 #
-#   awk -v sections='Settings of a route|Durations' -f page.awk deploy/docs/settings.md
+#   awk -v sections='Settings of a route|Durations' -f page.awk deploy/docs/reference/settings.md
 #
 # A section includes its subsections. A table becomes a list: the first cell is the
 # term, the last cell is its description, and the cells between them are labelled

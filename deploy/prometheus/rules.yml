@@ -162,8 +162,7 @@ groups:
           description: >-
             They were deleted at the source within ten minutes, and the target
             has followed, unless the route has `delete: never`. If that was a
-            mistake, see "Somebody deleted the wrong prefix" in
-            deploy/docs/disaster-recovery.md.
+            mistake, see deploy/docs/getting-keys-back.md.
           runbook: deploy/docs/on-call.md#kvmirrormassdelete
 
       - alert: KvmirrorRollback

@@ -135,7 +135,7 @@ done
 manifests member "$T/set.yaml" topologySpreadConstraints | grep -q '"nodeTaintsPolicy": "Honor"' ||
 	fail "a tainted node leaves the second pod pending"
 for recipe in git configmap; do
-	sed -n "/^# $recipe"'.yaml$/,/^```/ { /^```/!p }' "$DEPLOY/docs/git.md" >"$T/$recipe.values"
+	sed -n "/^# $recipe"'.yaml$/,/^```/ { /^```/!p }' "$DEPLOY/docs/reference/git.md" >"$T/$recipe.values"
 done
 for size in small large two git; do
 	check "lint, $size" helm lint --strict "$CHART" -f "$T/$size.values"

@@ -13,8 +13,8 @@ HELP = "agent/cli/commands.c"
 # The routes in these files and folders lead to a standby store.
 STANDBYS = (
     "deploy/docs/between-datacenters.md",
-    "deploy/docs/disaster-recovery.md",
-    "deploy/docs/high-availability.md",
+    "deploy/docs/reference/disaster-recovery.md",
+    "deploy/docs/reference/high-availability.md",
     "deploy/docs/install.md",
     "deploy/docs/kubernetes.md",
     "deploy/helm/",
@@ -23,7 +23,7 @@ STANDBYS = (
 # Of those, the ones whose agent has a persistent disk.
 PERSISTENT = (
     "deploy/docs/between-datacenters.md",
-    "deploy/docs/disaster-recovery.md",
+    "deploy/docs/reference/disaster-recovery.md",
     "deploy/docs/install.md",
     "deploy/helm/kvmirror/values.yaml",
     "deploy/kubernetes/overlays/production/",

@@ -1,7 +1,7 @@
 /* carry.c: what each pair carries, translates, quarantines or drops: a test for
- * each row of the table in deploy/docs/what-is-copied.md, over all 16 pairs.
- * One store of each kind serves them all; a pair of one kind is two prefixes of
- * it.
+ * each row of the table in deploy/docs/reference/what-is-copied.md, over all 16
+ * pairs. One store of each kind serves them all; a pair of one kind is two
+ * prefixes of it.
  *
  *   carry            KVTEST_ONLY is a name of the table below
  */

@@ -58,7 +58,7 @@ static void warn_of_earlier(struct out *o, const json_t *file)
 		    "brings back only their newest value\n");
 	print_line(o, "  ",
 		   "to see the earlier values (\"Earlier values\" in "
-		   "replaced-values.md brings them back)",
+		   "reference/replaced-values.md brings them back)",
 		   file, "show_earlier");
 }
 

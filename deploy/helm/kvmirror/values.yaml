@@ -1,4 +1,4 @@
-# kvmirror's configuration file: see deploy/docs/settings.md. The state file is on
+# kvmirror's configuration file: see deploy/docs/reference/settings.md. The state file is on
 # the volume that `state` below describes.
 config:
   state: /var/lib/kvmirror/state.db
@@ -9,7 +9,7 @@ config:
   #    target: etcd://etcd-b:2379/app?user=mirror&password=file:/run/secrets/kvmirror/etcd
   #    rollback: strict
   #    verify: {every: 24h}
-  #    # Copied locks would never expire after a failover. See deploy/docs/leases.md.
+  #    # Copied locks would never expire after a failover. See deploy/docs/reference/leases.md.
   #    leases: skip
 
 # We recommend 2, which needs `ha` in the configuration. The pods then run on different
@@ -114,7 +114,7 @@ extraArgs: []
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
-# More containers for the agent's pod, such as git-sync: see deploy/docs/git.md.
+# More containers for the agent's pod, such as git-sync: see deploy/docs/reference/git.md.
 extraContainers: []
 # These also run in the pods of `kvmirror check`, so they can fetch passwords.
 initContainers: []

@@ -9,7 +9,7 @@
 . "$(dirname "$0")/../../fixtures/lib.sh"
 
 ROOT=$FIXTURES/../..
-DOCS=$ROOT/deploy/docs
+DOCS=$ROOT/deploy/docs/reference
 # The completion script is made from the table of commands, as the help is.
 COMMANDS=$("$KVMIRROR" completion fish | grep -o '__fish_use_subcommand.* -a [a-z]*' |
 	awk '$NF != "help" { print $NF }')
@@ -59,7 +59,7 @@ grep -B 1 '^SIGKILL' "$T/kvmirror.1" | grep -qx .PP ||
 	fail "kvmirror.1: a paragraph after a table is part of the table's last row"
 grep -qx '.IP 2. 4' "$T/kvmirror.1" || fail "kvmirror.1: a numbered list runs together"
 printf '# A\n\n2 * 3\n\n' >"$T/unmatched.md"
-refuse "an unmatched asterisk" 1 awk -v sections=A -f "$DOCS/../man/page.awk" "$T/unmatched.md"
+refuse "an unmatched asterisk" 1 awk -v sections=A -f "$ROOT/deploy/man/page.awk" "$T/unmatched.md"
 for glob in '/secrets/**' '**/*.key/**'; do
 	grep -qF "\\fB$glob\\f" "$T/kvmirror.yaml.5" || fail "kvmirror.yaml.5: the glob $glob is garbled"
 done
@@ -72,7 +72,7 @@ need jq
 # schema_faults DEFINITION: the fields on standard input that the definition lacks, or
 # has with another type.
 schema_faults() {
-	jq -r --arg name "$1" --slurpfile schema "$DOCS/output.schema.json" '
+	jq -r --arg name "$1" --slurpfile schema "$ROOT/deploy/docs/output.schema.json" '
 		def definition($ref): $schema[0]["$defs"][$ref | ltrimstr("#/$defs/")];
 		def faults($rule; $path):
 			if $rule == null then $path

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# test_disaster_recovery.sh: types deploy/docs/disaster-recovery.md on two etcd
+# test_disaster_recovery.sh: types deploy/docs/reference/disaster-recovery.md on two etcd
 # servers. Between its blocks, the test causes the disaster that the page
 # describes, and checks with etcdctl what both stores hold.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 . "$(dirname "$0")/../../lib/shell/typed.bash"
 . "$(dirname "$0")/../../lib/shell/freeze.bash"
 need_etcd
-PAGE=deploy/docs/disaster-recovery.md
+PAGE=deploy/docs/reference/disaster-recovery.md
 cd "$T" || exit 1
 
 etcd_start src
@@ -25,15 +25,15 @@ keys() { ectl "$1" get --prefix /app/ | paste -d = - - | cut -c 6- | paste -s -d
 revision_of() { ectl "$1" get /app/ -w json | jq .header.revision; }
 keys_are() { [ "$(keys "$1")" = "$2" ]; }
 both_have() { await 30 keys_are src "$1" && await 30 keys_are dst "$1"; }
-reports() { "$KVMIRROR" status -c app.yaml | grep "^$1" >/dev/null; }
+reports() { "$KVMIRROR" status -c kvmirror.yaml | grep "^$1" >/dev/null; }
 wipe() {
 	etcd_stop "$1"
 	rm -rf "data-$1"
 	etcd_restart "$1"
 }
 start_mirroring() {
-	serve run -c app.yaml
-	check "wait" "$KVMIRROR" wait app -c app.yaml
+	serve run -c kvmirror.yaml
+	check "wait" "$KVMIRROR" wait app -c kvmirror.yaml
 }
 # Several sections send the reader back to this block.
 rejoin_again() { FREE=. play "$PAGE" "The old store is back" 1 console; }
@@ -47,10 +47,10 @@ paste_refill() {
 # dies_after_writing STORE ROUTE KEY VALUE: the write is never mirrored.
 dies_after_writing() {
 	await 30 reports "$2: FOLLOWING"
-	check "pause" "$KVMIRROR" ctl pause "$2" -c app.yaml
+	check "pause" "$KVMIRROR" ctl pause "$2" -c kvmirror.yaml
 	put_app "$1" "$3" "$4"
 	etcd_stop "$1"
-	check "resume" "$KVMIRROR" ctl resume "$2" -c app.yaml
+	check "resume" "$KVMIRROR" ctl resume "$2" -c kvmirror.yaml
 	await 30 reports "$2: BACKOFF"
 }
 
@@ -60,7 +60,7 @@ put_app src /guest yes
 etcd_stop src
 cp -a data-src older
 etcd_restart src
-save_block app.yaml "$PAGE" Prepare 1 yaml
+save_block kvmirror.yaml "$PAGE" Prepare 1 yaml
 start_mirroring
 put_app src /db host=db1
 put_app src /size 3
@@ -105,7 +105,7 @@ proc_kill follower
 etcd_stop src
 rm app.db*
 play "$PAGE" "The agent is lost" 1 console
-serve run -c app.yaml
+serve run -c kvmirror.yaml
 put_app dst /db host=db3
 await 30 reports "app: CUT"
 etcd_restart src
@@ -125,11 +125,11 @@ proc_kill follower
 rm app.db*
 wipe src
 put_app src /db host=default
-refuse "the check" 1 "$KVMIRROR" diff app -c app.yaml
-refuse "without --force" 1 "$KVMIRROR" failover app -c app.yaml
+refuse "the check" 1 "$KVMIRROR" diff app -c kvmirror.yaml
+refuse "without --force" 1 "$KVMIRROR" failover app -c kvmirror.yaml
 said "use --force before you start an agent"
-check "the failover" "$KVMIRROR" failover app -c app.yaml --force
-serve run -c app.yaml
+check "the failover" "$KVMIRROR" failover app -c kvmirror.yaml --force
+serve run -c kvmirror.yaml
 await 30 reports "app: CUT"
 rejoin_again
 write_until_freeze 4 ectl dst put /app/size
@@ -159,8 +159,8 @@ await 30 reports "app-back: FOLLOWING"
 
 note "an old store that never returns"
 etcd_stop src
-check "failover" "$KVMIRROR" failover app -c app.yaml
-check "finish" "$KVMIRROR" cutover app -c app.yaml --finish
+check "failover" "$KVMIRROR" failover app -c kvmirror.yaml
+check "finish" "$KVMIRROR" cutover app -c kvmirror.yaml --finish
 ectl dst get --prefix /.kvmirror/ | grep '"way_back":"finished"' >/dev/null ||
 	fail "the mark does not say that the old store was given up"
 
@@ -171,7 +171,7 @@ forget_everything() {
 	rm app.db*
 	check "clear the source" ectl src del --prefix /
 	check "clear the target" ectl dst del --prefix /
-	save_block app.yaml "$PAGE" Prepare 1 yaml
+	save_block kvmirror.yaml "$PAGE" Prepare 1 yaml
 }
 forget_everything
 shop() { check "$*" ectl src "$@"; }
@@ -185,9 +185,9 @@ shop_is_restored() {
 shop txn < <(echo && seq 20 | sed 's|.*|put /app/item/& &|' && printf '\n\n')
 shop put /app/db host=db1
 save_block backup.yaml "$PAGE" "Keep a history" 1 yaml
-cat backup.yaml >>app.yaml
+cat backup.yaml >>kvmirror.yaml
 start_mirroring
-check "wait" "$KVMIRROR" wait backup -c app.yaml
+check "wait" "$KVMIRROR" wait backup -c kvmirror.yaml
 await 30 items_at_target 20
 shop del --prefix /app/item/
 await 30 items_at_target 0
@@ -203,9 +203,9 @@ check "the target" shop_is_restored dst
 note "the source is wiped, and the backup route is held"
 await 30 file_has /item/9
 wipe src
-backup_is() { "$KVMIRROR" status backup -c app.yaml | grep "^backup: $1" >/dev/null; }
+backup_is() { "$KVMIRROR" status backup -c kvmirror.yaml | grep "^backup: $1" >/dev/null; }
 await 30 backup_is HELD
-paste_refill backup app.yaml
+paste_refill backup kvmirror.yaml
 await 30 backup_is FOLLOWING
 check "the refilled source" shop_is_restored src
 
@@ -218,19 +218,19 @@ start_mirroring
 wipe src
 await 30 reports "app: HELD"
 put_app src /db default
-check "pause" "$KVMIRROR" ctl pause app -c app.yaml
+check "pause" "$KVMIRROR" ctl pause app -c kvmirror.yaml
 check "copy" "$KVMIRROR" sync "$DST" "$SRC" --delete never --stateless
 put_app src /heartbeat 2
-check "resume" "$KVMIRROR" ctl resume app -c app.yaml
+check "resume" "$KVMIRROR" ctl resume app -c kvmirror.yaml
 await 30 conf_shows app '.doubt | .overwrites == 1 and .deletes == 0'
-check "release" "$KVMIRROR" ctl release app -c app.yaml --hold "$(conf_shows app .hold | tr -d \")"
+check "release" "$KVMIRROR" ctl release app -c kvmirror.yaml --hold "$(conf_shows app .hold | tr -d \")"
 put_app src /heartbeat 3
 both_have "db=host=db1 heartbeat=3"
 
 note "the refill that status shows, with a filter, a lock and another client's keys"
 proc_kill follower
 rm app.db*
-sed -i 's|leases: skip|leases: keep\n    exclude: ["/local/**"]|' app.yaml
+sed -i 's|leases: skip|leases: keep\n    exclude: ["/local/**"]|' kvmirror.yaml
 check "a lock" ectl src put /app/lock me --lease "$(ectl src lease grant 600 | cut -d ' ' -f 2)"
 start_mirroring
 put_app dst /local/x 1
@@ -240,7 +240,7 @@ for round in 1 2; do
 	put_app src /db default
 	put_app src /heartbeat "after-$round"
 	await 30 reports "app: HELD"
-	paste_refill app app.yaml
+	paste_refill app kvmirror.yaml
 	equal "the source" "db=host=db1 heartbeat=3" "$(keys src)"
 	await 30 reports "app: FOLLOWING"
 	check "a dead lock raises no alarm" conf_shows app '.health.level == "fine"'
@@ -248,9 +248,9 @@ done
 
 note "under rollback: follow, the refill also brings back what the route has replaced"
 check "a lock" ectl src put /app/lock me --lease "$(ectl src lease grant 600 | cut -d ' ' -f 2)"
-check "wait" "$KVMIRROR" wait app -c app.yaml
+check "wait" "$KVMIRROR" wait app -c kvmirror.yaml
 proc_kill follower
-sed -i '/rollback: strict/d' app.yaml
+sed -i '/rollback: strict/d' kvmirror.yaml
 wipe src
 put_app src /db default
 start_mirroring
@@ -258,7 +258,7 @@ await 30 conf_shows app '.held_keys == 2 and .advice.reason == "deletes_held"'
 await 30 keys_are dst "db=default heartbeat=3 local/x=1 lock=me theirs=1"
 await 30 reports ".*# Bring back"
 check "the failover admits it" conf_shows app '.advice.ways[0].overwrites == "target"'
-paste_refill app app.yaml
+paste_refill app kvmirror.yaml
 equal "the source" "db=host=db1 heartbeat=3" "$(keys src)"
 put_app src /db host=db2
 PATH=$(dirname "$KVMIRROR"):$PATH run_printed "a second paste" "$(grep -e -replaced.sqlite refill.sh)"

@@ -225,8 +225,8 @@ etcd_start e --tls "$compaction"
 HERE=$(client_port e)
 etcd_auth e
 echo rootpw >root.password
-play_script deploy/docs/etcd.md Permissions 1
-repeat_script deploy/docs/etcd.md Permissions 1
+play_script deploy/docs/reference/etcd.md Permissions 1
+repeat_script deploy/docs/reference/etcd.md Permissions 1
 # From here on, etcdctl has the page's settings.
 unset -f etcdctl
 eval "$(grep ^export script.sh)"
@@ -244,7 +244,7 @@ brokers zk
 note "the walk-through, while they write"
 play "$PAGE" "1. Inspect the source" 1 console
 block "$PAGE" "2. Choose the settings" 1 yaml |
-	sed "s|zk://.*|${SRC//&/\\&}|; s|etcd://.*|${DST//&/\\&}|; s/leases: skip/leases: drop/" >app.yaml
+	sed "s|zk://.*|${SRC//&/\\&}|; s|etcd://.*|${DST//&/\\&}|; s/leases: skip/leases: drop/" >kvmirror.yaml
 play "$PAGE" "3. Copy and follow" 1 console
 play "$PAGE" "3. Copy and follow" 2 console
 interrupt_follower
@@ -253,7 +253,7 @@ play "$PAGE" "3. Copy and follow" 1 console
 play "$PAGE" "3. Copy and follow" 2 console
 registered_at_etcd() { [ "$(etcdctl get --prefix /app/brokers/ids/ --keys-only | grep -c .)" = "$1" ]; }
 check "the brokers can be found in etcd" registered_at_etcd "$BROKERS"
-sed -i 's/leases: drop/leases: skip/' app.yaml
+sed -i 's/leases: drop/leases: skip/' kvmirror.yaml
 type_quoted "$PAGE" 'ctl reload .*'
 await 30 registered_at_etcd 0
 play "$PAGE" "4. Switch" 1 console
@@ -290,7 +290,7 @@ own_keys_at_zk() { "$KVMIRROR" store list "${SRC/\/app/}" /.kvmirror 2>/dev/null
 # old_agent_logs TEXT: an agent without the state file logs this, and changes nothing.
 old_agent_logs() {
 	rm -f app.db* run.log
-	serve run -c app.yaml
+	serve run -c kvmirror.yaml
 	await 30 grep -q "$1" run.log
 	stop_cleanly follower
 	at_etcd | same_as_expected "etcd"

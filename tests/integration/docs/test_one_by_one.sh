@@ -19,7 +19,7 @@ cd "$T" || exit 1
 
 append_settings() {
 	save_block block.yaml "$PAGE" "$1" 1 yaml
-	sed "s/:2181\b/:${ZK_PORT[z]}/" block.yaml >>app.yaml
+	sed "s/:2181\b/:${ZK_PORT[z]}/" block.yaml >>kvmirror.yaml
 }
 
 # These print "/NAME VALUE" for each key below /app/APPLICATION.
@@ -38,15 +38,15 @@ take_orders() {
 }
 
 no_route_is_troubled() {
-	"$KVMIRROR" status -c app.yaml --json | jq -e 'all(.routes[]; .health.level == "fine")'
+	"$KVMIRROR" status -c kvmirror.yaml --json | jq -e 'all(.routes[]; .health.level == "fine")'
 }
 restart_with_file() {
-	check "the file" "$KVMIRROR" check app.yaml
+	check "the file" "$KVMIRROR" check kvmirror.yaml
 	interrupt_follower
 	play "$PAGE" "3. Copy and follow" 1 console
 	await 30 no_route_is_troubled
 }
-switch_quickly() { check "cutover $*" "$KVMIRROR" cutover "$@" -c app.yaml --quiet 200ms; }
+switch_quickly() { check "cutover $*" "$KVMIRROR" cutover "$@" -c kvmirror.yaml --quiet 200ms; }
 
 zk_start z
 etcd_start e
@@ -76,24 +76,24 @@ check "a change" etcdctl put /app/billing/k2 new
 check "a delete" etcdctl del /app/billing/k3
 billing=$(application_in_etcd billing)
 restart_with_file
-check "a full comparison" "$KVMIRROR" ctl reconcile app -c app.yaml
-check "the reverse route" "$KVMIRROR" wait billing-back -c app.yaml --timeout 30s
+check "a full comparison" "$KVMIRROR" ctl reconcile app -c kvmirror.yaml
+check "the reverse route" "$KVMIRROR" wait billing-back -c kvmirror.yaml --timeout 30s
 equal "billing in ZooKeeper" "$billing" "$(application_in_zk billing)"
 equal "its own znode" v2 "$(zk_do z <<<"get /app/billing")"
 
 note "search moves too, once app excludes it"
-sed "/exclude:/d; s/billing/search/; s/:2181\b/:${ZK_PORT[z]}/" block.yaml >>app.yaml
-check "a reload without the exclude" "$KVMIRROR" ctl reload -c app.yaml
-refuse "the cutover" 2 "$KVMIRROR" cutover search -c app.yaml
+sed "/exclude:/d; s/billing/search/; s/:2181\b/:${ZK_PORT[z]}/" block.yaml >>kvmirror.yaml
+check "a reload without the exclude" "$KVMIRROR" ctl reload -c kvmirror.yaml
+refuse "the cutover" 2 "$KVMIRROR" cutover search -c kvmirror.yaml
 said_like "shares its target with route app.*outer route's .exclude"
 save_block exclude.yaml "$PAGE" "$SECTION" 2 yaml
-sed -i -e '/exclude:/{r exclude.yaml' -e 'd}' app.yaml
-check "wait" "$KVMIRROR" wait app -c app.yaml
-check "reload" "$KVMIRROR" ctl reload -c app.yaml
+sed -i -e '/exclude:/{r exclude.yaml' -e 'd}' kvmirror.yaml
+check "wait" "$KVMIRROR" wait app -c kvmirror.yaml
+check "reload" "$KVMIRROR" ctl reload -c kvmirror.yaml
 switch_quickly search
 check "a change" etcdctl put /app/search/index new
 await 30 application_is_mirrored search
-check "finishing" "$KVMIRROR" cutover search -c app.yaml --finish
+check "finishing" "$KVMIRROR" cutover search -c kvmirror.yaml --finish
 
 note "billing returns alone, and moves again"
 switch_quickly billing --back
@@ -102,9 +102,9 @@ billing=$(application_in_zk billing)
 switch_quickly billing
 
 note "it finishes, its route is removed, and somebody deletes its old znodes"
-check "finishing" "$KVMIRROR" cutover billing -c app.yaml --finish
+check "finishing" "$KVMIRROR" cutover billing -c kvmirror.yaml --finish
 check "some deletes" zk_do z < <(printf 'del /app/billing/k%s\n' {10..24})
-sed -i '/- name: billing/,$d' app.yaml
+sed -i '/- name: billing/,$d' kvmirror.yaml
 restart_with_file
 check "the other deletes" zk_do z <<<"delall /app/billing"
 

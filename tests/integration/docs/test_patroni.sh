@@ -33,7 +33,7 @@ paste_follow_up() {
 	paste_line "$line"
 }
 
-status_suggests() { lines_at_terminal status app -c app.yaml | grep -o "kvmirror $1.*"; }
+status_suggests() { lines_at_terminal status app -c kvmirror.yaml | grep -o "kvmirror $1.*"; }
 
 offered_way() { conf_shows app ".advice.ways[]? | select(.name == \"$1\")"; }
 
@@ -43,14 +43,14 @@ paste_way() {
 
 	await 60 offered_way "$1"
 	mapfile -t lines < <(offered_way "$1" | jq -r '.steps[].command // empty')
-	lines_at_terminal status app -c app.yaml >status.log
+	lines_at_terminal status app -c kvmirror.yaml >status.log
 	for line in "${lines[@]}"; do
 		check "status shows the command" grep -qF -- "$line" status.log
 		paste_line "$line"
 	done
 }
 
-app_has_caught_up() { check "wait" "$KVMIRROR" wait "$1" -c app.yaml --timeout 2m; }
+app_has_caught_up() { check "wait" "$KVMIRROR" wait "$1" -c kvmirror.yaml --timeout 2m; }
 
 # refill_under_patroni STORE WORK_MEM
 refill_under_patroni() {
@@ -65,9 +65,9 @@ refill_under_patroni() {
 etcd_start src
 etcd_start dst
 HERE=$(client_port src)
-block deploy/docs/disaster-recovery.md Prepare 1 yaml |
-	sed "s/:2379/:$HERE/; s/:22379/:$(client_port dst)/" >app.yaml
-agent_start agent run -c app.yaml
+block deploy/docs/reference/disaster-recovery.md Prepare 1 yaml |
+	sed "s/:2379/:$HERE/; s/:22379/:$(client_port dst)/" >kvmirror.yaml
+agent_start agent run -c kvmirror.yaml
 patroni_start src
 patroni_works 1MB
 
@@ -116,8 +116,8 @@ patroni_set 5MB
 app_has_caught_up app
 proc_kill src
 etcd_start rebuilt
-sed -i "s/:$HERE/:$(client_port rebuilt)/" app.yaml
-check "reload" "$KVMIRROR" ctl reload -c app.yaml
+sed -i "s/:$HERE/:$(client_port rebuilt)/" kvmirror.yaml
+check "reload" "$KVMIRROR" ctl reload -c kvmirror.yaml
 patroni_start rebuilt
 patroni_works 4MB
 refill_under_patroni rebuilt 5MB

@@ -69,8 +69,8 @@ exec 8>"$T/session"
 echo "ephemeral /app/services/web/instances/i-3 10.0.0.3" >&8
 cd "$T" || exit 1
 save_block uris.sh "$MIGRATE" "1. Inspect the source" 1 sh
-save_block app.yaml "$MIGRATE" "2. Choose the settings" 1 yaml
-sed -i "s|:2181/|:${ZK_PORT[z]}/|" uris.sh app.yaml
+save_block kvmirror.yaml "$MIGRATE" "2. Choose the settings" 1 yaml
+sed -i "s|:2181/|:${ZK_PORT[z]}/|" uris.sh kvmirror.yaml
 . ./uris.sh
 await 30 "$KVMIRROR" store exists "$SRC" /services/web/instances/i-3
 play "$MIGRATE" "1. Inspect the source" 1 console

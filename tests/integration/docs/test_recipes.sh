@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # test_recipes.sh: `kvmirror check` accepts every configuration in
-# deploy/docs/recipes.md.
+# deploy/docs/reference/recipes.md.
 # shellcheck source=tests/fixtures/lib.sh
 . "$(dirname "$0")/../../fixtures/lib.sh"
-PAGE=$FIXTURES/../../deploy/docs/recipes.md
+PAGE=$FIXTURES/../../deploy/docs/reference/recipes.md
 cd "$T" || exit 1
 
 awk '/^```/ { file = $0 == "```yaml" ? "line" NR ".yaml" : ""; next }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # test_recipes_freeze.sh: the commands of "Make the old store read-only" in
-# deploy/docs/recipes.md stop an application's writes, but not its reads.
+# deploy/docs/reference/recipes.md stop an application's writes, but not its reads.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 . "$(dirname "$0")/../../lib/shell/typed.bash"
 unset -f etcdctl
@@ -22,14 +22,14 @@ reads() { [ "$("$1" get)" = "$2" ]; }
 move() {
 	local app=$1 commands
 
-	cat >app.yaml <<-END
+	cat >kvmirror.yaml <<-END
 		state: $app.db
 		routes: [{name: app, source: "$2", target: "$(etcd_uri new "/$app")"}]
 	END
-	agent_start agent run -c app.yaml
-	await 20 "$KVMIRROR" wait app -c app.yaml
+	agent_start agent run -c kvmirror.yaml
+	await 20 "$KVMIRROR" wait app -c kvmirror.yaml
 	check "a write before the switch" "$app" put last
-	commands=$(block deploy/docs/recipes.md "Make the old store read-only" "$3" sh) || fail "$commands"
+	commands=$(block deploy/docs/reference/recipes.md "Make the old store read-only" "$3" sh) || fail "$commands"
 	(export "${@:4}" && eval "$commands") >cutover.log 2>&1 || fail "the cutover of $app"
 	refuse "a write after the switch" 1 "$app" put late
 	equal "the new store" last "$(ectl new get --print-value-only "/$app/k")"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# test_recipes_git.sh: runs the recipes of deploy/docs/git.md against etcd.
+# test_recipes_git.sh: runs the recipes of deploy/docs/reference/git.md against etcd.
 # test_traefik.sh gives the keys to a real Traefik.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 . "$(dirname "$0")/../../lib/shell/typed.bash"
@@ -13,7 +13,7 @@ etcd_start e
 git() { command git -c user.name=test -c user.email=test@example.org -c protocol.file.allow=always "$@"; }
 # recipe SECTION KIND
 recipe() {
-	block deploy/docs/git.md "$1" 1 "$2" |
+	block deploy/docs/reference/git.md "$1" 1 "$2" |
 		sed -E "s/etcd1:2379/$(etcd_endpoints e)/; s#dir:/#dir:$T/#; s#/var/lib/kvmirror#$T#"
 }
 chart_config() { recipe "$1" yaml | sed -n '/^config:/,/^extra/ s/^  //p'; }
@@ -57,7 +57,7 @@ check "load" load
 cp -r workspace1 workspace2
 point repo workspace2
 echo 20 >repo/http/routers/web/priority.txt
-refuse "the review" 1 eval "$(block deploy/docs/git.md "Load a checkout" 2 sh)"
+refuse "the review" 1 eval "$(block deploy/docs/reference/git.md "Load a checkout" 2 sh)"
 said $'< /http/routers/web/priority\t10'
 said $'> /http/routers/web/priority\t20'
 check "load" load

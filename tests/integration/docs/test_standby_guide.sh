@@ -41,18 +41,18 @@ etcd_auth standby
 cp certs/ca.pem "$ROOT/deploy/prometheus/rules.yml" .
 echo rootpw >root.password
 
-play_script deploy/docs/etcd.md Permissions 1
-HERE=$THERE play_script deploy/docs/etcd.md Permissions 1
-save_block app.yaml "$PAGE" "2. Start the mirror" 1 yaml
+play_script deploy/docs/reference/etcd.md Permissions 1
+HERE=$THERE play_script deploy/docs/reference/etcd.md Permissions 1
+save_block kvmirror.yaml "$PAGE" "2. Start the mirror" 1 yaml
 save_block prometheus.yml "$PAGE" "3. Add the alerts" 1 yaml
 free_ports 1
-sed -i "/etcds:/!s/:24080/:${PORTS[0]}/" app.yaml prometheus.yml
+sed -i "/etcds:/!s/:24080/:${PORTS[0]}/" kvmirror.yaml prometheus.yml
 type_quoted "$PAGE" 'run .*'
 play "$PAGE" "2. Start the mirror" 1 console
 check "Prometheus's configuration" "$PROMTOOL" check config prometheus.yml
 said "rules found"
 await 10 scrape_shows 'kvmirror_route_phase{route="app",phase="following"} 1'
-check "the backup" "$KVMIRROR" wait backup -c app.yaml
+check "the backup" "$KVMIRROR" wait backup -c kvmirror.yaml
 equal "its value" a1 "$("$KVMIRROR" store get sqlite:backup.db /a)"
 
 note "a rehearsal, while production changes"
@@ -83,12 +83,12 @@ etcd_restart production
 ETCD_CTL[production]=${ETCD_CTL[production]% --user *}
 etcd_auth production
 # The agent must not answer the later rejoin with this refusal.
-refuse "a rejoin without kvmirror's user" 3 "$KVMIRROR" failover app -c app.yaml --rejoin
+refuse "a rejoin without kvmirror's user" 3 "$KVMIRROR" failover app -c kvmirror.yaml --rejoin
 said "authentication failed"
-repeat_script deploy/docs/etcd.md Permissions 1
-HERE=$THERE repeat_script deploy/docs/etcd.md Permissions 1
+repeat_script deploy/docs/reference/etcd.md Permissions 1
+HERE=$THERE repeat_script deploy/docs/reference/etcd.md Permissions 1
 # The running agent has logged in already, and would not show a changed password.
-check "a new login at the primary" "$KVMIRROR" store get "$(sed -n '/etcds:/s/^ *target: //p' app.yaml)" /a
+check "a new login at the primary" "$KVMIRROR" store get "$(sed -n '/etcds:/s/^ *target: //p' kvmirror.yaml)" /a
 type_quoted "$PAGE" 'failover .* --rejoin'
 equal "the rejoined cluster" "a2 c2" "$(app_values production)"
 write_until_freeze last ectl standby put /app/a

@@ -7,7 +7,7 @@
 . "$(dirname "$0")/../../fixtures/lib.sh"
 need jq
 
-DOCS=$FIXTURES/../../deploy/docs
+DOCS=$FIXTURES/../../deploy/docs/reference
 "$KVMIRROR" backends --json >"$T/backends" || fail "no backends"
 
 # rows NAME: as the page should have them.

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# test_traefik.sh: files that are loaded into etcd as deploy/docs/git.md says must
+# test_traefik.sh: files that are loaded into etcd as deploy/docs/reference/git.md says must
 # mean the same to a real Traefik as they do to its own file provider.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 . "$(dirname "$0")/../../lib/shell/typed.bash"
@@ -11,7 +11,7 @@ cd "$T" || exit 1
 etcd_start e
 free_ports 3
 API=${PORTS[0]} WEB=${PORTS[1]} WEBSECURE=${PORTS[2]}
-eval "$(block deploy/docs/git.md "Load a checkout" 1 sh | grep '^SRC=')"
+eval "$(block deploy/docs/reference/git.md "Load a checkout" 1 sh | grep '^SRC=')"
 DST="$(etcd_uri e)?raw_prefix=traefik/"
 
 . "$FIXTURES/../lib/shell/plain.bash"
@@ -44,7 +44,7 @@ providers_agree() {
 
 note "the recipe; etcd also plays the web server"
 mkdir repo
-block deploy/docs/git.md "Files for Traefik" 1 yaml | sed "s/web1:8080/$(etcd_endpoints e)/" >repo/http.yml
+block deploy/docs/reference/git.md "Files for Traefik" 1 yaml | sed "s/web1:8080/$(etcd_endpoints e)/" >repo/http.yml
 { echo http: && sed 's/^/  /' repo/http.yml; } >recipe.yml
 providers_agree recipe.yml "$SRC"
 await 20 curl -fk -m 10 -H 'Host: example.org' "https://127.0.0.1:$WEBSECURE/version"

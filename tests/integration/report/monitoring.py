@@ -176,7 +176,7 @@ def main():
     check_shown(alerts, queries)
     with open(root + "/deploy/docs/on-call.md", encoding="utf-8") as f:
         check_alerts_page(f.read(), alerts)
-    with open(root + "/deploy/docs/metrics.md", encoding="utf-8") as f:
+    with open(root + "/deploy/docs/reference/metrics.md", encoding="utf-8") as f:
         check_metrics_page(f.read(), types, labels)
     if len(sys.argv) > 3:
         with open(sys.argv[3], "w", encoding="utf-8") as f:

@@ -338,7 +338,7 @@ paste_command "$(sed -n 's/^  to see the earlier values.*): //p' "$T/check.out")
 said real-1
 kvmirror store list "sqlite:$(saved_paths)" /.kvmirror/earlier >"$T/elsewhere/names"
 paste_command "$(sed -n "/^while read/,/^done/{s#FILE#$(saved_paths)#; s#STORE#'$SOURCE'#; p}" \
-	"$FIXTURES/../../deploy/docs/replaced-values.md")"
+	"$FIXTURES/../../deploy/docs/reference/replaced-values.md")"
 await 30 same
 equal "what the manual's loop brings back" $'/k1 real-1\n/k2 real-2' "$(target_dump)"
 follow_stop

@@ -1,5 +1,5 @@
 # drill.bash: what the restore drills share. They back up and restore with the
-# commands of deploy/docs/backup.md. Source it after lib.sh, and set SERVER.
+# commands of deploy/docs/reference/backup.md. Source it after lib.sh, and set SERVER.
 need jq sqlite3
 cd "$T" || exit 1
 export XDG_STATE_HOME=$T/state
@@ -9,7 +9,7 @@ newest() { sqlite3 "$1" "SELECT 'r' || max(revision) FROM kv_log"; }
 
 # from_manual PATTERN: the arguments of the manual's command that matches.
 from_manual() {
-	grep -E "^kvmirror sync $1" "$FIXTURES/../../deploy/docs/backup.md" |
+	grep -E "^kvmirror sync $1" "$FIXTURES/../../deploy/docs/reference/backup.md" |
 		sed -E "s/^kvmirror //; s|//[a-z]+1:[0-9]+|//$SERVER|; s/--state [a-z]+/--state backup/"
 }
 backed_up() { check "wait" "$KVMIRROR" wait sync --state backup.state --timeout 60s; }

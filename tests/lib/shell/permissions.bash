@@ -19,7 +19,7 @@ manual() {
 		!inside || !code { next }
 		$0 == "" { begun = 0; next }
 		!begun { begun = 1; n++ }
-		n == wanted' "$FIXTURES/../../deploy/docs/$PAGE" | grep .
+		n == wanted' "$FIXTURES/../../deploy/docs/reference/$PAGE" | grep .
 }
 
 # run_paragraph N: runs that paragraph as a script, which ends at the first error.

@@ -1,5 +1,6 @@
 /* walk_limits.c: the limits of the guarantees after a restore that keeps the
- * store's identity (deploy/docs/undetected.md). Each excuses single keys.
+ * store's identity (deploy/docs/reference/undetected.md). Each excuses single
+ * keys.
  *
  * One limit needs no code: an application that rewrites a key gives up its
  * earlier values, also those that a restore has taken from the primary. */
