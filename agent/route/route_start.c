@@ -219,8 +219,10 @@ static bool is_settings_pass(const struct route *r, bool replaces_replay)
 					      : env->pos.cp.is_settings_pass;
 	bool has_no_reason = r->restart.reconciles && r->restart.why == NULL;
 	bool is_sync = !r->p.follow && !stands_in_for_watch;
+	bool follows_forget =
+	    env->pos.cp.doubt.released == STATE_RELEASED_FORGET;
 	bool asked = is_sync || r->p.repair || r->u.orders.reconcile_ms != 0 ||
-		     has_no_reason;
+		     has_no_reason || follows_forget;
 
 	return may_spare && !asked && !env_doubts_source(env) &&
 	       !env_has_new_target(env) &&

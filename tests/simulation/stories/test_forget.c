@@ -111,6 +111,18 @@ static void deletes_during_a_rehearsal_are_copied(void **state KV_UNUSED)
 	assert_true(has(west, "/app/new", "rehearsal"));
 }
 
+/* A comparison for new settings alone would spare the rehearsal's value. */
+static void forget_overwrites_after_a_change_of_settings(void **state KV_UNUSED)
+{
+	rehearse(HA APP);
+	reload(host_a, HA APP_WITH("leases: skip"));
+	kill_agent(host_a);
+	run(host_a, FORGET, 0, "");
+	start_agent(host_a);
+	AWAIT(has(west, "/app/b", "1"));
+	assert_int_equal(count_keys(disk, "/b", "rehearsal"), 1);
+}
+
 static void a_dry_run_needs_no_agent(void **state KV_UNUSED)
 {
 	rehearse(APP);
@@ -354,6 +366,7 @@ int main(int argc, char **argv)
 	    STORY(an_old_copy_does_not_stop_the_route),
 	    STORY(an_old_copy_does_not_win),
 	    STORY(a_clients_value_still_wins),
+	    STORY(forget_overwrites_after_a_change_of_settings),
 	    STORY(a_dry_run_needs_no_agent),
 	    STORY(the_preview_follows_the_settings),
 	    STORY(equal_stores_cost_nothing),
