@@ -7,6 +7,6 @@ number='[0-9]+\.[0-9]+\.[0-9]+'
 version=$(sed -nE "s/^project\(kvmirror VERSION ($number) .*/\1/p" ../CMakeLists.txt)
 : "${version:?not found in CMakeLists.txt}"
 
-sed -i -E "s/(^version: |^appVersion: |newTag: |image\.version=\"|kvmirror[:-])$number/\1$version/g" \
+sed -i -E "s/(^version: |^appVersion: |newTag: |image\.version=\"|kvmirror[:-]|^kvmirror )$number/\1$version/g" \
 	Dockerfile helm/kvmirror/Chart.yaml docs/*.md docs/reference/packages.md docs/reference/systemd.md \
 	kubernetes/base/*.yaml kubernetes/overlays/*/kustomization.yaml

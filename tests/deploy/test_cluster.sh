@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# test_cluster.sh: the commands of deploy/docs/kubernetes.md on a real Kubernetes, under
+# test_cluster.sh: the manual's commands for Kubernetes on a real cluster, under
 # Pod Security "restricted". kustomize and Helm share one namespace and three etcds. Both
 # start with one pod and a volume, change to two pods without one, and then lose a node.
 . "$(dirname "$0")/world.bash"
@@ -63,7 +63,8 @@ await 30 kubectl get podmonitors,prometheusrules
 await 30 kubectl -n kvmirror get serviceaccount default
 typed "kubectl config set-context"
 accepted() { kubectl apply --server-side --dry-run=server --validate=strict --warnings-as-errors -f "$1"; }
-shown mirror.yaml >"$TREE/mirror.yaml"
+# kustomize has the route app already.
+shown mirror.yaml | sed 's/name: app$/name: settings/; s|/app$|/settings|' >"$TREE/mirror.yaml"
 for overlay in "$OVERLAYS"/*; do
 	kubectl kustomize "$overlay" | sed 's/^  name: kvmirror$/  name: dry-run/' >"$T/all.yaml"
 	check "${overlay##*/}" accepted "$T/all.yaml"
@@ -105,7 +106,7 @@ cat >"$T/writer.sh" <<-'END'
 END
 cluster_volume one n1
 echo first >"$TREE/password.txt"
-typed "kubectl create secret"
+typed "kubectl create secret generic kvmirror"
 # The first version had another selector.
 kubectl kustomize "$OVERLAYS/production" | sed '/matchExpressions:/,/- Helm/d' >"$T/all.yaml"
 check "the first version" kubectl apply -f "$T/all.yaml"
@@ -175,7 +176,7 @@ equal "comparisons of both sides with the backup" 0 "$(pod_metric kvmirror_route
 
 step "the status page and its token"
 typed "kubectl get secret"
-proc_start forward sh -c "exec $(grep '^kubectl port-forward' "${PAGES[1]}")"
+proc_start forward sh -c "exec $(grep '^kubectl port-forward' "$TREE/deploy/docs/reference/deployments.md")"
 await 30 curl -sSf http://localhost:24081/
 post() { curl -sSf --json '{}' "$@" http://localhost:24081/api/v1/routes/app/resume; }
 refuse "a command without the token" 22 post
@@ -288,8 +289,16 @@ await 30 is_on_both_nodes kvmirror
 step "a new release finds the ledger in the target"
 uninstall
 check "delete meanwhile" etcdctl_at "$A" del /settings/owned-1
+echo public | tee "$TREE/ca.pem" >"$TREE/etcd.password"
+typed "kubectl create secret generic stores"
+grep -om 1 'existingSecret: [a-z]*' "$TREE/deploy/docs/kubernetes.md" >>"$TREE/mirror.yaml"
 typed "helm install"
 typed "helm test"
+for file in $(grep -o '/run/secrets/kvmirror/[a-z.]*' "$TREE/deploy/docs/kubernetes.md"); do
+	equal "$file" public "$(kubectl exec deploy/mirror-kvmirror -- cat "$file")"
+done
+waiting=$(sed -n 's/^\$ \(kubectl exec .* wait\) app/\1 settings/p' "$TREE/deploy/docs/kubernetes.md")
+equal "the guide's wait" "settings has caught up." "$(eval "$waiting")"
 await 60 value_at_b_is /settings/owned-1 ''
 
 step "two pods stop, and start again"
@@ -311,7 +320,7 @@ standby=$(pod mirror-kvmirror .metadata.name | grep -vxF "$leader")
 await 30 route_is "$standby" '"\(.phase) \(.ha.role)"' "STANDBY standby"
 check "pause" kubectl exec "$standby" -- kvmirror ctl pause settings "${CONF[@]}"
 check "delete while paused" etcdctl_at "$A" del /settings/owned-2
-check "restart" kubectl rollout restart deploy/mirror-kvmirror
+typed "kubectl rollout restart deploy/mirror-kvmirror"
 rolled_out mirror-kvmirror
 await 30 is_on_both_nodes mirror-kvmirror
 leader=$(pod_on mirror-kvmirror n1)

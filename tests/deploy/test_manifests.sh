@@ -39,7 +39,7 @@ check "deploy/copy-version.sh has been run" diff -r "$DEPLOY" "$TREE/deploy"
 sed -i "s/VERSION $VERSION /VERSION 99.0.0 /" "$TREE/CMakeLists.txt"
 check "copy another version" "$TREE/deploy/copy-version.sh"
 equal "versions that the script misses" '' \
-	"$(grep -rwF "$VERSION" "$TREE"/deploy/{Dockerfile,helm,kubernetes,docs/install.md})"
+	"$(grep -rwF "$VERSION" "$TREE"/deploy/{Dockerfile,helm,kubernetes,docs/*.md,docs/reference/{packages,systemd}.md})"
 
 # pinned FILE: every image in it is kvmirror of this version.
 pinned() {

@@ -16,7 +16,7 @@ debs_make
 P=$T/prefix
 check "install" alone cmake --install "$BUILD" --prefix "$P"
 equal "the installed program" "kvmirror $VERSION" "$("$P/bin/kvmirror" version)"
-for page in "$ROOT"/README.md "$ROOT"/deploy/docs/*.md "$ROOT"/deploy/prometheus/rules.yml; do
+for page in "$ROOT"/README.md "$ROOT"/deploy/docs/{,reference/}*.md "$ROOT"/deploy/prometheus/rules.yml; do
 	check "the installed manual" cmp "$page" "$P/share/doc/kvmirror/${page#"$ROOT"/}"
 done
 equal "the package's version" "$VERSION" "$(dpkg-deb -f "$(deb kvmirror)" Version)"

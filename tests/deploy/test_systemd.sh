@@ -42,11 +42,11 @@ proc_start journal podman exec machine journalctl -f -o cat
 
 echo 'APT::Get::Assume-Yes "true";' | on tee /etc/apt/apt.conf.d/yes >/dev/null
 
-# typed_in_machine BEGIN: runs the command of deploy/docs/install.md that begins so on the machine.
+# typed_in_machine BEGIN: runs the manual's first command that begins so on the machine.
 typed_in_machine() {
 	local line
 
-	line=$(grep -m 1 "^$1" "$ROOT/deploy/docs/install.md") || fail "the manual has no '$1'"
+	read -r line < <(grep -h "^$1" "$ROOT"/deploy/docs/{install,reference/systemd}.md) || fail "the manual has no '$1'"
 	note "$line"
 	on sh -c "$line" >"$T/typed.log" 2>&1 || fail "'$line' failed"
 }
@@ -237,20 +237,20 @@ standby_values_are() { [ "$(ectl standby get --prefix /m/app/ --print-value-only
 # Follows the standby guide, with a client certificate. One value gets saved.
 run_in_terminal() {
 	on sh -c 'rm -rf /root/guide /etc/kvmirror/kvmirror.yaml /etc/kvmirror/etcd.password; mkdir /root/guide'
-	page_block between-datacenters.md '^# app.yaml' |
+	page_block between-datacenters.md '^# kvmirror.yaml' |
 		sed "s|127.0.0.1:2379/|$(etcd_endpoints production)/m/|; s|127.0.0.1:22379/|$(etcd_endpoints standby)/m/|
 			s|user=kvmirror|user=m\&cert=/etc/kvmirror/client.pem\&key=/etc/kvmirror/client.key|" |
-		in_guide_folder sh -c 'umask 077; cat >app.yaml; echo mpw >etcd.password'
+		in_guide_folder sh -c 'umask 077; cat >kvmirror.yaml; echo mpw >etcd.password'
 	in_guide_folder sh -c 'umask 077; cat >ca.pem' <"$T/certs/ca.pem"
 	check "an empty standby" ectl standby del --prefix /m/app/
 	check "a key" ectl production put /m/app/changed old
 	check "a key" ectl production put /m/app/deleted old
-	proc_start terminal podman exec -w /root/guide machine sh -c 'echo $$ >pid; exec kvmirror run -c app.yaml'
+	proc_start terminal podman exec -w /root/guide machine sh -c 'echo $$ >pid; exec kvmirror run -c kvmirror.yaml'
 	await 30 standby_values_are "old old"
 	check "a conflict" ectl standby put /m/app/changed theirs
 	check "a change" ectl production put /m/app/changed ours
 	for name in app backup; do
-		check "the copy" in_guide_folder kvmirror wait "$name" -c app.yaml
+		check "the copy" in_guide_folder kvmirror wait "$name" -c kvmirror.yaml
 	done
 	in_guide_folder sh -c 'kill -INT "$(cat pid)"'
 	proc_wait terminal || fail "the agent ended with $?"
@@ -298,9 +298,9 @@ for folder in used new; do
 done
 
 note "a second mirror does not replace the first one's files"
-in_guide_folder touch app.yaml app.db backup.db
+in_guide_folder touch kvmirror.yaml app.db backup.db
 move_files
 said "in use"
-check "its files stay" in_guide_folder ls app.yaml app.db backup.db
+check "its files stay" in_guide_folder ls kvmirror.yaml app.db backup.db
 
 echo PASS

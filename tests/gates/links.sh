@@ -2,6 +2,7 @@
 # links: every link between pages of the manual leads somewhere: the file is
 # there, and so is the heading behind a '#'. Each page can be reached from README.md.
 # The manual stands alone, and a source folder has no page but its README.
+# The pages that messages, comments, the chart and the packages name exist, too.
 
 pages() { (cd "$1" && find . -name '*.md' -not -path './build*' | sed 's|^\./||' | sort); }
 
@@ -16,6 +17,12 @@ anchors() {
 	awk '/^ *```/ { code = !code; next } !code && /^#+ /' "$1" |
 		sed -E 's/^#+ +//; s/`//g; s/\[([^]]*)\]\([^)]*\)/\1/g' |
 		tr '[:upper:]' '[:lower:]' | sed -E 's/[^a-z0-9 _-]//g; s/ /-/g'
+}
+
+# Prints "FILE:PAGE" for each path of a page that a shipped file has.
+named_pages() {
+	(cd "$1" && grep -rsoIE '(deploy/docs|reference)/[a-z/-]+\.md' agent conf deploy state store CMakeLists.txt) |
+		sed 's|:reference/|:deploy/docs/reference/|'
 }
 
 check() {
@@ -64,6 +71,12 @@ check() {
 			bad=1
 		}
 	done < <(pages "$root")
+	while IFS=: read -r file page; do
+		[ -f "$root/$page" ] || {
+			echo "$file: $page: no such page"
+			bad=1
+		}
+	done < <(named_pages "$root")
 	return "$bad"
 }
 
@@ -80,3 +93,4 @@ bad_heading() { sed -i 's/second-part)/third-part)/' "$1/store/README.md"; }
 bad_orphan() { put "$1/agent/README.md" <<<'# Nobody links here'; }
 bad_second_page() { put "$1/store/more.md" <<<'[It links to itself](more.md)'; }
 bad_link_into_source() { put "$1/deploy/docs/a.md" <<<'[a](a.md), [b](../../store/README.md)'; }
+bad_message() { put "$1/agent/a.c" <<<'puts("see reference/gone.md");'; }

@@ -77,6 +77,7 @@ integration_needs() {
 	[[ $text != *get-traefik* ]] || echo get:traefik
 	[[ $text != *need_patroni* ]] || patroni_needs
 	[[ $text != *need_proxies* ]] || proxy_needs
+	[[ $text != *age-keygen* ]] || apt age
 	[[ $text != *iptables* ]] || apt iptables
 	[[ $text != *zsh* ]] || apt zsh fish
 	[[ $text != *krb5* ]] || apt libsasl2-modules-gssapi-mit

@@ -129,7 +129,7 @@ affinity: {}
 topologySpreadConstraints: []
 priorityClassName: ""
 # Evict the pod 30 s after its node is marked as lost, not after the default 300 s.
-# Recovery takes longer than that: see deploy/docs/kubernetes.md.
+# Recovery takes longer than that: see deploy/docs/reference/deployments.md.
 tolerations:
   - key: node.kubernetes.io/not-ready
     operator: Exists

@@ -6,7 +6,7 @@
 #include "store/base/slice.h"
 #include "store/base/status.h"
 
-#define RESCUE_PAGE "\"Getting keys back\" in the manual (getting-keys-back.md)"
+#define RESCUE_PAGE "the manual's page reference/snapshots.md"
 
 /* These fail with KV_BROKEN and KV_TAG_DOCUMENT, or return KV_OK. */
 

@@ -7,6 +7,7 @@
 . "$(dirname "$0")/../../lib/shell/freeze.bash"
 need_etcd
 PAGE=deploy/docs/reference/disaster-recovery.md
+UNDO=deploy/docs/getting-keys-back.md
 cd "$T" || exit 1
 
 etcd_start src
@@ -184,7 +185,7 @@ shop_is_restored() {
 }
 shop txn < <(echo && seq 20 | sed 's|.*|put /app/item/& &|' && printf '\n\n')
 shop put /app/db host=db1
-save_block backup.yaml "$PAGE" "Keep a history" 1 yaml
+save_block backup.yaml "$UNDO" "Keep a history" 1 yaml
 cat backup.yaml >>kvmirror.yaml
 start_mirroring
 check "wait" "$KVMIRROR" wait backup -c kvmirror.yaml
@@ -194,8 +195,8 @@ await 30 items_at_target 0
 await 30 grep 'more than half.*backup' run.log
 shop put /app/db host=db2
 shop put /app/order/17 paid
-play "$PAGE" "Find the moment" 1 console
-play "$PAGE" "Restore the keys" 1 console
+play "$UNDO" "From a history" 1 console
+play "$UNDO" "From a history" 2 console
 await 30 items_at_target 20
 check "the source" shop_is_restored src
 check "the target" shop_is_restored dst

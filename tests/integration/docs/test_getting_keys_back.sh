@@ -1,124 +1,89 @@
 #!/usr/bin/env bash
-# test_getting_keys_back.sh: types deploy/docs/getting-keys-back.md on etcd, Consul and
-# ZooKeeper. Between its blocks, the test makes the backups and the mistakes.
+# test_getting_keys_back.sh: types deploy/docs/getting-keys-back.md. Before each method,
+# the test deletes the same tree. Afterwards, both stores must have it again, and a
+# value that was written after the mistake must still be there.
+# shellcheck source=tests/fixtures/lib.sh
 . "$(dirname "$0")/../../fixtures/lib.sh"
+# shellcheck source=tests/lib/shell/typed.bash
 . "$(dirname "$0")/../../lib/shell/typed.bash"
-. "$(dirname "$0")/../../lib/shell/past.bash"
 need_etcd
-need_consul
-need_zk
 need script jq
+PAGE=deploy/docs/getting-keys-back.md
 cd "$T" || exit 1
 
-PAGE=deploy/docs/getting-keys-back.md
-PLAIN='s/127\.0\.0\.1:[0-9]+/SERVER/g'
+etcd_start src
+etcd_start dst
+HERE=$(client_port src)
+THERE=$(client_port dst)
+PLAIN="s/127.0.0.1:($HERE|2379)\b/SOURCE/g; s/127.0.0.1:($THERE|22379)\b/TARGET/g
+	s/\.[0-9]{3}Z/Z/; s/^[0-9-]{10} /DAY/; s/\t\/\S*-replaced.sqlite/\tFILE/"
 
-etcd_start e
-consul_start c
-zk_start z
-HERE=$(client_port e)
-free_ports 4
-SCRATCH_PORTS=("${PORTS[@]}")
+put_items() { check "$1 items" ectl src txn < <(echo && seq "$1" | sed 's|.*|put /app/item/& &|' && printf '\n\n'); }
+catch_up() { check "wait for $1" "$KVMIRROR" wait "$1" -c kvmirror.yaml; }
 
-# The page is typed from a copy, which has this test's ports.
-sed -e "s/18500/${SCRATCH_PORTS[0]}/g; s/18300/${SCRATCH_PORTS[1]}/; s/18301/${SCRATCH_PORTS[2]}/" \
-	-e "s/12181/${SCRATCH_PORTS[3]}/; s/:8500/:${CONSUL_PORT[c]}/" \
-	"$ROOT/$PAGE" >page.md
-if [[ $("$KVTEST_CONSUL" version) =~ v1\.([0-9]+) ]] && ((BASH_REMATCH[1] < 14)); then
-	sed -i 's/ grpc_tls=-1//' page.md
-fi
-ROOT=$T
-
-# Scratch servers run in the background, and the next command waits for them.
-consul() {
-	if [ "$1" = agent ]; then
-		CONSUL_PORT[scratch]=${SCRATCH_PORTS[0]}
-		proc_start scratch "$KVTEST_CONSUL" "$@" -node scratch
-		consul_ready scratch
-	else
-		CONSUL_HTTP_ADDR=$(consul_host c) "$KVTEST_CONSUL" "$@"
-	fi
-}
-zkServer.sh() {
-	ZK_JARS[scratch]=${ZK_JARS[z]}
-	zk_launch scratch # with scratch.cfg
+# make_mistake VALUE: an application writes this value afterwards.
+make_mistake() {
+	check "the mistake" ectl src del --prefix /app/item/
+	check "a later write" ectl src put /app/db "$1"
 }
 
-note "a running etcd"
-put_many e /shop/item 20
-shop_items() { ectl e get --prefix /shop/item/; }
-ITEMS=$(shop_items) || fail "the items cannot be read"
-check "put" ectl e put /shop/db old-host
-check "save" ectl e snapshot save snapshot.db
-check "the mistake" ectl e del --prefix /shop/item/
-check "put" ectl e put /shop/db new-host
-play page.md "A running etcd" 1 console
-play page.md "A running etcd" 2 console
-equal "the items" "$ITEMS" "$(shop_items)"
-shows_as_server "the snapshot has the history" 'file:now.db?prefix=/shop&at=r3' e /shop 3
+# After a compaction, etcd cannot report the deletes that the agent has missed.
+make_mistake_during_outage() {
+	interrupt_follower
+	make_mistake "$1"
+	check "compaction" ectl src compact "$(ectl src get / -w json | jq .header.revision)"
+	serve run -c kvmirror.yaml
+	catch_up app
+}
 
-note "its files"
-check "the same mistake" ectl e del --prefix /shop/item/
-play page.md "An etcd snapshot" 1 console
-equal "the items" "$ITEMS" "$(shop_items)"
-etcd_stop e
-cp -r data-e default.etcd
-etcd_restart e
-play page.md "etcd's data directory" 1 console
+# expect_restored ITEMS VALUE
+expect_restored() {
+	local store
 
-note "no quorum"
-etcd_cluster_start n 2
-THERE=$(client_port n1)
-check "put" ectl n1 put /orders/1 paid
-proc_kill n2
-has_no_leader() { ! etcd_is_healthy n1; }
-await 30 has_no_leader
-play page.md "A cluster without a quorum" 1 console
-check "the order" etcd_has /orders/1 paid
-check "put" consul kv put orders/2 open
-play page.md "A cluster without a quorum" 2 console
-check "the order" etcd_has /orders/2 open
+	catch_up app
+	for store in src dst; do
+		equal "the keys at $store" "$({ seq "$1" | sed 's|.*|/app/item/&=&|' && echo "/app/db=$2"; } | sort)" \
+			"$(ectl "$store" get --prefix /app/ | paste -d = - - | sort)"
+	done
+}
 
-note "Consul"
-check "put" consul kv put shop/db old-host
-check "save" consul snapshot save backup.snap
-check "the mistake" consul kv delete shop/db
-expect_error "the snapshot itself" 1 "Consul snapshot" sync file:backup.snap sqlite:x.db
-err_has "a pointer" "Getting keys back"
-gunzip <backup.snap >backup.tar
-expect_error "unpacked" 1 "this is a Consul snapshot" sync file:backup.tar sqlite:x.db
-expect_error "the data directory" 2 "Getting keys back" inspect file:data-c
-mkdir -p newer/raft/wal
-expect_error "that of a newer Consul" 2 "Getting keys back" inspect file:newer
-if [ ! -d data-c/raft/wal ]; then
-	cp data-c/raft/raft.db .
-	expect_error "its database" 1 "Getting keys back" sync file:raft.db sqlite:x.db
-fi
-play page.md "Consul and ZooKeeper" 1 console
-play page.md "Consul and ZooKeeper" 2 console
-equal "the key" old-host "$(consul kv get shop/db)"
-proc_kill scratch
+note "from etcd's past"
+put_items 20
+check "a setting" ectl src put /app/db first
+save_block kvmirror.yaml deploy/docs/first-mirror.md "Describe the route" 1 yaml
+serve run -c kvmirror.yaml
+catch_up app
+make_mistake second
+play "$PAGE" "From etcd's past" 1 console
+play "$PAGE" "From etcd's past" 2 console
+expect_restored 20 second
 
-note "ZooKeeper"
-put_key "$(zk_uri z /shop)" /db 1st-host
-mkdir backup older
-cp -r data-z/version-2 older/
-put_key "$(zk_uri z /shop)" /db old-host
-cp -r data-z/version-2 backup/
-check "the mistake" "$KVMIRROR" store delete "$(zk_uri z /shop)" /db
-for file in backup/version-2/{snapshot,log}.*; do
-	expect_error "$file" 1 "only ZooKeeper can read" sync "file:$file" sqlite:x.db
-	err_has "a pointer" "Getting keys back"
-done
-play page.md "Consul and ZooKeeper" 3 console
-play page.md "Consul and ZooKeeper" 4 console
-equal "the key" old-host "$(zk_do z <<<'get /shop/db')"
+note "from a history"
+save_block backup.yaml "$PAGE" "Keep a history" 1 yaml
+cat backup.yaml >>kvmirror.yaml
+type_quoted "$PAGE" 'ctl reload .*'
+catch_up backup
+make_mistake third
+catch_up backup
+play "$PAGE" "From a history" 1 console
+play "$PAGE" "From a history" 2 console
+expect_restored 20 third
+type_quoted "$PAGE" 'status .* held'
 
-note "a second restore, from an older backup"
-proc_kill scratch
-rm -r backup
-mv older backup
-check "the mistake" "$KVMIRROR" store delete "$(zk_uri z /shop)" /db
-play page.md "Consul and ZooKeeper" 3 console
-play page.md "Consul and ZooKeeper" 4 console
-equal "the key" 1st-host "$(zk_do z <<<'get /shop/db')"
+note "from saved values"
+make_mistake_during_outage fourth
+play "$PAGE" "If the copies are gone" 1 console
+saved=$(awk -F '\t' '$2 == "/item/1" { print $3 }' said)
+undo=$(block "$PAGE" "If the copies are gone" 2 console | sed "s|app.db-saved-[^ ]*|${saved##*/}|; s/:2379/:$HERE/")
+type_in "$(sed -n 's/^\$ //p' <<<"$undo")" "$(sed 1d <<<"$undo")"
+expect_restored 20 fourth
+
+note "from held deletes"
+put_items 60
+catch_up app
+make_mistake_during_outage fifth
+play "$PAGE" "If the deletes are held" 1 console
+expect_restored 60 fifth
+interrupt_follower
+
+echo PASS

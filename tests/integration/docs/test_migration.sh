@@ -225,8 +225,8 @@ etcd_start e --tls "$compaction"
 HERE=$(client_port e)
 etcd_auth e
 echo rootpw >root.password
-play_script deploy/docs/reference/etcd.md Permissions 1
-repeat_script deploy/docs/reference/etcd.md Permissions 1
+play_script deploy/docs/between-datacenters.md "1. Prepare both clusters" 1
+repeat_script deploy/docs/between-datacenters.md "1. Prepare both clusters" 1
 # From here on, etcdctl has the page's settings.
 unset -f etcdctl
 eval "$(grep ^export script.sh)"
@@ -300,8 +300,8 @@ check "ZooKeeper records the switch" own_keys_at_zk
 check "a change" etcdctl put /app/config/db host=db4
 printf '/config/db\thost=db4\n' >>wrote
 old_agent_logs 'following the primary mark'
-play_script "$PAGE" "6. Remove \`/.kvmirror\`" 1
-as_zk_admin < <(grep -o 'deleteall [^`]*' "$ROOT/$PAGE")
+play_script deploy/docs/reference/cutover.md "Remove \`/.kvmirror\`" 1
+as_zk_admin < <(grep -o 'deleteall [^`]*' "$ROOT/deploy/docs/reference/cutover.md")
 old_agent_logs 'authentication failed'
 equal "what is left" '' "$(own_keys_at_etcd; own_keys_at_zk)"
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# test_one_by_one.sh: types "Applications that move one by one" of
-# deploy/docs/migrate-zookeeper.md. Billing is split from the running route, and moves
+# test_one_by_one.sh: types deploy/docs/reference/one-by-one.md, after the first
+# steps of the migration guide. Billing is split from the running route, and moves
 # to etcd while the shop keeps writing to ZooKeeper. Search follows. Nothing that
 # happens to billing's old znodes, or to the shop's route, may cost it a key.
 # shellcheck source=tests/fixtures/lib.sh
@@ -14,11 +14,11 @@ need_etcd
 need_zk
 KVMIRROR=$KVMIRROR_RELEASE
 PAGE=deploy/docs/migrate-zookeeper.md
-SECTION="Applications that move one by one"
+SPLIT=(deploy/docs/reference/one-by-one.md "Split a route")
 cd "$T" || exit 1
 
 append_settings() {
-	save_block block.yaml "$PAGE" "$1" 1 yaml
+	save_block block.yaml "$@" 1 yaml
 	sed "s/:2181\b/:${ZK_PORT[z]}/" block.yaml >>kvmirror.yaml
 }
 
@@ -59,17 +59,17 @@ $(printf 'put /app/billing/k%s old\n' {1..25})
 END
 take_orders &
 PROC_PID[shop]=$!
-append_settings "2. Choose the settings"
+append_settings "$PAGE" "2. Choose the settings"
 play "$PAGE" "3. Copy and follow" 1 console
 await 30 application_is_mirrored billing
 
 note "billing moves, and its changes are copied back"
-append_settings "$SECTION"
+append_settings "${SPLIT[@]}"
 check "a delete" zk_do z <<<'del /app/billing/k25'
 set_billing_znode() { zk_do z <<<"put /app/billing/k1 $1"; }
 write_until_freeze last set_billing_znode
 check "a copy whose delete neither route sees" etcdctl put /app/billing/job finished
-play "$PAGE" "$SECTION" 1 console
+play "${SPLIT[@]}" 1 console
 check "billing has all its keys" application_is_mirrored billing
 check "a change of its own znode" etcdctl put /app/billing v2
 check "a change" etcdctl put /app/billing/k2 new
@@ -86,7 +86,7 @@ sed "/exclude:/d; s/billing/search/; s/:2181\b/:${ZK_PORT[z]}/" block.yaml >>kvm
 check "a reload without the exclude" "$KVMIRROR" ctl reload -c kvmirror.yaml
 refuse "the cutover" 2 "$KVMIRROR" cutover search -c kvmirror.yaml
 said_like "shares its target with route app.*outer route's .exclude"
-save_block exclude.yaml "$PAGE" "$SECTION" 2 yaml
+save_block exclude.yaml "${SPLIT[@]}" 2 yaml
 sed -i -e '/exclude:/{r exclude.yaml' -e 'd}' kvmirror.yaml
 check "wait" "$KVMIRROR" wait app -c kvmirror.yaml
 check "reload" "$KVMIRROR" ctl reload -c kvmirror.yaml

@@ -7,7 +7,7 @@
 . "$(dirname "$0")/../../lib/shell/freeze.bash"
 need_etcd
 need_zk
-need script
+need script curl
 
 # etcd_pairs SERVER PREFIX: a line KEY=VALUE for each key below the prefix.
 etcd_pairs() { ectl "$1" get --prefix "$2/" | paste -d = - - | sed "s|^$2||"; }
@@ -17,12 +17,17 @@ etcd_pairs() { ectl "$1" get --prefix "$2/" | paste -d = - - | sed "s|^$2||"; }
 FIRST=deploy/docs/first-mirror.md
 MIGRATE=deploy/docs/migrate-zookeeper.md
 
-block "$FIRST" "As a service" 1 yaml >"$T/one.yaml"
-check "the file of $FIRST" "$KVMIRROR" check -c "$T/one.yaml"
-block README.md "With real stores" 1 yaml >"$T/readme.yaml"
-check "the file of README.md" "$KVMIRROR" check -c "$T/readme.yaml"
-equal "it is what init writes" "$(cat "$T/readme.yaml")" \
+# readme_file SIGNS: the lines of README's edit that begin with one of these signs.
+readme_file() { block README.md "With real stores" 1 diff | sed -n "s/^[$1]//p"; }
+equal "README edits what init writes" "$(readme_file ' -')" \
 	"$("$KVMIRROR" init zk://zk1:2181/app etcd://etcd1:2379/app | grep -Ev '^ *(#|$)')"
+equal "the result is the file of the migration guide" \
+	"$(block "$MIGRATE" "2. Choose the settings" 1 yaml)" \
+	"$(readme_file ' +' | sed -E 's/"//g; s/(zk|etcd)1:/127.0.0.1:/')"
+equal "the files of the first two pages" \
+	"$(block deploy/docs/install.md "Try your mirror in a terminal" 1 yaml)" \
+	"$(block "$FIRST" "Describe the route" 1 yaml | sed 's/ *#.*//')"
+play deploy/docs/install.md "Install the package" 1 console
 
 note "README's first screen"
 TMPDIR=$T play README.md "Try it" 1 console
@@ -34,22 +39,36 @@ etcd_start a
 etcd_start b
 HERE=$(client_port a)
 THERE=$(client_port b)
-play "$FIRST" Copy 1
-play "$FIRST" Follow 1
-play "$FIRST" Follow 2
-interrupt_follower
+mkdir "$T/first" && cd "$T/first" || exit 1
+PLAIN="s/127.0.0.1:($HERE|2379)\b/SOURCE/g; s/127.0.0.1:($THERE|22379)\b/TARGET/g; s/--hold [0-9]+/--hold ID/"
+play "$FIRST" "Start two servers" 1 console
+save_block kvmirror.yaml "$FIRST" "Describe the route" 1 yaml
+play "$FIRST" Copy 1 console
+play "$FIRST" Copy 2 console
+free_ports 1
+agent=$(block "$FIRST" Follow 1 console | sed "s/^\$ //; s/:24081/:${PORTS[0]}/")
+type_in "$agent" ''
+play "$FIRST" Follow 2 console
+play "$FIRST" Look 1 console
+check "the status page" curl -sf "http://127.0.0.1:${PORTS[0]}"
 
 note "a source that was wiped"
 etcd_stop a
 rm -rf "$T/data-a"
 etcd_launch a
 etcd_healthy a
-play "$FIRST" "When the source loses its data" 1
-equal "the copy" "/own/1=theirs
-/setting/1=changed
+play "$FIRST" "When the source loses its data" 1 console
+play deploy/docs/on-call.md "Choose a remedy" 1 console
+play "$FIRST" "When the source loses its data" 2 console
+interrupt_follower
+settings='/setting/1=changed
 /setting/2=value-2
 /setting/3=value-3
-/setting/5=value-5" "$(etcd_pairs b /copy/app)"
+/setting/5=value-5'
+equal "the source" "$settings" "$(etcd_pairs a /app)"
+equal "the copy" "/own/1=theirs
+$settings" "$(etcd_pairs b /app)"
+PLAIN=
 
 note "from ZooKeeper to etcd"
 zk_start z
