@@ -223,8 +223,8 @@ check "pause" "$KVMIRROR" ctl pause app -c kvmirror.yaml
 check "copy" "$KVMIRROR" sync "$DST" "$SRC" --delete never --stateless
 put_app src /heartbeat 2
 check "resume" "$KVMIRROR" ctl resume app -c kvmirror.yaml
-await 30 conf_shows app '.doubt | .overwrites == 1 and .deletes == 0'
-check "release" "$KVMIRROR" ctl release app -c kvmirror.yaml --hold "$(conf_shows app .hold | tr -d \")"
+await 30 conf_shows kvmirror '.doubt | .overwrites == 1 and .deletes == 0'
+check "release" "$KVMIRROR" ctl release app -c kvmirror.yaml --hold "$(conf_shows kvmirror .hold | tr -d \")"
 put_app src /heartbeat 3
 both_have "db=host=db1 heartbeat=3"
 
@@ -244,7 +244,7 @@ for round in 1 2; do
 	paste_refill app kvmirror.yaml
 	equal "the source" "db=host=db1 heartbeat=3" "$(keys src)"
 	await 30 reports "app: FOLLOWING"
-	check "a dead lock raises no alarm" conf_shows app '.health.level == "fine"'
+	check "a dead lock raises no alarm" conf_shows kvmirror '.health.level == "fine"'
 done
 
 note "under rollback: follow, the refill also brings back what the route has replaced"
@@ -255,10 +255,10 @@ sed -i '/rollback: strict/d' kvmirror.yaml
 wipe src
 put_app src /db default
 start_mirroring
-await 30 conf_shows app '.held_keys == 2 and .advice.reason == "deletes_held"'
+await 30 conf_shows kvmirror '.held_keys == 2 and .advice.reason == "deletes_held"'
 await 30 keys_are dst "db=default heartbeat=3 local/x=1 lock=me theirs=1"
 await 30 reports ".*# Bring back"
-check "the failover admits it" conf_shows app '.advice.ways[0].overwrites == "target"'
+check "the failover admits it" conf_shows kvmirror '.advice.ways[0].overwrites == "target"'
 paste_refill app kvmirror.yaml
 equal "the source" "db=host=db1 heartbeat=3" "$(keys src)"
 put_app src /db host=db2

@@ -35,7 +35,7 @@ paste_follow_up() {
 
 status_suggests() { lines_at_terminal status app -c kvmirror.yaml | grep -o "kvmirror $1.*"; }
 
-offered_way() { conf_shows app ".advice.ways[]? | select(.name == \"$1\")"; }
+offered_way() { conf_shows kvmirror ".advice.ways[]? | select(.name == \"$1\")"; }
 
 # paste_way NAME: runs the commands of that way out, which must be on the screen.
 paste_way() {
