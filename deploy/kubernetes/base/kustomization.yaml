@@ -17,4 +17,4 @@ generatorOptions:
 images:
   - name: kvmirror
     newName: localhost/kvmirror
-    newTag: 0.9.0
+    newTag: 1.0.0

@@ -16,4 +16,4 @@ configMapGenerator:
 images:
   - name: localhost/kvmirror
     newName: localhost/kvmirror
-    newTag: 0.9.0
+    newTag: 1.0.0
