@@ -47,7 +47,7 @@ function(kv_require_version prefix module minimum)
   if(NOT ${prefix}_FOUND)
     message(FATAL_ERROR "kvmirror needs ${module} ${minimum} or later. Install its development "
       "package, or set PKG_CONFIG_PATH to the folder of a newer ${module}.pc. On an older "
-      "system, use the archive instead: see deploy/docs/install.md.")
+      "system, use the archive instead: see deploy/docs/reference/packages.md.")
   endif()
 endfunction()
 

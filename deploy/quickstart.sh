@@ -42,7 +42,7 @@ sqlite3() {
 advise_without_apt() {
 	cat >&2 <<-END
 		quickstart: this system has no apt, so this script cannot install the build tools.
-		Instead, do one of these (see deploy/docs/install.md):
+		Instead, do one of these (see deploy/docs/reference/packages.md):
 		- Use the archive, which runs on any Linux without root. Make it with
 		  deploy/make-archive.sh on Debian 12, or here in a container:
 		    podman run --rm -v "$ROOT:/src:z" -w /src debian:12 deploy/make-archive.sh

@@ -13,7 +13,8 @@
 	"the route has never had a key to copy, but the target has "          \
 	"keys; " NO_KEYS_ADVICE                                               \
 	"; if the source has lost its data, keep the applications away from " \
-	"it, and see \"The agent is lost\" in the disaster recovery guide"
+	"it, and see \"The agent is lost\" in the manual's page "             \
+	"reference/disaster-recovery.md"
 
 /* `keys`: those that are mirrored, yielded or in quarantine. Deletes do not
  * count, because `delete: all` also deletes keys that the source never had. */

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# test_image.sh: the image is built and run by the commands of deploy/docs/install.md:
+# test_image.sh: the image is built and run by the commands of the manual:
 # small, as nobody, with a read-only root; its health check, its restart, its end.
 . "$(dirname "$0")/world.bash"
 . "$(dirname "$0")/../fixtures/lib.sh"

@@ -239,9 +239,11 @@ run_in_terminal() {
 	on sh -c 'rm -rf /root/guide /etc/kvmirror/kvmirror.yaml /etc/kvmirror/etcd.password; mkdir /root/guide'
 	page_block between-datacenters.md '^# kvmirror.yaml' |
 		sed "s|127.0.0.1:2379/|$(etcd_endpoints production)/m/|; s|127.0.0.1:22379/|$(etcd_endpoints standby)/m/|
-			s|user=kvmirror|user=m\&cert=/etc/kvmirror/client.pem\&key=/etc/kvmirror/client.key|" |
+			s|user=kvmirror|user=m\&cert=client.pem\&key=client.key|" |
 		in_guide_folder sh -c 'umask 077; cat >kvmirror.yaml; echo mpw >etcd.password'
-	in_guide_folder sh -c 'umask 077; cat >ca.pem' <"$T/certs/ca.pem"
+	for file in ca.pem client.pem client.key; do
+		in_guide_folder sh -c "umask 077; cat >$file" <"$T/certs/$file"
+	done
 	check "an empty standby" ectl standby del --prefix /m/app/
 	check "a key" ectl production put /m/app/changed old
 	check "a key" ectl production put /m/app/deleted old
@@ -263,9 +265,11 @@ turn_into_service() {
 
 	move_files
 	while read -r old && read -r new; do
+		new=${new//&/\\\&}
 		on sed -i "s|${old#-}|${new#+}|" /etc/kvmirror/kvmirror.yaml </dev/null
 	done < <(page_block install.md '^```diff')
-	with_password kvmirror.service SupplementaryGroups=users
+	page_block install.md '^groupadd' | check "the client certificate" in_guide_folder sh -e
+	with_password kvmirror.service "$(grep -o 'SupplementaryGroups=[a-z-]*' "$ROOT/deploy/docs/install.md")"
 	typed_in_machine "kvmirror check -c"
 	typed_in_machine "systemctl enable --now kvmirror"
 	await 30 unit_follows 2
@@ -275,9 +279,6 @@ turn_into_service() {
 for name in production standby; do
 	etcd_start "$name" --tls
 	etcd_auth "$name"
-done
-for file in client.pem client.key; do
-	on install -m 640 -g users /dev/stdin "/etc/kvmirror/$file" <"$T/certs/$file"
 done
 for folder in used new; do
 	note "the guide's agent becomes a service, with a $folder state directory"

@@ -26,7 +26,7 @@ put_key sqlite:standby.db /a 1
 check "sync" "$KVMIRROR" sync "$TYPO" sqlite:standby.db
 said "but the target has keys"
 run_expecting "status" 0 status "$TYPO" sqlite:standby.db
-out_has "status" "disaster recovery guide"
+out_has "status" reference/disaster-recovery.md
 
 note "a source that has become empty is not mistyped"
 QUEUE='sqlite:live.db?prefix=/queue'

@@ -18,6 +18,7 @@ cd "$T" || exit 1
 tree_at() {
 	ectl e get --prefix "$1/" -w json | jq -r --arg prefix "$1" '.kvs[]? | "\(.key | @base64d | ltrimstr($prefix)) \(.value)"'
 }
+count_backups() { find . -maxdepth 1 -name 'app-*' | wc -l; }
 # block_fails N: that block of the backup's recipe must end with an error.
 block_fails() {
 	save_block script.sh "${BACKUP[@]}" "$1" sh
@@ -37,20 +38,21 @@ key=$(<backup.key)
 play_script "${BACKUP[@]}" 1
 equal "the key after a second paste" "$key" "$(<backup.key)"
 play_script "${BACKUP[@]}" 2
-refuse "clear text in the backup" 1 grep -e password -e "$(printf hunter2 | base64)" app.age
-cp app.age good.age
+cp app-*.age good.age
+refuse "clear text in the backup" 1 grep -e password -e "$(printf hunter2 | base64)" good.age
 check "the loss" ectl e del --prefix /app/
-truncate -s -20 app.age
-block_fails 3
+play_script "${BACKUP[@]}" 2
+equal "backups after one of the empty store" 2 "$(count_backups)"
+head -c -20 good.age >damaged.age
+FILE=damaged.age block_fails 3
 equal "what a damaged backup restores" '' "$(tree_at /app)"
-cp good.age app.age
-play_script "${BACKUP[@]}" 3
+FILE=good.age play_script "${BACKUP[@]}" 3
 equal "the restored keys" "$before" "$(tree_at /app)"
 
-note "a failed backup keeps the last good one"
+note "a failed run makes no backup"
 check "a name that the format cannot hold" ectl e put /app/a//b value
 block_fails 2
-check "the last backup" cmp good.age app.age
+equal "backups" 2 "$(count_backups)"
 check "delete" ectl e del /app/a//b
 
 note "a new prefix, while an application writes"
