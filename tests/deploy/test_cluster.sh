@@ -297,8 +297,9 @@ typed "helm test"
 for file in $(grep -o '/run/secrets/kvmirror/[a-z.]*' "$TREE/deploy/docs/kubernetes.md"); do
 	equal "$file" public "$(kubectl exec deploy/mirror-kvmirror -- cat "$file")"
 done
-waiting=$(sed -n 's/^\$ \(kubectl exec .* wait\) app/\1 settings/p' "$TREE/deploy/docs/kubernetes.md")
-equal "the guide's wait" "settings has caught up." "$(eval "$waiting")"
+typed "kubectl exec deploy/mirror-kvmirror -- kvmirror wait"
+typed "kubectl exec deploy/mirror-kvmirror -- kvmirror status"
+check "status names the leader" grep lead "$T/typed.out"
 await 60 value_at_b_is /settings/owned-1 ''
 
 step "two pods stop, and start again"

@@ -7,6 +7,7 @@
 # shellcheck source=tests/lib/shell/typed.bash
 . "$(dirname "$0")/../../lib/shell/typed.bash"
 need_etcd
+need_zk
 need script jq
 PAGE=deploy/docs/getting-keys-back.md
 cd "$T" || exit 1
@@ -85,5 +86,32 @@ make_mistake_during_outage fifth
 play "$PAGE" "If the deletes are held" 1 console
 expect_restored 60 fifth
 interrupt_follower
+
+note "protected znodes, from a history"
+zk_start z
+ZK_LOGIN[z]=app:secret
+echo "${ZK_LOGIN[z]}" | install -m 600 /dev/stdin zk.digest
+check "the znodes" zk_do z < <(echo "put /app/db host" && seq 20 | sed 's|.*|put /app/item/& &|' && echo "allow /app/item")
+protected=$(zk_do z <<<"acls /app" | sort)
+uri=$(grep -o 'zk://[^`]*acls=copy' "$ROOT/$PAGE" | sed "s/:2181/:${ZK_PORT[z]}/")
+rm app.db* backup.db*
+{ printf 'state: app.db\nroutes:\n' && sed "s|etcd://.*|${uri//&/\\&}|" backup.yaml; } >kvmirror.yaml
+serve run -c kvmirror.yaml
+catch_up backup
+check "the mistake" zk_do z <<<"delall /app/item"
+catch_up backup
+moment=$("$KVMIRROR" store history 'sqlite:backup.db?prefix=/item' | sed -n 's/.*delete.*before: at=//p')
+undo=$(block "$PAGE" "From a history" 2 console | sed -n "s/r22/$moment/; s/^\$ //p")
+FREE=. type_in "${undo/etcd:\/\/127.0.0.1:2379\/app/\"\$uri\"}" ''
+equal "the ACLs" "$protected" "$(zk_do z <<<"acls /app" | sort)"
+equal "a value" 7 "$(zk_do z <<<"get /app/item/7")"
+
+note "protected znodes, below a parent that was created by hand"
+interrupt_follower
+check "a copy without ACLs" "$KVMIRROR" sync "${uri%&*}" 'sqlite:plain.db?history=30d' --stateless
+check "the mistake" zk_do z <<<"delall /app/item"
+check "the parent" zk_do z <<<$'null /app/item\nallow /app/item'
+check "the restore" "$KVMIRROR" sync 'sqlite:plain.db?at=0s' "${uri%&*}" --include '/item/**' --conflict target-wins
+equal "the ACLs" "$protected" "$(zk_do z <<<"acls /app" | sort)"
 
 echo PASS
