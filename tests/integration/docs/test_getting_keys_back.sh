@@ -19,8 +19,8 @@ THERE=$(client_port dst)
 PLAIN="s/127.0.0.1:($HERE|2379)\b/SOURCE/g; s/127.0.0.1:($THERE|22379)\b/TARGET/g
 	s/\.[0-9]{3}Z/Z/; s/^[0-9-]{10} /DAY/; s/\t\/\S*-replaced.sqlite/\tFILE/"
 
-put_items() { check "$1 items" ectl src txn < <(echo && seq "$1" | sed 's|.*|put /app/item/& &|' && printf '\n\n'); }
-catch_up() { check "wait for $1" "$KVMIRROR" wait "$1" -c kvmirror.yaml; }
+put_item_tree() { check "$1 items" ectl src txn < <(echo && seq "$1" | sed 's|.*|put /app/item/& &|' && printf '\n\n'); }
+wait_for_route() { check "wait for $1" "$KVMIRROR" wait "$1" -c kvmirror.yaml; }
 
 # make_mistake VALUE: an application writes this value afterwards.
 make_mistake() {
@@ -34,14 +34,14 @@ make_mistake_during_outage() {
 	make_mistake "$1"
 	check "compaction" ectl src compact "$(ectl src get / -w json | jq .header.revision)"
 	serve run -c kvmirror.yaml
-	catch_up app
+	wait_for_route app
 }
 
 # expect_restored ITEMS VALUE
 expect_restored() {
 	local store
 
-	catch_up app
+	wait_for_route app
 	for store in src dst; do
 		equal "the keys at $store" "$({ seq "$1" | sed 's|.*|/app/item/&=&|' && echo "/app/db=$2"; } | sort)" \
 			"$(ectl "$store" get --prefix /app/ | paste -d = - - | sort)"
@@ -49,11 +49,11 @@ expect_restored() {
 }
 
 note "from etcd's past"
-put_items 20
+put_item_tree 20
 check "a setting" ectl src put /app/db first
 save_block kvmirror.yaml deploy/docs/first-mirror.md "Describe the route" 1 yaml
 serve run -c kvmirror.yaml
-catch_up app
+wait_for_route app
 make_mistake second
 play "$PAGE" "From etcd's past" 1 console
 play "$PAGE" "From etcd's past" 2 console
@@ -63,9 +63,9 @@ note "from a history"
 save_block backup.yaml "$PAGE" "Keep a history" 1 yaml
 cat backup.yaml >>kvmirror.yaml
 type_quoted "$PAGE" 'ctl reload .*'
-catch_up backup
+wait_for_route backup
 make_mistake third
-catch_up backup
+wait_for_route backup
 play "$PAGE" "From a history" 1 console
 play "$PAGE" "From a history" 2 console
 expect_restored 20 third
@@ -80,8 +80,8 @@ type_in "$(sed -n 's/^\$ //p' <<<"$undo")" "$(sed 1d <<<"$undo")"
 expect_restored 20 fourth
 
 note "from held deletes"
-put_items 60
-catch_up app
+put_item_tree 60
+wait_for_route app
 make_mistake_during_outage fifth
 play "$PAGE" "If the deletes are held" 1 console
 expect_restored 60 fifth
@@ -97,9 +97,9 @@ uri=$(grep -o 'zk://[^`]*acls=copy' "$ROOT/$PAGE" | sed "s/:2181/:${ZK_PORT[z]}/
 rm app.db* backup.db*
 { printf 'state: app.db\nroutes:\n' && sed "s|etcd://.*|${uri//&/\\&}|" backup.yaml; } >kvmirror.yaml
 serve run -c kvmirror.yaml
-catch_up backup
+wait_for_route backup
 check "the mistake" zk_do z <<<"delall /app/item"
-catch_up backup
+wait_for_route backup
 moment=$("$KVMIRROR" store history 'sqlite:backup.db?prefix=/item' | sed -n 's/.*delete.*before: at=//p')
 undo=$(block "$PAGE" "From a history" 2 console | sed -n "s/r22/$moment/; s/^\$ //p")
 FREE=. type_in "${undo/etcd:\/\/127.0.0.1:2379\/app/\"\$uri\"}" ''
