@@ -22,7 +22,8 @@ note "building the tests in $WORK"
 configure_for_sysroot "$WORK/build" -DKVMIRROR_TESTS=ON -DKVMIRROR_WERROR=ON \
 	-DCMAKE_CROSSCOMPILING_EMULATOR=env
 mapfile -t units < <(find "$ROOT/tests/unit" -name 'test_*.c' -exec basename {} .c \;)
-logged "the build" cmake --build "$WORK/build" --target kvmirror tests/released/all "${units[@]}"
+logged "the build" cmake --build "$WORK/build" --target kvmirror zkhand tests/released/all "${units[@]}"
+ln -sfn "$(dirname "$KVTEST_CONSUL")" "$WORK/build/consul-bin"
 
 check "get qemu" "$FIXTURES/get-deb.sh" "$KVTEST_CACHE/qemu" bookworm qemu-user-static
 proc_start namespace unshare --user --mount sleep infinity
