@@ -13,10 +13,13 @@ HELP = "agent/cli/commands.c"
 # The routes in these files and folders lead to a standby store.
 STANDBYS = (
     "deploy/docs/between-datacenters.md",
+    "deploy/docs/install.md",
+    "deploy/docs/kubernetes.md",
     "deploy/docs/reference/deployments.md",
     "deploy/docs/reference/disaster-recovery.md",
     "deploy/docs/reference/high-availability.md",
-    "deploy/docs/kubernetes.md",
+    "deploy/docs/reference/packages.md",
+    "deploy/docs/reference/systemd.md",
     "deploy/helm/",
     "deploy/kubernetes/",
 )
@@ -24,6 +27,8 @@ STANDBYS = (
 PERSISTENT = (
     "deploy/docs/between-datacenters.md",
     "deploy/docs/reference/disaster-recovery.md",
+    "deploy/docs/reference/packages.md",
+    "deploy/docs/reference/systemd.md",
     "deploy/helm/kvmirror/values.yaml",
     "deploy/kubernetes/overlays/production/",
 )
