@@ -7,6 +7,7 @@
 #define MEMBER(of, name, type) HAS_TYPE(((struct of *)0)->name, type)
 #define CONSTANT(name) HAS_TYPE(name, int)
 
+#include "tests/released/1b819911/headers.inc"
 #include "tests/released/30940098/headers.inc"
 #include "tests/released/397507f1/headers.inc"
 #include "tests/released/79a29900/headers.inc"
