@@ -1,0 +1,22 @@
+"""The table of test_acls.sh."""
+import importlib
+
+for module in "ways", "rules", "containers":
+    importlib.import_module(module)  # it adds its rows
+
+# Each way, each shape and each rule occurs. The slowest rows come first.
+SAMPLE = """
+    primary_is_down unknown_scheme silent_source_returns silent_source_failover returning_container emptied_above_foreign_child
+    container_returns_during_look
+    container_stays_away-protected container_returns-protected container_returns_just_before_switch-open container_is_written-null
+    container_is_no_difference-protected verify_finds_what_no_server_removes-open
+    value_is_deleted-protected reverse-leaves_source reverse-include rejoin-exclude refill-nonempty_both pair-leaves_both ha-same_prefix
+    emptied_reverse-nonempty_source emptied_prefix-after_set_acl open_parents-include open_parents_closed-nonempty_source
+    open_parents_closed_after_cutover-leaves_values drained_queue-leaves_source open_parents_in_log outdated_prefix-revoked
+    first_copy-plain first_copy-leaves_target following-general_reader following-nonempty_source wiped_target-counters
+    single_pass-prefix_value single_pass-prefix_null single_pass-nonempty_target restore-plain followed_backup
+    last_child-include delete_all-leaves_source closed_by_client_delete_all-include
+    login-read_only no_login_at_target-granted no_login_at_target-not_granted no_login_prefers_protected_key hidden_digests_of_prefix
+    above_prefix existing_parent-protected without_acls_copy-default quarantined_parent leases-keep saved_values_lack_acls
+    source_denies source_lacks_parent emptied-leaves_both emptied_after_set_acl_goes-leaves_both emptied_at_old_store shared_prefix-below
+""".split()
