@@ -1,10 +1,11 @@
-"""A relay in front of a ZooKeeper server, which lets a row step in when kvmirror asks for the ACL of one znode."""
+"""A relay in front of ZooKeeper. A row can cut the link, count kvmirror's requests, or step in before one of them."""
+import collections
 import contextlib
 import socket
 import struct
 import threading
 
-GET_ACL = 6
+GET_ACL, PING = 6, 11
 
 
 def in_background(function, *arguments):
@@ -17,31 +18,62 @@ def frames(connection):
             yield length + stream.read(int.from_bytes(length, "big"))
 
 
+def hang_up(connection):
+    with contextlib.suppress(OSError):
+        connection.shutdown(socket.SHUT_RDWR)
+
+
 class Relay:
-    def __init__(self, server_address, path):
+    def __init__(self, server_address, path="/"):
+        """`withholds` and `before_next_request` apply to the requests for the ACL of `path`."""
         self.server_address = tuple(server_address.split(",")[0].split(":"))
         self.request = struct.pack(">ii", GET_ACL, len(path)) + path.encode()
         self.withholds = False
         self.is_down = False  # it closes new connections
         self.before_next_request = None  # a function
+        self.before_each_request = None  # a function that gets the request's bytes
+        self.lock = threading.Lock()  # for the next two
+        self.connections, self.opcodes = [], collections.Counter()
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self.listener.getsockname()[1]}"
         in_background(self.accept)
 
+    def cut(self):
+        """To kvmirror the server is dead, until mend(). Other clients are not affected."""
+        with self.lock:
+            self.is_down = True
+            while self.connections:
+                hang_up(self.connections.pop())
+
+    def mend(self):
+        self.is_down = False
+
+    def counts(self):
+        """The number of requests so far by opcode, without pings."""
+        with self.lock:
+            return collections.Counter({opcode: count for opcode, count in self.opcodes.items() if opcode != PING})
+
     def accept(self):
         while True:
             client, _ = self.listener.accept()
-            if self.is_down:
-                client.close()
-                continue
-            server = socket.create_connection(self.server_address)
+            with self.lock:
+                if self.is_down:
+                    client.close()
+                    continue
+                server = socket.create_connection(self.server_address)
+                self.connections += client, server
             in_background(self.forward, self.requests(client), server)
             in_background(self.forward, frames(server), client)
 
     def requests(self, client):
         """ZooKeeper answers in order, so a connection gets no further answers once one is withheld."""
         is_stalled = False
-        for frame in frames(client):
+        for number, frame in enumerate(frames(client)):
+            if number > 0:  # the first frame opens the session, and has no opcode
+                with self.lock:
+                    self.opcodes[int.from_bytes(frame[8:12], "big", signed=True)] += 1
+            if hook := self.before_each_request:
+                hook(frame)
             if frame[8:] == self.request:  # after the length and the xid
                 action, self.before_next_request = self.before_next_request, None
                 if action:
@@ -56,5 +88,4 @@ class Relay:
             receiver.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             for message in messages:
                 receiver.sendall(message)
-        with contextlib.suppress(OSError):
-            receiver.shutdown(socket.SHUT_RDWR)
+        hang_up(receiver)
