@@ -34,8 +34,8 @@ struct store_counters {
 	/* [in] The server raises a counter one step at a time. A counter that
 	 * is more than this behind is left as it is, and listed. */
 	uint64_t most;
-	/* [in] or NULL: is the key copied? A parent is left alone unless it, or
-	 * a key below it, is copied. */
+	/* [in] or NULL: is the key copied? A parent is left alone unless it or
+	 * a child is copied, or a child of any name would be. */
 	bool (*carries)(void *ctx, struct slice key);
 	void *ctx;
 	store_counters_cb cb;

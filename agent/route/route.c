@@ -36,6 +36,7 @@ static void free_route(struct route *r)
 	journal_leave(&r->journal_wait);
 	leave_pair(r);
 	shared_leave(&r->env);
+	counter_watch_clear(&r->counter_watch);
 	backup_clear(&r->files.backup);
 	restore_clear(&r->files.restore);
 	auditor_clear(&r->auditor);
@@ -285,6 +286,9 @@ static void init_upkeep(struct route *r)
 			     .dry_run = r->p.dry_run};
 	r->copy = (struct copy){.u = u, .seed = &r->seed};
 	counters_init(&r->counters, u);
+	r->counter_watch = (struct counter_watch){
+	    .u = u, .counters = &r->counters, .backup = &r->files.backup};
+	counter_watch_init(&r->counter_watch);
 	r->held = (struct held){.u = u, .once = &r->recover};
 	r->hidden.u = u;
 	r->hidden.filters = &r->seed.filters;

@@ -29,6 +29,7 @@
 #include "agent/route/route.h"
 #include "agent/route/stage.h"
 #include "agent/rules/switch/doubt.h"
+#include "agent/upkeep/counter_watch.h"
 #include "agent/upkeep/counters.h"
 #include "agent/upkeep/held.h"
 #include "agent/upkeep/known.h"
@@ -294,6 +295,7 @@ struct route {
 	struct auditor auditor;
 	struct copy copy;
 	struct counters counters;
+	struct counter_watch counter_watch;
 	struct route_files files;
 	struct held held;
 	struct hidden_keys hidden;

@@ -136,6 +136,7 @@ void route_begin_follow(struct route *r)
 		route_open_watch(r, FOLLOW_LIVE, r->env.pos.cp.index);
 	} else {
 		follow_go_live(&r->follow); /* it was open during the scan */
+		counter_watch_follow(&r->counter_watch);
 	}
 	env_limit(&r->env, false);
 	incidents_update(&r->incidents, lag_ms(&r->lag));
@@ -144,7 +145,6 @@ void route_begin_follow(struct route *r)
 	if (r->restart.why_class != COUNT_WHY_FIRST_COPY) {
 		lease_warning_look(&r->env.lease_warning);
 	}
-	counters_keep(&r->counters);
 	backup_follow(&r->files.backup);
 	room_follow(&r->room, r->previous == STAGE_FINISH);
 	contest_follow(&r->contest);
@@ -198,6 +198,9 @@ static void on_ready(struct follow *f, const struct store_origin *origin)
 		r->trouble.watch_lost = true;
 		route_trouble(r, &err);
 	} else {
+		if (upkeep_may_work(&r->u)) {
+			counter_watch_follow(&r->counter_watch);
+		}
 		route_work_done(r, STAGE_WATCH);
 		note_position(r);
 	}

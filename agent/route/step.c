@@ -230,12 +230,14 @@ static bool is_drained(struct route *r)
 	       r->follow.moved_to <= r->env.pos.saved;
 }
 
-/* Is it time to stop for a pause, a close or `ctl reconcile`? Before a close,
- * this also finishes the route's backup. */
+/* Is it time to stop for a pause, a close or `ctl reconcile`? This also passes
+ * on the last counters, and finishes the route's backup before a close. */
 static bool prepare_requested_stop(struct route *r)
 {
 	if (r->u.draining) {
-		return is_drained(r) && backup_finish(&r->files.backup);
+		return is_drained(r) &&
+		       counter_watch_finish(&r->counter_watch) &&
+		       backup_finish(&r->files.backup);
 	}
 	/* After the stop, LOAD finds the command to reconcile. */
 	return r->stage == STAGE_FOLLOW && r->u.orders.reconcile_ms != 0;
@@ -340,6 +342,7 @@ static void step_upkeep(struct route *r)
 	bool watch_must_wait = held_maybe_judge(&r->held);
 
 	follow_stop_pulls(&r->follow, watch_must_wait);
+	counter_watch_step(&r->counter_watch);
 	backup_step(&r->files.backup);
 
 	/* These retry the keys that could not be copied because of: */

@@ -6,7 +6,7 @@
 #include "store/base/log.h"
 
 #define AGAIN_MS (3600U * 1000U)
-#define RETRY_MS (60U * 1000U)
+#define SOON_MS (60U * 1000U)
 
 static bool carries(void *ctx, struct slice key)
 {
@@ -77,6 +77,9 @@ static bool begin(struct counters *c)
 	scope_timer_stop(&c->timer);
 	c->now =
 	    l == NULL ? NULL : kv_container_of(l, struct route_raise, link);
+	if (c->now == NULL) {
+		c->rest_ms = AGAIN_MS;
+	}
 	c->req = (struct store_counters){.from = original(c),
 					 .dry_run =
 					     c->now != NULL && c->now->dry_run,
@@ -126,10 +129,9 @@ static void ended(struct counters *c)
 			LOG_WARN("counters of sequential names not raised",
 				 LOG_S("route", conf->name),
 				 LOG_S("reason", err.text));
+			c->rest_ms = KV_MIN(c->rest_ms, SOON_MS);
 		}
-		scope_timer_start(c->u->run, &c->timer,
-				  err.status == KV_OK ? AGAIN_MS : RETRY_MS,
-				  keep, c);
+		scope_timer_start(c->u->run, &c->timer, c->rest_ms, keep, c);
 	}
 }
 
@@ -150,9 +152,24 @@ void counters_init(struct counters *c, struct upkeep *u)
 
 void counters_keep(struct counters *c)
 {
-	if (c->u->env->conf->counters != CONF_COUNTERS_DROP &&
-	    !scope_is_pending(&c->raising) && !begin(c)) {
+	if (c->u->env->conf->counters == CONF_COUNTERS_DROP) {
+		return;
+	}
+	if (scope_is_pending(&c->raising)) {
+		c->rest_ms = 0; /* it may have read some parents too early */
+	} else if (!begin(c)) {
 		ended(c);
+	}
+}
+
+void counters_keep_soon(struct counters *c)
+{
+	if (c->rest_ms <= SOON_MS) {
+		return;
+	}
+	c->rest_ms = SOON_MS;
+	if (scope_timer_running(&c->timer)) {
+		scope_timer_start(c->u->run, &c->timer, c->rest_ms, keep, c);
 	}
 }
 

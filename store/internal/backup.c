@@ -108,7 +108,8 @@ static void deliver(struct store_req *r)
 int store_backup(struct store *st, struct store_backup *req)
 {
 	PRE(req->cb != NULL && st->ops->backup != NULL);
-	PRE(store_keeps_backups(st) == (req->action == STORE_SAVE_MANIFEST));
+	PRE(req->action == STORE_RAISE_COUNTERS ||
+	    store_keeps_backups(st) == (req->action == STORE_SAVE_MANIFEST));
 	kv_err_clear(&req->err);
 	if (store_accepts(st, &req->err) != KV_OK) {
 		return req->err.status;

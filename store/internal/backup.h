@@ -71,6 +71,7 @@ struct store_parent {
 	struct slice key;   /* "/" is the prefix */
 	struct slice attrs; /* its ACL; empty: open, or not kept */
 	uint64_t counter;   /* the number in its next sequential name */
+	uint64_t index;	    /* from a watch: when its children last changed */
 	/* It has null data, and is created if no key restores it. Whether such
 	 * a znode is a key changes with its last child. */
 	bool is_directory;
@@ -79,10 +80,12 @@ struct store_parent {
 	/* Restoring its children would not be enough to restore it. */
 	bool is_needed;
 	bool is_lost; /* in a file: see store_backup.doubts_source */
-	/* store_peek(): it was deleted after that moment. STORE_READ_PARENTS:
-	 * it does not exist. */
+	/* store_peek(): it was deleted after that moment. STORE_READ_PARENTS,
+	 * STORE_RAISE_COUNTERS: the store lacks it. */
 	bool is_gone;
-	bool hides_acl;		/* set by STORE_READ_PARENTS */
+	/* Its ACL is unknown: STORE_READ_PARENTS may not read it, or a watch
+	 * has not. */
+	bool hides_acl;
 	enum store_acl_fit fit; /* set by STORE_COMPARE_PARENTS */
 };
 
@@ -164,6 +167,11 @@ enum store_backup_action {
 	/* ZooKeeper: compares its ACLs with those that another store has read.
 	 */
 	STORE_COMPARE_PARENTS,
+	/* Both: raises the counters to those of the parents, which need not be
+	 * sorted. ZooKeeper leaves one that it refuses to raise, or that is
+	 * more than `most_steps` behind. A file adds each parent that it lacks
+	 * and needs, but only marks it as `is_gone` if its ACL is unknown. */
+	STORE_RAISE_COUNTERS,
 	/* A file: saves `manifest`, and `parents` unless that is NULL. */
 	STORE_SAVE_MANIFEST
 };
@@ -189,8 +197,10 @@ struct store_backup {
 	 * the source has them again, for at most a day after the last such
 	 * save. */
 	bool doubts_source;
-	bool only_adds; /* [in] SAVE: parents that are not listed stay */
-	/* [in] LIST, SAVE: the origin.epoch that the store must still have. */
+	bool only_adds;	     /* [in] SAVE: parents that are not listed stay */
+	uint64_t most_steps; /* [in] RAISE */
+	/* [in] LIST, SAVE, and RAISE in a file: the origin.epoch that the store
+	 * must still have. */
 	uint64_t epoch;
 	void (*cb)(struct store_backup *req);
 	void *data; /* the caller's */

@@ -49,3 +49,11 @@ void store_take_acls_from(struct store *copy, struct store_original original)
 		copy->source->take_acls_from(copy, original);
 	}
 }
+
+void store_listen_to_counters(struct store *st,
+			      struct store_counter_listener *l)
+{
+	if (st->source != NULL && st->source->listen_to_counters != NULL) {
+		st->source->listen_to_counters(st, l);
+	}
+}

@@ -1,10 +1,12 @@
 /* source.h: what only some sources need: stores that can only be read, and
- * those whose parents have ACLs. Except for store_take_acls_from(), these calls
- * also work on an object from store_name(). */
+ * those whose parents have ACLs and counters. Except for the calls about
+ * parents, these also work on an object from store_name(). */
 #ifndef KV_SOURCE_H
 #define KV_SOURCE_H
 
 #include "store/store.h"
+
+struct store_parent;
 
 /* KV_BAD_ARGUMENT: the store can only be a source, and the text says why. */
 int store_check_writable(const struct store *st,
@@ -45,11 +47,29 @@ struct store_original {
  * the caller reads those keys again. */
 void store_take_acls_from(struct store *copy, struct store_original original);
 
-/* The backend's side of the last two. Either may be NULL. */
+/* Is told the counter of each parent whose children change, as soon as any
+ * watch of the store has read it. That is before the watch returns those
+ * changes. What happens while no watch is open is not reported. */
+struct store_counter_listener {
+	struct list link; /* list_remove() ends the reports */
+	/* The parent is valid during the call. It has an `index`, but no ACL.
+	 * If the store copies ACLs, `hides_acl` is set to say so. */
+	void (*report)(struct store_counter_listener *l,
+		       const struct store_parent *parent);
+};
+
+/* Does nothing for a store without counters. Remove the listener before the
+ * store is closed. */
+void store_listen_to_counters(struct store *st,
+			      struct store_counter_listener *l);
+
+/* The backend's side of the last three. Each may be NULL. */
 struct store_source {
 	char *(*find_full_name)(const struct store *st, bool *has_others);
 	void (*take_acls_from)(struct store *copy,
 			       struct store_original original);
+	void (*listen_to_counters)(struct store *st,
+				   struct store_counter_listener *l);
 };
 
 #endif /* KV_SOURCE_H */

@@ -301,7 +301,7 @@ int kvfile_scan(struct kvfile *f, const struct store *st,
 int kvfile_write(struct kvfile *f, const struct store *st,
 		 struct store_write *req) KV_MUSTCHECK;
 
-/* STORE_SAVE_MANIFEST: sets req->err. */
+/* STORE_SAVE_MANIFEST and STORE_RAISE_COUNTERS: sets req->err. */
 int kvfile_save_manifest(struct kvfile *f, const struct store *st,
 			 struct store_backup *req) KV_MUSTCHECK;
 /* See store_peek(). */

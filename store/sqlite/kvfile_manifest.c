@@ -1,6 +1,7 @@
-/* kvfile_manifest.c: saves what a backup covers, for STORE_SAVE_MANIFEST (see
- * store/internal/backup.h). It changes no key, so it uses no revision and
- * prunes no history. schema_backup.c explains the tables. */
+/* kvfile_manifest.c: saves what a backup covers, for STORE_SAVE_MANIFEST and
+ * STORE_RAISE_COUNTERS (see store/internal/backup.h). It changes no key, so it
+ * uses no revision and prunes no history. schema_backup.c explains the tables.
+ */
 #include "store/sqlite/kvfile_sql.h"
 
 struct saving {
@@ -213,21 +214,23 @@ static int end_parents(const struct saving *s,
 	return close_both(&changed, &missing);
 }
 
+/* A null leaf is a directory from the moment that its key is deleted, if that
+ * was after ?9. */
+#define ADD_PARENT                                                   \
+	"INSERT INTO kv_parents VALUES(NULL, ?1, ?4, "               \
+	"coalesce((SELECT revision FROM kv_log WHERE ?6 AND gone "   \
+	"AND revision > ?9 AND key = CAST(?1 || ?4 AS BLOB)), ?2), " \
+	"NULL, NULL, ?5, ?6, ?7, ?8)"
+#define RAISE_PARENT                                                      \
+	"UPDATE kv_parents SET counter = max(counter, ?5) WHERE " PRESENT \
+	" AND key = ?4"
+
 static int put_parents(const struct saving *s,
 		       const struct store_parents *saved)
 {
 	const struct store_parents *list = s->req->parents;
-	/* A null leaf is a directory from the moment that its key is deleted,
-	 * if that was after ?9. */
-	struct query add = open_on_tree(
-	    s, "INSERT INTO kv_parents VALUES(NULL, ?1, ?4, "
-	       "coalesce((SELECT revision FROM kv_log WHERE ?6 AND gone "
-	       "AND revision > ?9 "
-	       "AND key = CAST(?1 || ?4 AS BLOB)), ?2), "
-	       "NULL, NULL, ?5, ?6, ?7, ?8)");
-	struct query raise =
-	    open_on_tree(s, "UPDATE kv_parents SET counter = ?5 WHERE " PRESENT
-			    " AND key = ?4");
+	struct query add = open_on_tree(s, ADD_PARENT);
+	struct query raise = open_on_tree(s, RAISE_PARENT);
 
 	for (size_t i = 0;
 	     i < list->n && add.rc == SQLITE_OK && raise.rc == SQLITE_OK; i++) {
@@ -290,6 +293,68 @@ static int save_parents(struct saving *s)
 	}
 	store_parents_free(&saved);
 	return rc == SQLITE_OK ? prune_parents(s) : rc;
+}
+
+/* ---- counters ------------------------------------------------------------ */
+
+/* A watch knows whether a parent has lost a child, but not whether its children
+ * are copied. If the file has none of them, the parent is needed too. */
+static int find_needed(const struct saving *s, bool *has_needed)
+{
+	const struct store_parents *list = s->req->parents;
+	struct query q = open_on_tree(
+	    s, "SELECT NOT EXISTS (" KEYS_BELOW("?1 || rtrim(?4, '/')") ")");
+
+	for (size_t i = 0; i < list->n; i++) {
+		struct store_parent *parent = &list->items[i];
+
+		query_bind_bytes(&q, 4, parent->key);
+		if (!parent->is_needed && query_step(&q)) {
+			parent->is_needed = query_uint(&q, 0) != 0;
+			(void)query_step(&q); /* ends the statement */
+		}
+		*has_needed = *has_needed || parent->is_needed;
+	}
+	return query_close(&q);
+}
+
+static int raise_or_add_parents(const struct saving *s)
+{
+	const struct store_parents *list = s->req->parents;
+	struct query add = open_on_tree(s, ADD_PARENT);
+	struct query raise = open_on_tree(s, RAISE_PARENT);
+
+	query_bind_uint(&add, 9, s->listed);
+	for (size_t i = 0;
+	     i < list->n && add.rc == SQLITE_OK && raise.rc == SQLITE_OK; i++) {
+		struct store_parent *parent = &list->items[i];
+
+		run_on_parent(&raise, parent);
+		if (sqlite3_changes(s->f->h) > 0 || !parent->is_needed) {
+			continue;
+		}
+		if (parent->hides_acl) {
+			parent->is_gone = true; /* a row would call it open */
+		} else {
+			run_on_parent(&add, parent);
+		}
+	}
+	return close_both(&add, &raise);
+}
+
+static int raise_counters(struct saving *s)
+{
+	bool has_needed = false;
+	int rc = find_needed(s, &has_needed);
+
+	if (rc != SQLITE_OK || (!has_needed && !s->f->has[SCHEMA_ATTRS])) {
+		return rc;
+	}
+	rc = kvfile_add_part(s->f, SCHEMA_ATTRS);
+	if (rc == SQLITE_OK) {
+		rc = find_last_list(s);
+	}
+	return rc == SQLITE_OK ? raise_or_add_parents(s) : rc;
 }
 
 /* ---- the request --------------------------------------------------------- */
@@ -383,7 +448,8 @@ int kvfile_save_manifest(struct kvfile *f, const struct store *st,
 				      f->path);
 	}
 	s.newest = head.index;
-	rc = save_all(&s);
+	rc = req->action == STORE_RAISE_COUNTERS ? raise_counters(&s)
+						 : save_all(&s);
 	if (rc != SQLITE_OK) {
 		rv = kvfile_fail(f, rc, "recording the backup", &req->err);
 		kvfile_end(f);

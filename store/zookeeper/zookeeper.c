@@ -302,8 +302,14 @@ static void take_acls_from(struct store *copy, struct store_original original)
 	}
 }
 
-static const struct store_source source_calls = {.take_acls_from =
-						     take_acls_from};
+static void listen_to_counters(struct store *st,
+			       struct store_counter_listener *l)
+{
+	list_push_back(&zk_of(st)->counter_listeners, &l->link);
+}
+
+static const struct store_source source_calls = {
+    .take_acls_from = take_acls_from, .listen_to_counters = listen_to_counters};
 
 static void set_caps(struct store *st, const struct zk *zk)
 {
@@ -418,6 +424,7 @@ static int zk_open(struct store *st, struct kv_err *err)
 	st->source = &source_calls;
 	zk_walks_init(zk);
 	list_init(&zk->watched_dirs);
+	list_init(&zk->counter_listeners);
 	zk_locks_init(zk);
 	zk_leases_init(zk);
 	return KV_OK;
@@ -453,6 +460,9 @@ static int zk_backup(struct store *st, struct store_backup *req)
 	if (req->action == STORE_LIST_PARENTS) {
 		return zk_parents_list(st, req);
 	}
+	if (req->action == STORE_RAISE_COUNTERS) {
+		return zk_counters_of_parents(st, req);
+	}
 	return zk_parents_restore(st, req);
 }
 
@@ -460,6 +470,8 @@ static void cancel_backup(struct store_backup *req)
 {
 	if (req->action == STORE_LIST_PARENTS) {
 		zk_parents_list_cancel(req);
+	} else if (req->action == STORE_RAISE_COUNTERS) {
+		zk_counters_cancel(&req->req);
 	} else {
 		zk_parents_restore_cancel(req);
 	}
@@ -485,8 +497,7 @@ static void zk_cancel(struct store *st KV_UNUSED, struct store_req *req)
 		    kv_container_of(req, struct store_lease_req, req));
 		break;
 	case STORE_REQ_COUNTERS:
-		zk_counters_cancel(
-		    kv_container_of(req, struct store_counters, req));
+		zk_counters_cancel(req);
 		break;
 	case STORE_REQ_BACKUP:
 		cancel_backup(kv_container_of(req, struct store_backup, req));

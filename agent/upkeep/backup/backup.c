@@ -51,6 +51,11 @@ static bool has_parents(const struct backup *b)
 	return store_kept_has_parents(store_kept(b->u->env->target));
 }
 
+bool backup_keeps_parents(const struct backup *b)
+{
+	return backup_is_on(b) && has_parents(b);
+}
+
 static bool carries(const void *conf, struct slice key)
 {
 	return filter_pass(conf, key);
@@ -65,6 +70,57 @@ static uint64_t source_index(const struct backup *b)
 static void ask_for_proof(struct backup *b)
 {
 	(void)lag_has_as_of(b->lag, sched_now(b->u->env->sched));
+}
+
+/* ---- counters that are newer than the list ---- */
+
+static bool is_saving_list(const struct backup *b)
+{
+	return scope_is_pending(&b->asking) &&
+	       b->req.action == STORE_SAVE_MANIFEST && b->req.parents != NULL;
+}
+
+bool backup_has_listed(const struct backup *b, uint64_t index)
+{
+	return index <= b->list.index &&
+	       (b->list.state == LIST_SAVED || is_saving_list(b));
+}
+
+void backup_note_counters(struct backup *b, const struct store_parents *saved)
+{
+	for (size_t i = 0; i < saved->n && b->list.state != LIST_SAVED; i++) {
+		if (saved->items[i].index > b->list.index) {
+			(void)parent_set_add(&b->list.newer, &saved->items[i]);
+		}
+	}
+}
+
+/* Otherwise the file would take a lower counter for a parent that was created
+ * again, and a missing parent for a deleted one. */
+static void update_list(struct backup_list *list)
+{
+	struct store_parents newer = parent_set_take(&list->newer);
+	size_t n_unlisted = 0;
+
+	for (size_t i = 0; i < newer.n; i++) {
+		struct store_parent parent = newer.items[i];
+		struct store_parent *listed =
+		    store_parents_find(&list->parents, parent.key);
+
+		if (listed != NULL) {
+			listed->counter =
+			    KV_MAX(listed->counter, parent.counter);
+		} else if (parent.is_needed && !parent.hides_acl) {
+			newer.items[n_unlisted++] = parent;
+		}
+	}
+	for (size_t i = 0; i < n_unlisted; i++) {
+		(void)!store_parents_add(&list->parents, newer.items[i]);
+	}
+	if (n_unlisted > 0) {
+		store_parents_sort(&list->parents);
+	}
+	store_parents_free(&newer);
 }
 
 /* ---- requests ---- */
@@ -185,7 +241,10 @@ static void save_manifest(struct backup *b, uint64_t wall_ms)
 						   : COVERAGE_WHOLE);
 	b->req.manifest.followed_ms = holds_deletes ? 0 : wall_ms;
 	b->req.manifest.uncopied = env->lists.quarantine;
-	b->req.parents = b->list.state == LIST_READ ? &b->list.parents : NULL;
+	if (b->list.state == LIST_READ) {
+		update_list(&b->list);
+		b->req.parents = &b->list.parents;
+	}
 	b->req.continues = b->continues;
 	b->req.doubts_source = holds_deletes || has_only_foreign;
 	b->req.only_adds = b->req.doubts_source || env->shared.n_others > 0 ||
@@ -243,7 +302,9 @@ static void list_parents(struct backup *b)
 	struct backup_list *list = &b->list;
 
 	store_parents_free(&list->parents);
+	parent_set_clear(&list->newer);
 	list->state = LIST_NONE;
+	list->misses_gap = false;
 	list->began_ms = sched_now(env->sched);
 	list->index = source_index(b);
 	list->written = env->counts.written;
@@ -290,7 +351,7 @@ static bool list_is_due(const struct backup *b)
 	if (!list_is_outdated(b) || list->state == LIST_READ) {
 		return false;
 	}
-	return list->state == LIST_NONE || is_awaited(b) ||
+	return list->state == LIST_NONE || list->misses_gap || is_awaited(b) ||
 	       sched_now(env->sched) >= list->ended_ms + KV_MAX(least, rest);
 }
 
@@ -362,6 +423,11 @@ void backup_follow(struct backup *b)
 	}
 }
 
+void backup_list_again(struct backup *b)
+{
+	b->list.misses_gap = true;
+}
+
 static void wake_cb(void *ctx)
 {
 	const struct backup *b = ctx;
@@ -374,7 +440,7 @@ bool backup_finish(struct backup *b)
 	struct upkeep *u = b->u;
 	bool closes = u->life->canceled && upkeep_follows(u) && !u->trouble;
 
-	if (!closes || !backup_is_on(b) || !has_parents(b)) {
+	if (!closes || !backup_keeps_parents(b)) {
 		return true;
 	}
 	if (!b->finishes) {
@@ -403,5 +469,6 @@ bool backup_has_as_of(struct backup *b, uint64_t when_ms)
 void backup_clear(struct backup *b)
 {
 	store_parents_free(&b->list.parents);
+	parent_set_clear(&b->list.newer);
 	arena_free(&b->arena);
 }

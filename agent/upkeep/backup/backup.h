@@ -2,8 +2,9 @@
  * (store/internal/backup.h): its manifest, and the parents of a ZooKeeper.
  *
  * A route that follows saves its manifest whenever the source has confirmed
- * that the file is up to date. No watch reports counters or ACLs, so it reads
- * the whole tree again after changes:
+ * that the file is up to date. Counters are saved as the watch reads them
+ * (counter_watch.h). But no watch reports ACLs or deleted directories, so the
+ * route also reads the whole tree again after changes:
  *
  *   list the parents --> the file catches up --> save them with the manifest
  *
@@ -13,6 +14,7 @@
 #ifndef KV_UPKEEP_BACKUP_H
 #define KV_UPKEEP_BACKUP_H
 
+#include "agent/context/keys/parent_set.h"
 #include "agent/upkeep/status/lag.h"
 #include "store/internal/backup.h"
 
@@ -26,6 +28,8 @@ struct backup_list {
 	uint64_t index, written, proven_ms;
 	uint64_t acl_sum; /* see store_backup */
 	bool has_new_acls;
+	bool misses_gap;	 /* a watch was opened after it began */
+	struct parent_set newer; /* counters that were saved after it began */
 };
 
 /* Times are those of sched_now(), unless they say otherwise. */
@@ -56,12 +60,21 @@ struct backup {
 
 /* Does the route write a file? */
 bool backup_is_on(const struct backup *b);
+/* Is that file the backup of a ZooKeeper? */
+bool backup_keeps_parents(const struct backup *b);
 /* Before a scan: marks a first copy as unfinished, until the next manifest. */
 void backup_begin_copy(struct backup *b);
 /* The stage BACKUP. */
 void backup_once(struct backup *b);
 /* The route begins to follow. */
 void backup_follow(struct backup *b);
+/* After a gap in the watch: the next list does not wait for its time. */
+void backup_list_again(struct backup *b);
+/* Has a list that reflects this index of the source been sent to the file? */
+bool backup_has_listed(const struct backup *b, uint64_t index);
+/* These counters are being saved. A list that was read before must not undo
+ * that. */
+void backup_note_counters(struct backup *b, const struct store_parents *saved);
 /* Call this whenever the route or its lag may have moved. */
 void backup_step(struct backup *b);
 /* The route has drained. If it closes, saves the parents once more. False: call

@@ -66,9 +66,10 @@ struct zk {
 	void *leases_ctx;
 	/* See store_take_acls_from(). Without a store, no ACLs are taken. */
 	struct store_original original;
-	char *root;		  /* path of the prefix, or "/" */
-	struct zk_walks walks;	  /* kept for the next pages of scans */
-	struct list watched_dirs; /* see zk_revalidate.c */
+	char *root;		       /* path of the prefix, or "/" */
+	struct zk_walks walks;	       /* kept for the next pages of scans */
+	struct list watched_dirs;      /* see zk_revalidate.c */
+	struct list counter_listeners; /* of struct store_counter_listener */
 	size_t node_size; /* bytes per znode in recent replies; 0: none yet */
 };
 
@@ -167,7 +168,11 @@ void zk_lease_cancel(struct store_lease_req *req);
 void zk_lease_renew(struct zk *zk);
 void zk_lease_overdue(struct zk *zk);
 int zk_counters(struct store *st, struct store_counters *req);
-void zk_counters_cancel(struct store_counters *req);
+int zk_counters_of_parents(struct store *st, struct store_backup *req);
+void zk_counters_cancel(struct store_req *req);
+/* What the znode's data and Stat say about it as a parent. */
+struct store_parent zk_parent_from(const struct zk *zk, struct slice path,
+				   const struct zk_data *d);
 int zk_parents_list(struct store *st, struct store_backup *req);
 void zk_parents_list_cancel(struct store_backup *req);
 int zk_parents_restore(struct store *st, struct store_backup *req);

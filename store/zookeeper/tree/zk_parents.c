@@ -42,18 +42,32 @@ static int no_memory(struct store_backup *req)
 
 /* ---- znodes -------------------------------------------------------------- */
 
-static int add_parent(struct listing *l, struct slice key,
-		      const struct zk_walk_node *n, bool is_carried)
+static struct slice key_of(const struct zk *zk, struct slice path)
 {
-	const struct zk_stat *stat = &n->data.stat;
-	bool has_lost_child = zk_counter(stat) > (uint64_t)stat->num_children;
-	struct store_parent parent = {
-	    .key = key,
-	    .counter = zk_counter(stat),
-	    .is_optional = !is_carried,
-	    .is_directory = n->data.null && l->zk->data == ZK_DATA_ALL,
-	    .is_needed = has_lost_child};
+	return slice_eq(path, slice_str(zk->root)) ? slice_str("/")
+						   : zk_key(zk->st, path);
+}
 
+struct store_parent zk_parent_from(const struct zk *zk, struct slice path,
+				   const struct zk_data *d)
+{
+	uint64_t counter = zk_counter(&d->stat);
+	bool has_lost_child = counter > (uint64_t)d->stat.num_children;
+
+	return (struct store_parent){.key = key_of(zk, path),
+				     .counter = counter,
+				     .index = (uint64_t)d->stat.pzxid,
+				     .is_directory =
+					 d->null && zk->data == ZK_DATA_ALL,
+				     .is_needed = has_lost_child};
+}
+
+static int add_parent(struct listing *l, const struct zk_walk_node *n,
+		      bool is_carried)
+{
+	struct store_parent parent = zk_parent_from(l->zk, n->path, &n->data);
+
+	parent.is_optional = !is_carried;
 	return store_parents_add(&l->found, parent) ? KV_OK : no_memory(l->req);
 }
 
@@ -71,10 +85,8 @@ static int list_if_needed(struct listing *l, struct store_parent parent)
 
 static int take_acl(struct listing *l, const struct zk_walk_node *n)
 {
-	struct slice key = slice_eq(n->path, l->root)
-			       ? slice_str("/")
-			       : zk_key(l->zk->st, n->path);
-	struct store_parent *parent = store_parents_find(&l->found, key);
+	struct store_parent *parent =
+	    store_parents_find(&l->found, key_of(l->zk, n->path));
 	int rv;
 
 	if (n->error != ZK_OK || parent == NULL) {
@@ -123,8 +135,7 @@ static int take_znode(struct listing *l, const struct zk_walk_node *n)
 	}
 	if (l->step == READS_ROOT) {
 		add_to_acl_sum(l, n);
-		return is_readable ? add_parent(l, slice_str("/"), n, true)
-				   : KV_OK;
+		return is_readable ? add_parent(l, n, true) : KV_OK;
 	}
 	if (zk_is_system(n->path)) {
 		return KV_OK;
@@ -139,7 +150,7 @@ static int take_znode(struct listing *l, const struct zk_walk_node *n)
 	if (!is_readable || zk_counter(stat) == 0) {
 		return KV_OK;
 	}
-	return add_parent(l, key, n, is_carried);
+	return add_parent(l, n, is_carried);
 }
 
 /* ---- the walks ----------------------------------------------------------- */

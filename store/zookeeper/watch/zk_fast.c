@@ -6,7 +6,8 @@
  * An event only says that a znode was created, changed or deleted. It contains
  * neither the value nor the index. Each such znode is therefore read, once for
  * any number of events that came before. Its parent is read as well when a
- * child that comes or goes may make it a key, or stop it from being one.
+ * child that comes or goes may make it a key, or stop it from being one, or
+ * when its counter is wanted.
  *
  * Why no change is missed: events and replies of one connection come in the
  * order of the states that they show. A reply with zxid R comes after the
@@ -235,21 +236,28 @@ static struct zk_todo *add_todo(struct zk_watch *zw, struct slice path)
  * a difference. The todo also keeps the lowest number of children in between,
  * relative to the start. It shows whether the parent was a leaf at some time.
  */
-static bool add_parent(struct zk_watch *zw, struct slice path, bool came)
+static bool add_parent(struct zk_watch *zw, struct slice child, bool came)
 {
+	struct slice path = zk_table_above(child);
+	bool may_change_key =
+	    zw->zk->data != ZK_DATA_NONEMPTY && zk_watch_key(zw, path).n > 0;
+	bool wants_counter = zk_watch_wants_counter(zw, path);
 	struct zk_todo *todo;
 
-	path = zk_table_above(path);
-	if (zw->zk->data == ZK_DATA_NONEMPTY || zk_watch_key(zw, path).n == 0) {
+	if (!may_change_key && !wants_counter) {
 		return true;
 	}
 	todo = add_todo(zw, path);
 	if (todo == NULL) {
 		return false;
 	}
-	todo->children_changed = true;
-	todo->children_sum += came ? 1 : -1;
-	todo->children_low = KV_MIN(todo->children_low, todo->children_sum);
+	todo->wants_counter = wants_counter;
+	if (may_change_key) {
+		todo->children_changed = true;
+		todo->children_sum += came ? 1 : -1;
+		todo->children_low =
+		    KV_MIN(todo->children_low, todo->children_sum);
+	}
 	return true;
 }
 
@@ -468,6 +476,12 @@ static void unreadable_cb(struct zk_fetch *f, const struct zk_reply *r)
 	finish_todo(zw, todo);
 }
 
+static bool may_have_changed_key(const struct zk_todo *todo)
+{
+	return todo->created || todo->changed || todo->deleted ||
+	       todo->children_changed;
+}
+
 static void read_cb(struct zk_fetch *f, const struct zk_reply *r)
 {
 	struct zk_todo *todo = kv_container_of(f, struct zk_todo, fetch);
@@ -475,6 +489,13 @@ static void read_cb(struct zk_fetch *f, const struct zk_reply *r)
 	struct slice key = zk_watch_key(zw, f->path);
 	struct kv_err err;
 
+	if (r->error == ZK_OK && todo->wants_counter) {
+		zk_watch_report_counter(zw, f->path, &r->data);
+	}
+	if (!may_have_changed_key(todo)) {
+		finish_todo(zw, todo);
+		return;
+	}
 	PRE(key.n > 0);
 	if (r->error == ZK_OK) {
 		report_znode(zw, todo, key, &r->data);

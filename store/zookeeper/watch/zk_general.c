@@ -293,6 +293,9 @@ static void handle_data(struct zk_watch *zw, struct zk_todo *todo,
 		return;
 	}
 	zk_root_note_read(&zw->zk->root_znode, todo->fetch.path, &r->data.stat);
+	if (todo->listed) {
+		zk_watch_report_counter(zw, todo->fetch.path, &r->data);
+	}
 	zk_table_arm(n, n->armed || todo->listed);
 	if (zw->phase == ZK_WATCH_ARMING && zw->single) {
 		set_node(n, zw->zk, todo->fetch.path, &r->data);
@@ -436,6 +439,10 @@ static bool handle_names(struct zk_watch *zw, struct zk_todo *todo,
 		read_with_watch(zw, todo, &todo->fetch, ZK_OP_GET_DATA,
 				data_cb);
 		zk_fetcher_pump(&zw->fetcher);
+	} else if (!todo->reads_data) {
+		/* The list has the Stat, and the data is known not to be null.
+		 */
+		zk_watch_report_counter(zw, todo->fetch.path, &list->data);
 	}
 	return zw->phase != ZK_WATCH_ENDED;
 }

@@ -39,6 +39,7 @@ struct zk_todo {
 	bool children_changed; /* some were created or deleted */
 	int32_t children_sum;  /* created minus deleted */
 	int32_t children_low;  /* the lowest value of that sum so far, <= 0 */
+	bool wants_counter;    /* see zk_watch_wants_counter() */
 	/* What the previous todo of this path has reported. It may have seen
 	 * the result of this todo's events already. */
 	uint64_t reported; /* the index of the key; 0: none */

@@ -184,6 +184,12 @@ void zk_watch_resumed(struct zk_watch *zw, uint64_t known);
 /* The key of a path; n == 0: the watch does not return changes of this path. */
 struct slice zk_watch_key(const struct zk_watch *zw, struct slice path);
 
+/* Does a store_counter_listener want the counter of this znode? */
+bool zk_watch_wants_counter(const struct zk_watch *zw, struct slice path);
+/* The znode's children have changed: reports its counter, if that is wanted. */
+void zk_watch_report_counter(const struct zk_watch *zw, struct slice path,
+			     const struct zk_data *d);
+
 /* Do the known keys and their directories include every znode that existed at
  * the index w->after? PRE: there are known keys. */
 bool zk_watch_knows_all(const struct zk_watch *zw);

@@ -32,6 +32,35 @@ struct slice zk_watch_key(const struct zk_watch *zw, struct slice path)
 	return slice_below(key, zw->w->dir) ? key : none;
 }
 
+bool zk_watch_wants_counter(const struct zk_watch *zw, struct slice path)
+{
+	if (list_empty(&zw->zk->counter_listeners) || zw->single ||
+	    zw->phase < ZK_WATCH_RESUMING) {
+		return false;
+	}
+	return slice_eq(path, zw->root) || zk_watch_key(zw, path).n > 0;
+}
+
+void zk_watch_report_counter(const struct zk_watch *zw, struct slice path,
+			     const struct zk_data *d)
+{
+	const struct zk *zk = zw->zk;
+	const struct list *all = &zk->counter_listeners;
+	struct store_parent parent;
+
+	if (!zk_watch_wants_counter(zw, path) || zk_counter(&d->stat) == 0) {
+		return;
+	}
+	parent = zk_parent_from(zk, path, d);
+	parent.hides_acl = zk->copy_acls;
+	for (struct list *l = all->next; l != all; l = l->next) {
+		struct store_counter_listener *listener =
+		    kv_container_of(l, struct store_counter_listener, link);
+
+		listener->report(listener, &parent);
+	}
+}
+
 bool zk_watch_attrs(struct zk_watch *zw, const struct zk_data *d,
 		    struct slice acl, struct slice *out)
 {

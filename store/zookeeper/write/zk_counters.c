@@ -1,6 +1,7 @@
 /* zk_counters.c: raises the counters of sequential names to those of another
  * ensemble, or above the numbers in the names that exist
- * (store_counters.names).
+ * (store_counters.names). STORE_RAISE_COUNTERS brings its own directories, and
+ * reads no source.
  *
  *   source: sync, walk --> directories with their counters
  *                                   | some at a time
@@ -18,6 +19,9 @@
  * counter. Nobody can see the child; watches of the directory fire. A dry run
  * sends one step for each directory, and ends the multi with a delete that must
  * fail: the server checks the rights, and changes nothing.
+ *
+ * The Stats are read again before each multi, because another request may be
+ * raising the same counters.
  *
  * With store_fence(), each multi begins with a check of the lock.
  *
@@ -38,7 +42,8 @@
 /* A directory of the source. */
 struct dir {
 	struct list link;
-	struct slice path;  /* at the source */
+	struct slice path;	    /* at the source */
+	struct store_parent *given; /* what it was made from, or NULL */
 	struct slice child; /* at the target: what is created and deleted */
 	bool carried;	    /* the route copies it, or a znode in it */
 	int error;	 /* the target's answer to the question for its Stat */
@@ -50,6 +55,9 @@ struct dir {
 
 struct counters {
 	struct store_counters *req;
+	/* NULL, or the real request. `req` then points to `stand_in`. */
+	struct store_backup *given;
+	struct store_counters stand_in;
 	struct zk *from, *to;
 	struct zk_reader reader;
 	struct zk_walk *walk;
@@ -69,6 +77,7 @@ struct counters {
 };
 
 static void go_on(struct counters *c);
+static void read_batch(struct counters *c);
 
 /* ---- directories --------------------------------------------------------- */
 
@@ -97,7 +106,7 @@ static struct slice key_of(const struct zk *zk, struct slice path)
 }
 
 static struct dir *dir_new(const struct counters *c, struct slice path,
-			   const struct zk_stat *stat)
+			   uint64_t counter)
 {
 	struct slice root = stem(slice_str(c->to->root));
 	struct slice key = stem(key_of(c->from, path));
@@ -110,7 +119,7 @@ static struct dir *dir_new(const struct counters *c, struct slice path,
 		return NULL;
 	}
 	list_init(&d->link);
-	d->wanted = d->own = zk_counter(stat);
+	d->wanted = d->own = counter;
 	d->path = slice_of(p, path.n);
 	memcpy(p, path.p, path.n);
 	p += path.n;
@@ -190,6 +199,15 @@ static void note_name(const struct store_counters *req, struct dir *d,
 	}
 }
 
+/* Would the route copy a new child? A queue need not have one right now. */
+static bool carries_any_child(const struct counters *c, const struct dir *d)
+{
+	size_t root = stem(slice_str(c->to->root)).n;
+
+	return c->req->carries(c->req->ctx,
+			       slice_of(d->child.p + root, d->child.n - root));
+}
+
 /* A znode of the source. False: no memory. */
 static bool add_znode(struct counters *c, struct slice path,
 		      const struct zk_stat *stat)
@@ -214,11 +232,11 @@ static bool add_znode(struct counters *c, struct slice path,
 	if (stat == NULL || (zk_counter(stat) == 0 && least == 0)) {
 		return true;
 	}
-	d = dir_new(c, path, stat);
+	d = dir_new(c, path, zk_counter(stat));
 	if (d == NULL) {
 		return false;
 	}
-	d->carried = carried || least > 0;
+	d->carried = carried || least > 0 || carries_any_child(c, d);
 	d->wanted = KV_MAX(d->wanted, least);
 	list_push_back(&c->open, &d->link);
 	return true;
@@ -228,11 +246,15 @@ static bool add_znode(struct counters *c, struct slice path,
 
 static void end_counters(struct counters *c, const struct kv_err *err)
 {
-	struct store_counters *req = c->req;
+	struct store_req *req =
+	    c->given != NULL ? &c->given->req : &c->req->req;
 	struct list *lists[] = {&c->open, &c->ready, &c->batch};
 
 	if (err != NULL) {
-		req->err = *err;
+		c->req->err = *err;
+	}
+	if (c->given != NULL) {
+		c->given->err = c->req->err;
 	}
 	if (c->reading) {
 		zk_read_cancel(&c->read);
@@ -248,7 +270,7 @@ static void end_counters(struct counters *c, const struct kv_err *err)
 	}
 	arena_free(&c->arena);
 	kv_free(c);
-	store_done(&req->req);
+	store_done(req);
 }
 
 static void end_no_memory(struct counters *c)
@@ -267,6 +289,10 @@ static bool give_up(struct counters *c, struct dir *d, const char *refused)
 	struct slice key = key_of(c->from, d->path);
 	struct store_behind b = {.next = d->next, .wanted = d->wanted};
 
+	if (c->given != NULL) {
+		drop_dir(d); /* that request has no list */
+		return true;
+	}
 	if (req->behind == NULL) {
 		req->behind = kv_calloc(STORE_BEHIND_MAX, sizeof b);
 	}
@@ -366,7 +392,11 @@ static void sent_cb(struct zk_query *q)
 		end_counters(c, &err);
 	} else if (failed >= n) {
 		count_steps(c);
-		go_on(c);
+		if (list_empty(&c->batch) || c->req->dry_run) {
+			go_on(c);
+		} else {
+			read_batch(c);
+		}
 	} else if (refuse(c, failed - first, error)) {
 		go_on(c);
 	} else {
@@ -461,6 +491,9 @@ static void stats_cb(struct zk_read *r)
 			: zk_error_text(d->error, text, sizeof text);
 
 		next = l->next;
+		if (d->given != NULL) {
+			d->given->is_gone = d->error == ZK_NO_NODE;
+		}
 		if (d->error == ZK_NO_NODE || d->next >= d->wanted) {
 			drop_dir(d);
 		} else if ((refused != NULL ||
@@ -484,23 +517,29 @@ static void read_stats(struct counters *c, struct zk *zk,
 	zk_read_start(zk->session, &c->read);
 }
 
-static void begin_batch(struct counters *c)
+static void read_batch(struct counters *c)
 {
 	struct zk_read_item items[DIRS_MAX + 1];
 	size_t n = 1;
 
-	while (n <= DIRS_MAX && !list_empty(&c->ready)) {
-		struct list *l = list_pop_front(&c->ready);
-
-		list_push_back(&c->batch, l);
+	for (struct list *l = c->batch.next; l != &c->batch; l = l->next) {
 		items[n++] =
 		    (struct zk_read_item){ZK_OP_EXISTS, path_there(dir_of(l))};
-		c->n_ready--;
 	}
 	memset(&c->read, 0, sizeof c->read);
 	c->read.item = stat_cb;
 	c->read.done = stats_cb;
 	read_stats(c, c->to, items, n);
+}
+
+static void begin_batch(struct counters *c)
+{
+	PRE(list_empty(&c->batch));
+	for (size_t n = 0; n < DIRS_MAX && c->n_ready > 0; n++) {
+		list_push_back(&c->batch, list_pop_front(&c->ready));
+		c->n_ready--;
+	}
+	read_batch(c);
 }
 
 /* ---- the source's -------------------------------------------------------- */
@@ -531,20 +570,22 @@ static bool take_znodes(struct counters *c)
 
 static void go_on(struct counters *c)
 {
+	bool has_all;
+
 	if (!list_empty(&c->batch)) {
 		send_multi(c);
 		return;
 	}
-	if (!take_znodes(c)) {
+	if (c->given == NULL && !take_znodes(c)) {
 		return;
 	}
-	if (zk_walk_is_done(c->walk)) {
+	has_all = c->given != NULL || zk_walk_is_done(c->walk);
+	if (has_all) {
 		close_dirs(c, slice_of(NULL, 0));
 	}
-	if (c->n_ready >= DIRS_MAX ||
-	    (zk_walk_is_done(c->walk) && c->n_ready > 0)) {
+	if (c->n_ready >= DIRS_MAX || (has_all && c->n_ready > 0)) {
 		begin_batch(c);
-	} else if (zk_walk_is_done(c->walk)) {
+	} else if (has_all) {
 		end_counters(c, NULL);
 	} else {
 		zk_walk_go(c->walk);
@@ -656,7 +697,10 @@ static void ask_for_ttl(struct counters *c)
 	zk_query_start(c->to->session, &c->multi);
 }
 
-int zk_counters(struct store *st, struct store_counters *req)
+/* ---- the requests -------------------------------------------------------- */
+
+/* NULL: no memory, and `err` says so. */
+static struct counters *counters_new(struct store *st, struct kv_err *err)
 {
 	struct counters *c = kv_calloc(1, sizeof *c);
 	const struct store_fence *f = st->fence;
@@ -667,16 +711,27 @@ int zk_counters(struct store *st, struct store_counters *req)
 	}
 	if (c == NULL || (f != NULL && c->fence.p == NULL)) {
 		kv_free(c);
-		return kv_fail(&req->err, KV_NO_MEMORY,
-			       "zookeeper: no memory to raise counters");
+		(void)kv_fail(err, KV_NO_MEMORY,
+			      "zookeeper: no memory to raise counters");
+		return NULL;
 	}
-	req->req.impl = c;
-	c->req = req;
 	c->to = zk_of(st);
-	c->from = zk_of(req->from);
 	list_init(&c->open);
 	list_init(&c->ready);
 	list_init(&c->batch);
+	return c;
+}
+
+int zk_counters(struct store *st, struct store_counters *req)
+{
+	struct counters *c = counters_new(st, &req->err);
+
+	if (c == NULL) {
+		return req->err.status;
+	}
+	req->req.impl = c;
+	c->req = req;
+	c->from = zk_of(req->from);
 	/* Servers before 3.5 cannot parse the question. */
 	if (req->names && c->to->session->fast) {
 		ask_for_ttl(c);
@@ -686,10 +741,50 @@ int zk_counters(struct store *st, struct store_counters *req)
 	return KV_OK;
 }
 
-void zk_counters_cancel(struct store_counters *req)
+/* False: no memory. */
+static bool add_given(struct counters *c, struct store_parent *parent)
+{
+	struct slice path = parent->key.n == 1
+				? slice_str(c->to->root)
+				: zk_path(c->to->st, &c->arena, parent->key);
+	struct dir *d =
+	    path.p == NULL ? NULL : dir_new(c, path, parent->counter);
+
+	if (d == NULL) {
+		return false;
+	}
+	d->given = parent;
+	list_push_back(&c->ready, &d->link);
+	c->n_ready++;
+	return true;
+}
+
+int zk_counters_of_parents(struct store *st, struct store_backup *req)
+{
+	struct counters *c = counters_new(st, &req->err);
+
+	if (c == NULL) {
+		return req->err.status;
+	}
+	req->req.impl = c;
+	c->given = req;
+	c->stand_in.most = req->most_steps;
+	c->req = &c->stand_in;
+	c->from = c->to;
+	for (size_t i = 0; i < req->parents->n; i++) {
+		if (!add_given(c, &req->parents->items[i])) {
+			end_no_memory(c);
+			return KV_OK;
+		}
+	}
+	go_on(c);
+	return KV_OK;
+}
+
+void zk_counters_cancel(struct store_req *req)
 {
 	struct kv_err err;
 
 	(void)kv_fail(&err, KV_CANCELED, "zookeeper: canceled");
-	end_counters(req->req.impl, &err);
+	end_counters(req->impl, &err);
 }

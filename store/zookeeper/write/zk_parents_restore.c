@@ -178,13 +178,12 @@ static void note_acl(struct lane *l, const struct zk_reply *reply)
 {
 	struct store_backup *req = l->r->req;
 
-	if (reply->error == ZK_NO_AUTH) {
-		l->parent->hides_acl = true;
-	} else if (reply->error != ZK_OK) {
-		l->parent->is_gone = true;
-	} else {
+	l->parent->hides_acl = reply->error == ZK_NO_AUTH;
+	if (reply->error == ZK_OK) {
 		(void)!zk_attrs_of(&req->parents->arena, false, reply->raw,
 				   &l->parent->attrs, &req->err);
+	} else if (!l->parent->hides_acl) {
+		l->parent->is_gone = true;
 	}
 }
 

@@ -1,0 +1,283 @@
+/* counter_watch.c: passes the counters that the watch reads on to the target.
+ */
+#include "agent/upkeep/counter_watch.h"
+
+#include "agent/rules/filter.h"
+
+/* Counters are collected for this long, so that a busy lock costs the target
+ * three requests a second, however often it is taken. */
+#define COLLECT_MS 1000U
+/* How long a batch waits for a route that is behind. */
+#define PATIENCE_MS 500U
+
+static uint64_t now_ms(const struct counter_watch *w)
+{
+	return sched_now(w->u->env->sched);
+}
+
+/* ---- collecting ---- */
+
+static void collect(struct counter_watch *w, const struct store_parent *parent)
+{
+	if (w->reported.list.n == 0) {
+		w->reported_ms = now_ms(w);
+		scope_wake(w->u->run);
+	}
+	if (!parent_set_add(&w->reported, parent)) {
+		counters_keep_soon(w->counters);
+	}
+}
+
+/* A watch may never see the names of short-lived children, so this says yes
+ * unless the filters rule out every name. */
+static bool may_be_copied(const struct conf_route *conf, struct slice key)
+{
+	char *below = kv_asprintf("%.*s/", key.n == 1 ? 0 : (int)key.n,
+				  (const char *)key.p);
+	bool may = !filter_is_meta(conf, key) &&
+		   !filter_leaves_out(conf, slice_str(below));
+
+	kv_free(below);
+	return may;
+}
+
+static void report_cb(struct store_counter_listener *l,
+		      const struct store_parent *reported)
+{
+	struct counter_watch *w =
+	    kv_container_of(l, struct counter_watch, listener);
+	const struct conf_route *conf = w->u->env->conf;
+	struct store_parent parent = *reported;
+
+	if (upkeep_may_work(w->u) && may_be_copied(conf, parent.key)) {
+		parent.is_optional =
+		    parent.key.n > 1 && !filter_pass(conf, parent.key);
+		collect(w, &parent);
+	}
+}
+
+/* ---- sending a batch ---- */
+
+static void keep_in_batch(struct counter_watch *w,
+			  bool (*keeps)(const struct counter_watch *w,
+					const struct store_parent *parent))
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < w->batch.n; i++) {
+		if (keeps(w, &w->batch.items[i])) {
+			w->batch.items[n++] = w->batch.items[i];
+		}
+	}
+	w->batch.n = n;
+}
+
+/* The route's own writes report the target's trouble, so this logs nothing. */
+static void end_batch(struct counter_watch *w, bool has_failed)
+{
+	w->has_failed = has_failed;
+	for (size_t i = 0; has_failed && i < w->batch.n; i++) {
+		w->batch.items[i].is_gone = false;
+		collect(w, &w->batch.items[i]);
+	}
+	store_parents_free(&w->batch);
+	scope_wake(w->u->run);
+}
+
+static void ask(struct counter_watch *w, struct store *st,
+		enum store_backup_action action,
+		void (*cb)(struct store_backup *req))
+{
+	w->req = (struct store_backup){.action = action,
+				       .parents = &w->batch,
+				       .most_steps = ROUTE_COUNTER_STEPS,
+				       .epoch = w->u->env->history.target_epoch,
+				       .cb = cb,
+				       .data = w};
+	if (w->batch.n > 0 && store_backup(st, &w->req) == KV_OK) {
+		upkeep_request(w->u, &w->asking, &w->req.req);
+	} else {
+		end_batch(w, w->req.err.status != KV_OK);
+	}
+}
+
+static bool is_gone(const struct counter_watch *w KV_UNUSED,
+		    const struct store_parent *parent)
+{
+	return parent->is_gone;
+}
+
+static bool has_acl(const struct counter_watch *w KV_UNUSED,
+		    const struct store_parent *parent)
+{
+	return !parent->is_gone && !parent->hides_acl;
+}
+
+static bool is_unsaved(const struct counter_watch *w,
+		       const struct store_parent *parent)
+{
+	return !backup_has_listed(w->backup, parent->index);
+}
+
+static void raised_cb(struct store_backup *req);
+
+static void raise_batch(struct counter_watch *w)
+{
+	if (backup_is_on(w->backup)) {
+		keep_in_batch(w, is_unsaved);
+		backup_note_counters(w->backup, &w->batch);
+	}
+	ask(w, w->u->env->target, STORE_RAISE_COUNTERS, raised_cb);
+}
+
+/* If the source is lost, the backup reads all of it when it is back. */
+static void acls_cb(struct store_backup *req)
+{
+	struct counter_watch *w = req->data;
+
+	if (!scope_end(&w->asking) || req->err.status != KV_OK) {
+		end_batch(w, false);
+		return;
+	}
+	keep_in_batch(w, has_acl);
+	raise_batch(w);
+}
+
+/* The backup needs these parents, but cannot add them without their ACLs. */
+static void read_acls(struct counter_watch *w)
+{
+	for (size_t i = 0; i < w->batch.n; i++) {
+		w->batch.items[i].is_gone = false;
+	}
+	ask(w, w->u->env->source, STORE_READ_PARENTS, acls_cb);
+}
+
+static void raised_cb(struct store_backup *req)
+{
+	struct counter_watch *w = req->data;
+
+	if (!scope_end(&w->asking) || req->err.status != KV_OK) {
+		end_batch(w, true);
+		return;
+	}
+	keep_in_batch(w, is_gone);
+	if (backup_is_on(w->backup)) {
+		read_acls(w);
+		return;
+	}
+	if (w->batch.n > 0 && w->is_early) {
+		counters_keep_soon(w->counters); /* they may still be created */
+	}
+	end_batch(w, false);
+}
+
+/* ---- when ---- */
+
+static void wake_cb(void *ctx)
+{
+	const struct counter_watch *w = ctx;
+
+	scope_wake(w->u->run);
+}
+
+/* If not, the route is woken at that time. */
+static bool has_come(struct counter_watch *w, uint64_t when_ms)
+{
+	uint64_t now = now_ms(w);
+
+	if (now < when_ms) {
+		scope_timer_start(w->u->run, &w->timer, when_ms - now, wake_cb,
+				  w);
+	}
+	return now >= when_ms;
+}
+
+/* The route is about to stop, or may be stopped by a failover at any moment. */
+static bool is_urgent(const struct counter_watch *w)
+{
+	return !w->has_failed && (w->u->draining || w->u->trouble);
+}
+
+static void take_batch(struct counter_watch *w)
+{
+	store_parents_free(&w->batch);
+	w->batch = parent_set_take(&w->reported);
+	w->batch_ms = now_ms(w);
+	w->batch_index = 0;
+	for (size_t i = 0; i < w->batch.n; i++) {
+		w->batch_index =
+		    KV_MAX(w->batch_index, w->batch.items[i].index);
+	}
+}
+
+/* Keys go first: they create their parents, and each one raises its parent's
+ * counter without a request of ours. */
+static bool has_written_keys(const struct counter_watch *w)
+{
+	return follow_is_idle(w->u->stream) ||
+	       follow_reached(w->u->stream) >= w->batch_index;
+}
+
+void counter_watch_step(struct counter_watch *w)
+{
+	if (scope_is_pending(&w->asking)) {
+		/* A lost source must not hold up the next batch. */
+		if (w->u->trouble && w->req.action == STORE_READ_PARENTS) {
+			store_cancel(&w->req.req);
+		}
+		return;
+	}
+	if (!upkeep_follows(w->u)) {
+		parent_set_clear(&w->reported);
+		store_parents_free(&w->batch);
+		w->has_failed = false;
+		return;
+	}
+	if (w->batch.n == 0 && w->reported.list.n > 0 &&
+	    (is_urgent(w) || has_come(w, w->reported_ms + COLLECT_MS))) {
+		take_batch(w);
+	}
+	if (w->batch.n > 0) {
+		w->is_early = !has_written_keys(w);
+		if (!w->is_early || has_come(w, w->batch_ms + PATIENCE_MS)) {
+			raise_batch(w);
+		}
+	}
+}
+
+/* ---- the route's life ---- */
+
+void counter_watch_init(struct counter_watch *w)
+{
+	w->listener.report = report_cb;
+	list_init(&w->listener.link);
+}
+
+void counter_watch_follow(struct counter_watch *w)
+{
+	const struct route_env *env = w->u->env;
+
+	list_remove(&w->listener.link);
+	if (env->conf->counters == CONF_COUNTERS_KEEP ||
+	    backup_keeps_parents(w->backup)) {
+		store_listen_to_counters(env->source, &w->listener);
+	}
+	counters_keep(w->counters);
+	backup_list_again(w->backup);
+}
+
+bool counter_watch_finish(struct counter_watch *w)
+{
+	counter_watch_step(w);
+	if (scope_is_pending(&w->asking)) {
+		return false;
+	}
+	return w->has_failed || w->batch.n + w->reported.list.n == 0;
+}
+
+void counter_watch_clear(struct counter_watch *w)
+{
+	list_remove(&w->listener.link);
+	parent_set_clear(&w->reported);
+	store_parents_free(&w->batch);
+}

@@ -1,0 +1,49 @@
+/* counter_watch.h: passes the counters of sequential names that the source's
+ * watch reads on to the target: a ZooKeeper with `counters: keep`, or a backup.
+ *
+ *   reported --(after a second)--> batch --(its keys are written)--> target
+ *
+ * This needs no answer from the source, so it still happens if the source has
+ * just died. Only a backup with ACLs then asks for the ACLs of new parents.
+ *
+ * Whatever is missed here is left to the next reading of the whole source: that
+ * of counters.h for a ZooKeeper, and that of backup.h for a backup. */
+#ifndef KV_UPKEEP_COUNTER_WATCH_H
+#define KV_UPKEEP_COUNTER_WATCH_H
+
+#include "agent/upkeep/backup/backup.h"
+#include "agent/upkeep/counters.h"
+#include "store/internal/source.h"
+
+/* Times are those of sched_now(). */
+struct counter_watch {
+	struct upkeep *u;
+	struct counters *counters;
+	struct backup *backup;
+	struct store_counter_listener listener;
+
+	struct parent_set reported;
+	uint64_t reported_ms; /* when the first of them was */
+
+	struct store_parents batch;
+	uint64_t batch_ms;    /* when it was taken from `reported` */
+	uint64_t batch_index; /* of its newest change */
+	bool is_early;	      /* it was sent before its keys were written */
+	struct store_backup req;
+	struct scope_work asking;
+	bool has_failed; /* the last batch has, and is in `reported` again */
+	struct scope_timer timer;
+};
+
+/* Set the first three members before. */
+void counter_watch_init(struct counter_watch *w);
+/* The route follows with a watch that has just been opened, or has just gone
+ * live. Reads the whole source for the time in which nothing was reported. */
+void counter_watch_follow(struct counter_watch *w);
+/* Call this whenever the route may have moved. */
+void counter_watch_step(struct counter_watch *w);
+/* The route has drained. False: call this again when the route is woken. */
+bool counter_watch_finish(struct counter_watch *w);
+void counter_watch_clear(struct counter_watch *w);
+
+#endif /* KV_UPKEEP_COUNTER_WATCH_H */
