@@ -19,6 +19,11 @@
 
 struct route_env;
 
+/* For a failover, refill or restore that relies on copied counters. */
+#define LAST_NUMBERS_WARNING                                                 \
+	"numbers of sequential names from the last second that was copied, " \
+	"or from later, can be given out again"
+
 /* Fill it with zeros, and set `env`. */
 struct dropped {
 	struct route_env *env;

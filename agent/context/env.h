@@ -339,6 +339,8 @@ struct env_log {
 	 */
 	void (*not_copied)(struct route_env *env, struct slice key, bool spared,
 			   const char *reason);
+	/* Likewise: a scan is about to create this key at the target. */
+	void (*creates)(struct route_env *env, struct slice key);
 };
 
 struct route_env {

@@ -23,6 +23,15 @@ void cutover_find(struct cutover *c, enum finding_kind kind, uint64_t n,
 	va_end(args);
 }
 
+void cutover_add_finding(struct cutover *c, enum finding_kind kind, uint64_t n,
+			 const char *text)
+{
+	const struct finding before = c->st.found[kind];
+
+	cutover_find(c, kind, before.n + n, "%s%s%s", before.text,
+		     before.n > 0 ? "; " : "", text);
+}
+
 /* "2 keys are excluded, such as /a: ADVICE". `one` and `many` follow the
  * number. */
 static void describe_keys(struct cutover *c, enum finding_kind kind,
@@ -179,6 +188,15 @@ static char *advice_for_different(const struct cutover *c,
 {
 	const char *new_store = cutover_new_label(&c->st);
 
+	if (prefix_acl_is_left_out(c->live->source) &&
+	    c->adopt->other_acls >= c->st.different.n) {
+		return kv_asprintf(
+		    "only their ACLs differ, and ZooKeeper does not report "
+		    "such changes; `kvmirror ctl reconcile %s%s` copies those "
+		    "of %s",
+		    ROUTE_WORD(c->st.from), c->options,
+		    cutover_old_label(&c->st));
+	}
 	if (st->left_alone > 0) {
 		return kv_asprintf(
 		    "to end a difference that the last cutover accepted, "

@@ -187,8 +187,8 @@ struct cutover_former {
 /* cutover_look.c, rejoin_acls.c and failover_znodes.c */
 struct cutover_acls {
 	bool are_lost;
-	struct prefix_acl prefix;
-	struct prefix_acl original; /* in a rejoin: the primary's prefix */
+	struct prefix_check primary; /* the prefix of the new primary */
+	struct prefix_check old;     /* in a rejoin: that of the old store */
 	struct parent_check parents;
 };
 
@@ -235,6 +235,7 @@ struct cutover_count {
 	struct store_op tried[CUTOVER_TRIED];
 	struct failover_count found; /* so far; the job changes it */
 	struct cutover_keys extra;   /* so far */
+	bool has_protected_znode;
 	/* Rows of later changes are not compared, as the route may be writing.
 	 */
 	uint64_t last_index;
@@ -435,6 +436,9 @@ void cutover_find(struct cutover *c, enum finding_kind kind, uint64_t n,
  * and from a comparison. */
 /* What the switch means for the other routes of the old store. */
 enum cutover_result cutover_check_neighbours(struct cutover *c);
+/* The same, but it keeps what was found of that kind before. */
+void cutover_add_finding(struct cutover *c, enum finding_kind kind, uint64_t n,
+			 const char *text);
 void cutover_take_forecast(struct cutover *c, const struct forecast *f);
 void cutover_describe_leases(struct cutover *c, const struct cutover_keys *k);
 void cutover_describe_compared(struct cutover *c);
@@ -668,6 +672,8 @@ void failover_preview_counters(struct cutover *c);
 /* ---- failover_old.c ---- */
 
 /* Makes the findings, and reads the old store for that if it works. */
+/* Has the old store the keys of which the new primary has the copies? */
+bool failover_is_mirrored_now(const struct cutover *c);
 void failover_begin_old(struct cutover *c);
 enum cutover_result failover_check_old(struct cutover *c);
 void failover_clear_old(struct cutover_old *old);

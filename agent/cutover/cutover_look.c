@@ -401,14 +401,10 @@ void cutover_begin_parents(struct cutover *c)
 static void warn_of_parents(struct cutover *c,
 			    const struct parent_finding *found)
 {
-	const struct finding before = c->st.found[FINDING_ACLS];
-
 	if (found->n > 0) {
 		finding_add_key(&c->st.found[FINDING_ACLS],
 				slice_str(found->paths[0]));
-		cutover_find(c, FINDING_ACLS, before.n + found->n, "%s%s%s",
-			     before.text, before.n > 0 ? "; " : "",
-			     found->warning);
+		cutover_add_finding(c, FINDING_ACLS, found->n, found->warning);
 	}
 }
 

@@ -211,8 +211,8 @@ static void close_stores(struct cutover *c)
 		sources_put(&c->agent->sources, c->source, NULL, NULL);
 		c->source = NULL;
 	}
-	prefix_acl_close(&c->acls.prefix, c->agent);
-	prefix_acl_close(&c->acls.original, c->agent);
+	prefix_check_close(&c->acls.primary);
+	prefix_check_close(&c->acls.old);
 	parent_check_clear(&c->acls.parents);
 	unfit_clear(&c->former.unfit);
 	c->adopt->rescue = NULL;

@@ -214,6 +214,11 @@ static void describe_counters(struct forecast *f)
 	const struct finding *seen = &f->seen[FINDING_COUNTERS_LOST];
 	const char *advice = counter_advice(f);
 
+	if (f->purpose == FORECAST_FAILOVER &&
+	    f->conf->counters == CONF_COUNTERS_KEEP) {
+		add(f, FINDING_COUNTERS_LOST, 1,
+		    "the counters were copied, but " LAST_NUMBERS_WARNING);
+	}
 	if (advice == NULL) {
 		return;
 	}

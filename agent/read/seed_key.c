@@ -468,6 +468,9 @@ static void apply_verdict(struct seed *s, const struct merge_item *mi,
 		}
 		break;
 	case RECONCILE_PUT:
+		if (!in->target.present && s->env->logged.creates != NULL) {
+			s->env->logged.creates(s->env, mi->key);
+		}
 		if (waits_for_fuse(s->env, in)) {
 			add_read_after_scan(s, mi);
 		} else {

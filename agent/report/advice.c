@@ -254,6 +254,12 @@ static void note_obstacle(struct situation *s, const char *obstacle)
 	note(s, FACT_CANNOT_REJOIN, obstacle != NULL);
 }
 
+static const char *warning_for_saved_values(const char *uri)
+{
+	return command_uri_has_login(uri) ? " Warning: " COMMAND_ACL_WARNING "."
+					  : NULL;
+}
+
 /* Adds what only the process that runs the route knows. */
 static json_t *advice_of_route(struct situation s, const json_t *route,
 			       const struct agent_route *r)
@@ -281,6 +287,8 @@ static json_t *advice_of_route(struct situation s, const json_t *route,
 	note_obstacle(&s, obstacle);
 	note(&s, FACT_HAS_CONFIG, r->agent->p.reload);
 	note(&s, FACT_IS_REVERSE, r->conf.way_back);
+	s.acls_at_source = warning_for_saved_values(r->conf.source);
+	s.acls_at_target = warning_for_saved_values(r->conf.target);
 	advice = advice_json(s, &lost, agent_uri(r, AGENT_SOURCE),
 			     agent_uri(r, AGENT_TARGET));
 	json_decref(lost.files);
@@ -304,9 +312,8 @@ void advice_from_agent(json_t *route, const struct agent_route *r)
 static void note_flaws_of_copy(struct situation *s, const struct agent_route *r,
 			       const struct route_status *st)
 {
-	bool drops_acls = store_has_counters(r->source, r->source) &&
-			  !store_carries_attrs(r->source);
-	bool drops_attrs = drops_acls || st->dropped.keys.n > 0;
+	bool drops_attrs =
+	    copy_back_loses_acls(r->source) || st->dropped.keys.n > 0;
 
 	note(s, FACT_HAS_UNOWNED_KEYS,
 	     st->unowned != NULL || r->conf.delete_policy == CONF_DELETE_NEVER);

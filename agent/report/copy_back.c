@@ -2,6 +2,7 @@
 #include "agent/report/copy_back.h"
 
 #include "agent/context/text/command_text.h"
+#include "agent/cutover/prefix_acl.h"
 #include "store/uri.h"
 
 bool copy_back_is_from_backup(const struct conf_route *conf)
@@ -17,6 +18,16 @@ bool copy_back_is_from_backup(const struct conf_route *conf)
 	}
 	uri_free(u);
 	return has_history;
+}
+
+bool copy_back_loses_acls(const struct store *source)
+{
+	if (!store_has_counters(source, source) ||
+	    prefix_acl_is_left_out(source)) {
+		return false;
+	}
+	return !store_carries_attrs(source) ||
+	       command_has_zookeeper_login(store_uri(source));
 }
 
 static void add_word(char **line, const char *text)

@@ -4,6 +4,7 @@
 #define KV_COPY_BACK_H
 
 #include "conf/conf.h"
+#include "store/store.h"
 
 /* Is the route's target a file that keeps a history? */
 bool copy_back_is_from_backup(const struct conf_route *conf);
@@ -12,5 +13,7 @@ bool copy_back_is_from_backup(const struct conf_route *conf);
 char *copy_back_arguments(const struct conf_route *conf,
 			  bool source_has_counters,
 			  bool only_missing) KV_MUSTCHECK;
+/* May znodes that are copied back to this source lack an ACL that they had? */
+bool copy_back_loses_acls(const struct store *source);
 
 #endif /* KV_COPY_BACK_H */

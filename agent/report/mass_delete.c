@@ -174,11 +174,10 @@ static json_t *copy_back_json(const struct agent_route *r, bool was_rehearsed)
 	add_step(steps, "text",
 		 "Check that list. Add --exclude for keys that were deleted on "
 		 "purpose, locks, and other clients' keys.");
-	if (store_has_counters(r->source, r->source) &&
-	    !store_carries_attrs(r->source)) {
+	if (copy_back_loses_acls(r->source)) {
 		add_step(steps, "text",
 			 "Znodes come back without their own ACLs. Set those "
-			 "again.");
+			 "again, or everybody may be able to read them.");
 	}
 	if (was_rehearsed) {
 		add_step(steps, "text",

@@ -34,10 +34,10 @@ static void warn_of_copied_acls(json_t *list, const struct refill_status *st)
 {
 	char keys[256];
 
-	if (st->open_prefix != NULL) {
+	if (st->prefix_warning != NULL) {
 		warn(list, "prefix_acl", "%c%s.",
-		     toupper((unsigned char)st->open_prefix[0]),
-		     st->open_prefix + 1);
+		     toupper((unsigned char)st->prefix_warning[0]),
+		     st->prefix_warning + 1);
 	}
 	if (st->kept_acls.n > 0) {
 		warn(list, "kept_acls",
@@ -135,8 +135,15 @@ static void warn_of_values(json_t *list, const struct refill_status *st)
 	}
 }
 
-static void warn_of_parents(json_t *list, const struct restore_result *parents)
+static void warn_of_parents(json_t *list, const struct refill_status *st)
 {
+	const struct restore_result *parents = &st->parents;
+
+	if (st->has_counters) {
+		warn(list, "counters",
+		     "The counters come back too, but " LAST_NUMBERS_WARNING
+		     ".");
+	}
 	if (parents->unsaved.n > 0) {
 		warn(
 		    list, "unsaved_acls",
@@ -221,7 +228,7 @@ json_t *report_refill(struct agent *a, const struct refill_status *st)
 	}
 	warn_of_values(warnings, st);
 	warn_of_copied_acls(warnings, st);
-	warn_of_parents(warnings, &st->parents);
+	warn_of_parents(warnings, st);
 	json_add_bool(object, "paused", st->is_paused);
 	add_waiting(object, agent_find(a, st->name));
 	return object;

@@ -103,6 +103,7 @@ static json_t *describe(const struct files *f, uint64_t time_ms)
 	json_add_text(object, "file", path);
 	json_add_text(object, "restore", restore);
 	json_add_text(object, "command", command);
+	json_add_text(object, "warning", bring_back_warning(command));
 	json_add_text(object, "show_earlier", show_earlier);
 	json_add_bool(object, "of_loss", is_of_loss(f, time_ms));
 	kv_free(path);

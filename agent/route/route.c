@@ -235,6 +235,15 @@ static void not_copied_cb(struct route_env *env, struct slice key, bool spared,
 	}
 }
 
+static void creates_cb(struct route_env *env, struct slice key)
+{
+	struct route *r = kv_container_of(env, struct route, env);
+	struct route_plan line = {
+	    .verdict = RECONCILE_PUT, .is_new = true, .key = key};
+
+	r->p.plan(r, &line, r->p.ctx);
+}
+
 static void init_env(struct route *r)
 {
 	const struct store_caps *caps = store_capabilities(r->p.target);
@@ -252,6 +261,9 @@ static void init_env(struct route *r)
 	env->history.snapshot_days = r->p.snapshot_days;
 	env->admission.route_step = &r->step;
 	env->logged.not_copied = not_copied_cb;
+	if (r->p.conf->is_once && !r->p.dry_run && r->p.plan != NULL) {
+		env->logged.creates = creates_cb;
+	}
 	env->source = r->p.source;
 	env->target = r->p.target;
 	env->mapping =

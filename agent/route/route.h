@@ -231,6 +231,7 @@ const char *health_level_name(enum health_level level);
 struct route_plan {
 	enum reconcile_verdict verdict;
 	bool conflict;
+	bool is_new;		 /* the put creates the key */
 	bool spared;		 /* see reconcile_out */
 	struct slice key;	 /* the target's */
 	struct slice source_key; /* n == 0: no source key maps to it */

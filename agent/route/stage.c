@@ -17,7 +17,10 @@ static enum route_stage after_load(const struct stage_facts *f)
 
 static enum route_stage after_audit(const struct stage_facts *f)
 {
-	return f->reconciles ? STAGE_PREPARE : STAGE_RECOVER;
+	if (!f->reconciles) {
+		return STAGE_RECOVER;
+	}
+	return f->checks_parents ? STAGE_PARENTS : STAGE_PREPARE;
 }
 
 static enum route_stage after_check(const struct stage_facts *f)
@@ -81,6 +84,8 @@ static enum route_stage after_work(const struct stage_facts *f)
 		return STAGE_CHECK; /* the last check is out of date */
 	case STAGE_AUDIT:
 		return after_audit(f);
+	case STAGE_PARENTS:
+		return STAGE_PREPARE;
 	case STAGE_COUNT:
 		return STAGE_DOUBT;
 	case STAGE_PREPARE:

@@ -18,8 +18,9 @@
  *                            +-> TURN -> CHECK
  *                            +-> COUNT -> DOUBT -> HELD    (it is in doubt)
  *                            +-> DOUBT -> WAIT             (after an upgrade)
- *                            +-> AUDIT -> one of the next two
+ *                            +-> AUDIT -> one of the next three
  *                            +-> RECOVER -> FOLLOW         (it resumes)
+ *                            +-> PARENTS -> PREPARE        (a one-shot)
  *                            `-> PREPARE -> RECOVER -> WATCH -> SEED
  *
  *   SEED -> CATCHUP -> QUIET -> BACKLOG -> FINISH -+-> FOLLOW
@@ -54,6 +55,7 @@ enum route_stage {
 	STAGE_LEASE,	 /* gets the lease at the target */
 	STAGE_TURN,	 /* waits while other routes reconcile */
 	STAGE_AUDIT,	 /* is any source key older than its ledger row? */
+	STAGE_PARENTS,	 /* one-shot: warns of parents with a wrong ACL */
 	STAGE_COUNT,	 /* in doubt: counts what a reconcile would destroy */
 	STAGE_DOUBT,	 /* saves the doubt, or that there is none */
 	STAGE_RECOVER,	 /* settles writes that an earlier run left open */
@@ -95,6 +97,7 @@ struct stage_facts {
 	bool keeps_counters;
 	bool writes_backup;
 	bool restores_parents;
+	bool checks_parents;
 
 	bool has_new_address; /* the result of LOAD */
 

@@ -69,6 +69,15 @@ static void begin_lease(struct route *r)
 	lease_get(&r->lease);
 }
 
+static void begin_parents(struct route *r)
+{
+	const struct restore *restore = &r->files.restore;
+
+	verifier_check_parents(&r->verify, restore->result.has_file
+					       ? &restore->file.parents
+					       : NULL);
+}
+
 static void begin_seed(struct route *r)
 {
 	backup_begin_copy(&r->files.backup);
@@ -110,6 +119,7 @@ static const struct {
     [STAGE_LEASE]    = {begin_lease,         ROUTE_PROBING,     UPKEEP_STARTS},
     [STAGE_TURN]     = {begin_turn,          ROUTE_PROBING,     UPKEEP_WAITS},
     [STAGE_AUDIT]    = {route_begin_audit,   ROUTE_PROBING,     UPKEEP_STARTS},
+    [STAGE_PARENTS]  = {begin_parents,       ROUTE_PROBING,     UPKEEP_STARTS},
     [STAGE_COUNT]    = {route_begin_count,   ROUTE_PROBING,     UPKEEP_STARTS},
     [STAGE_DOUBT]    = {route_begin_doubt,   ROUTE_PROBING,     UPKEEP_STARTS},
     [STAGE_RECOVER]  = {route_begin_recover, ROUTE_RECONCILING, UPKEEP_RECONCILES},
@@ -265,6 +275,13 @@ static void maybe_stop(struct route *r)
 	}
 }
 
+/* The passes of a switch leave that to its command. */
+static bool checks_parents(const struct route *r)
+{
+	return !r->p.follow && r->p.adopt == NULL && !r->p.rejoins &&
+	       parent_check_applies(&r->env);
+}
+
 static struct stage_facts gather_facts(struct route *r)
 {
 	struct stage_facts f = {
@@ -284,6 +301,7 @@ static struct stage_facts gather_facts(struct route *r)
 	    .keeps_counters = r->p.conf->counters != CONF_COUNTERS_DROP,
 	    .writes_backup = backup_is_on(&r->files.backup),
 	    .restores_parents = restore_has_parents(&r->files.restore),
+	    .checks_parents = checks_parents(r),
 	    .needs_lease = lease_is_needed(&r->lease),
 	    .reconciles = r->restart.reconciles,
 	    .watches = r->follow.mode != FOLLOW_OFF,

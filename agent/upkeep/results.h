@@ -47,6 +47,8 @@ struct parent_findings {
 	struct parent_finding outdated; /* STORE_ACL_DIFFERS */
 };
 
+struct store_parent;
+
 /* What comparisons beside the stream have found (`verify`). */
 struct verify_status {
 	uint64_t began_ms; /* of the one under way; 0: there is none */
@@ -61,6 +63,8 @@ struct verify_status {
 	const struct state_difference *first; /* some of them */
 	size_t n_first;
 	struct parent_findings parents; /* not in the state file */
+	/* Likewise: see parent_check.source_prefix. NULL: it is unknown. */
+	const struct store_parent *source_prefix;
 };
 #define VERIFY_FIRST 3
 
@@ -103,6 +107,7 @@ struct restore_result {
 	bool has_foreign;   /* keys that its source lacked */
 	uint64_t uncovered; /* keys to restore that no manifest covers */
 	bool lacks_flags, lacks_acls, lacks_counters;
+	bool has_counters;	      /* and the target gets them */
 	struct restore_paths unsaved; /* directories whose ACL is not known */
 	/* Directories that were deleted later, and that the filters leave out.
 	 */

@@ -343,6 +343,25 @@ static void parents_cb(void *ctx, const struct kv_err *err)
 	}
 }
 
+static void end_parents_stage(void *ctx, const struct kv_err *err)
+{
+	struct verifier *v = ctx;
+
+	if (err->status == KV_OK) {
+		log_parents(v, &v->parents.found.open);
+		log_parents(v, &v->parents.found.outdated);
+	}
+	upkeep_end_stage(v->u, err);
+}
+
+void verifier_check_parents(struct verifier *v,
+			    const struct store_parents *restored)
+{
+	v->parents.restored = restored;
+	parent_check_begin(&v->parents, v->u->env, COUNT_TARGET, v->u->run,
+			   end_parents_stage, v);
+}
+
 /* After a switch, kvmirror may have created parents in either store. Those of
  * the primary matter most, so a reverse route begins with its source. */
 static void maybe_check_parents(struct verifier *v)
@@ -757,4 +776,5 @@ void verifier_status(const struct verifier *v, struct verify_status *out)
 	out->first = v->first[v->turn];
 	out->n_first = v->n_first[v->turn];
 	out->parents = v->parents.found;
+	out->source_prefix = v->parents.source_prefix.items;
 }

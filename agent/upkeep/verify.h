@@ -92,6 +92,10 @@ void verifier_loaded(struct verifier *v);
 /* Starts whatever can be started. Call it when the route begins to follow, and
  * when a command or a setting has changed. */
 void verifier_step(struct verifier *v);
+/* The stage PARENTS. A one-shot never follows, so it has no other check. See
+ * parent_check.restored. */
+void verifier_check_parents(struct verifier *v,
+			    const struct store_parents *restored);
 /* Call this when something was saved, or the watch is up to date. */
 void verifier_moved(struct verifier *v);
 /* Ends the comparison for good, as a person wants. */

@@ -62,8 +62,16 @@ enum store_acl_fit {
 	STORE_ACL_FITS, /* or a client has chosen it, or a znode is missing */
 	STORE_ACL_OPEN, /* only the original is protected */
 	/* It was copied, but the original has another by now, or hides it. An
-	 * added entry for our login is no difference. */
+	 * added entry for our login is no difference. See also
+	 * store_backup.compares_logins. */
 	STORE_ACL_DIFFERS
+};
+
+/* Who has chosen the ACL of a parent, and when. */
+enum store_acl_author {
+	STORE_ACL_CREATED, /* a client, when it created the znode */
+	STORE_ACL_COPIED,  /* kvmirror, likewise */
+	STORE_ACL_CHANGED  /* a client, later */
 };
 
 /* A znode that has or had children. */
@@ -86,7 +94,8 @@ struct store_parent {
 	/* Its ACL is unknown: STORE_READ_PARENTS may not read it, or a watch
 	 * has not. */
 	bool hides_acl;
-	enum store_acl_fit fit; /* set by STORE_COMPARE_PARENTS */
+	enum store_acl_author author; /* set by STORE_READ_PARENTS */
+	enum store_acl_fit fit;	      /* set by STORE_COMPARE_PARENTS */
 };
 
 /* In ascending order of their keys. A zero-filled list is empty. */
@@ -197,6 +206,10 @@ struct store_backup {
 	 * the source has them again, for at most a day after the last such
 	 * save. */
 	bool doubts_source;
+	/* [in] COMPARE: the applications have made this store's parents, so no
+	 * administrator has chosen their ACLs to differ. An ACL then differs if
+	 * a client has since replaced one of its logins in the original. */
+	bool compares_logins;
 	bool only_adds;	     /* [in] SAVE: parents that are not listed stay */
 	uint64_t most_steps; /* [in] RAISE */
 	/* [in] LIST, SAVE, and RAISE in a file: the origin.epoch that the store

@@ -11,6 +11,15 @@ bool znode_acl_is_set(struct slice attrs)
 	return attrs.n > FLAGS_SIZE;
 }
 
+bool znode_acl_eq(struct slice a, struct slice b)
+{
+	if (!znode_acl_is_set(a) || !znode_acl_is_set(b)) {
+		return znode_acl_is_set(a) == znode_acl_is_set(b);
+	}
+	return slice_eq(slice_of(a.p + FLAGS_SIZE, a.n - FLAGS_SIZE),
+			slice_of(b.p + FLAGS_SIZE, b.n - FLAGS_SIZE));
+}
+
 static unsigned rights_of_everybody(struct slice attrs)
 {
 	/* Scheme and ID with their lengths. The rights come just before. */

@@ -7,6 +7,7 @@
 
 /* Do the attrs have another ACL than the open one? */
 bool znode_acl_is_set(struct slice attrs);
+bool znode_acl_eq(struct slice a, struct slice b);
 /* Do the attrs `next` give everybody a right that `now` does not? */
 bool znode_acl_opens(struct slice now, struct slice next);
 /* A copy of `attrs` with the ACL of `from`, which must not be the open one.

@@ -88,8 +88,8 @@ static int repair_report(struct repair *repair, const struct cli_args *args)
 		return cli_error(&err);
 	}
 	announce_result(&repair->announce, st);
-	oneshot_warn(shot, "diff: repair");
-	code = oneshot_report(shot, args, "diff: repair");
+	oneshot_warn(shot);
+	code = oneshot_report(shot);
 	if (st->held != NULL || st->phase == ROUTE_HELD) {
 		return cli_complain(CLI_DIFFERENT, "diff: repair: held: %s",
 				    st->held == NULL ? "reason unknown"
@@ -136,7 +136,8 @@ int diff_repair(const struct cli *cli, const struct cli_args *args,
 		struct conf_route *conf, const char *state_path)
 {
 	struct repair repair = {.shot = {.timeout_ms = args->timeout_ms,
-					 .is_stateless = args->is_stateless},
+					 .args = args,
+					 .command = "diff: repair"},
 				.wanted_deletes = conf->delete_policy};
 	char *saves_beside = state_path_of_restores();
 	unsigned spills = args->is_stateless ? STATE_SPILLS : 0;
@@ -180,7 +181,7 @@ int diff_repair(const struct cli *cli, const struct cli_args *args,
 		agent_start(r);
 		host_run(&host);
 		code = repair_report(&repair, args);
-		oneshot_report_replaced(&repair.shot, "diff: repair");
+		oneshot_report_replaced(&repair.shot);
 		announce_restore_log(&repair.announce);
 	}
 	host_close(&host);

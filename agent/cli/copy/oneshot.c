@@ -26,7 +26,7 @@ void oneshot_mute_log(const struct oneshot *o)
 	if (o->follow) {
 		return;
 	}
-	if (o->is_stateless) {
+	if (o->args->is_stateless) {
 		topics |= TOPIC_QUARANTINE; /* see `not_copied` */
 		topics |= TOPIC_DOUBTFUL_PATTERN;
 	}
@@ -96,6 +96,10 @@ bool oneshot_changed(struct oneshot *o, const struct agent_route *r)
 		conf_route_copy(agent_conf(r), &o->conf);
 		o->began_ms = sched_wall(agent_sched(o->agent));
 	}
+	if (!o->is_open && agent_source(r) != NULL) {
+		o->is_open = true;
+		lost_acls_begin(&o->lost_acls, r, o->args, o->command);
+	}
 	agent_status(r, &st);
 	keep_status(o, &st);
 	o->deletes_all = agent_conf(r)->delete_policy == CONF_DELETE_ALL;
@@ -112,7 +116,8 @@ bool oneshot_changed(struct oneshot *o, const struct agent_route *r)
 
 void oneshot_note_key(struct oneshot *o, const struct route_plan *p)
 {
-	bool lists = o->is_stateless && p->verdict == RECONCILE_QUARANTINE &&
+	bool lists = o->args->is_stateless &&
+		     p->verdict == RECONCILE_QUARANTINE &&
 		     o->named.n - o->spared < QUARANTINED_MAX;
 	json_t *object;
 
@@ -121,8 +126,13 @@ void oneshot_note_key(struct oneshot *o, const struct route_plan *p)
 		/* Only the log can name the keys that the report will not. */
 		topic_set_muted(topic_muted() & ~(unsigned)TOPIC_QUARANTINE);
 	}
-	o->planned_puts += p->verdict == RECONCILE_PUT;
-	o->planned_deletes += p->verdict == RECONCILE_DELETE;
+	if (p->is_new) {
+		lost_acls_note_new(&o->lost_acls, p->key);
+	}
+	if (o->args->dry_run) {
+		o->planned_puts += p->verdict == RECONCILE_PUT;
+		o->planned_deletes += p->verdict == RECONCILE_DELETE;
+	}
 	if ((!p->spared && !lists) || key_table_has(&o->named, p->key)) {
 		return;
 	}
@@ -138,29 +148,30 @@ void oneshot_note_key(struct oneshot *o, const struct route_plan *p)
 	json_array_append_new(o->not_copied, object);
 }
 
-static int report_restore(const struct oneshot *o, const struct cli_args *args,
-			  const char *command)
+static int report_restore(const struct oneshot *o)
 {
 	const struct route_status *st = &o->last;
 	struct restore_report r = {
-	    .command = command,
-	    .args = args,
+	    .command = o->command,
+	    .args = o->args,
 	    .status = st,
 	    .puts = o->planned_puts + st->copied.put,
 	    .deletes = o->planned_deletes + st->counters.deletes,
+	    .copies_counters_back =
+		o->args->is_stateless && o->conf.counters == CONF_COUNTERS_KEEP,
 	    .undeleted = o->deletes_all ? st->foreign : 0};
 
 	return restore_report(&r);
 }
 
 /* A pass that resumes without a scan has no count. */
-static void report_skipped(const struct oneshot *o, const char *command)
+static void report_skipped(const struct oneshot *o)
 {
 	char keys[SUMMARY_MAX];
 
 	if (o->last.skipped > 0) {
 		(void)cli_complain(
-		    CLI_OK, "%s: %s left out %s", command,
+		    CLI_OK, "%s: %s left out %s", o->command,
 		    conf_is_from_file(&o->conf) ? "`leases: skip`"
 						: "--leases skip",
 		    summary_count(keys, sizeof keys, o->last.skipped,
@@ -168,11 +179,10 @@ static void report_skipped(const struct oneshot *o, const char *command)
 	}
 }
 
-int oneshot_report(const struct oneshot *o, const struct cli_args *args,
-		   const char *command)
+int oneshot_report(const struct oneshot *o)
 {
-	bool plans = args->dry_run; /* the plan has named the keys */
-	int code = report_restore(o, args, command);
+	bool plans = o->args->dry_run; /* the plan has named the keys */
+	int code = report_restore(o);
 	char key[SLICE_PRINT_MAX];
 	struct arena arena = {0};
 
@@ -180,15 +190,18 @@ int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 		const json_t *object = json_array_get(o->not_copied, i);
 
 		(void)cli_complain(
-		    CLI_OK, "%s: %s was not copied: %s", command,
+		    CLI_OK, "%s: %s was not copied: %s", o->command,
 		    slice_print(json_get_key(object, "key", &arena), key,
 				sizeof key),
 		    json_text_of(object, "reason"));
 		arena_reset(&arena);
 	}
 	arena_free(&arena);
-	if (!plans && !args->quiet) {
-		report_skipped(o, command);
+	if (!plans) {
+		lost_acls_report(&o->lost_acls, &o->last);
+	}
+	if (!plans && !o->args->quiet) {
+		report_skipped(o);
 	}
 	if (o->last.unlisted != NULL) {
 		code = CLI_DIFFERENT; /* the log has given the reason */
@@ -200,12 +213,12 @@ int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 	    CLI_DIFFERENT,
 	    "%s: %" PRIu64 " leased %s left alone; to "
 	    "replace one, delete it at the target and run the command again",
-	    command, o->spared,
+	    o->command, o->spared,
 	    plural(o->spared, "key differs and is", "keys differ and are"));
 }
 
 /* A run that finds most keys already copied gives the short warning. */
-static void warn_of_dropped(const struct oneshot *o, const char *command)
+static void warn_of_dropped(const struct oneshot *o)
 {
 	bool is_repeat = o->last.copied.equal > o->last.copied.put;
 	char text[KV_ERR_TEXT_MAX];
@@ -217,17 +230,17 @@ static void warn_of_dropped(const struct oneshot *o, const char *command)
 	brief = dropped_brief_length(text);
 	if (is_repeat && brief > 0) {
 		(void)cli_complain(CLI_OK, "%s: %.*s; see sync --dry-run",
-				   command, brief, text);
+				   o->command, brief, text);
 	} else {
-		(void)cli_complain(CLI_OK, "%s: %s", command, text);
+		(void)cli_complain(CLI_OK, "%s: %s", o->command, text);
 	}
 }
 
-void oneshot_warn(const struct oneshot *o, const char *command)
+void oneshot_warn(const struct oneshot *o)
 {
-	warn_of_dropped(o, command);
+	warn_of_dropped(o);
 	if (o->last.made_persistent > 0) {
-		(void)cli_complain(CLI_OK, "%s: %s", command,
+		(void)cli_complain(CLI_OK, "%s: %s", o->command,
 				   o->last.made_persistent_text);
 	}
 }
@@ -255,12 +268,12 @@ static bool has_refusals(const struct oneshot *o)
 	       st->copied.put + st->copied.deleted < st->saved_values;
 }
 
-void oneshot_report_replaced(const struct oneshot *o, const char *command)
+void oneshot_report_replaced(const struct oneshot *o)
 {
 	json_t *replaced = oneshot_replaced(o);
 
-	replaced_out(command, replaced, o->follow ? 0 : o->last.copied.deleted,
-		     has_refusals(o));
+	replaced_out(o->command, replaced,
+		     o->follow ? 0 : o->last.copied.deleted, has_refusals(o));
 	json_decref(replaced);
 }
 
@@ -272,6 +285,7 @@ void oneshot_free(struct oneshot *o)
 	json_decref(o->findings);
 	json_decref(o->advice);
 	key_table_clear(&o->named);
+	lost_acls_free(&o->lost_acls);
 }
 
 bool oneshot_failed(const struct oneshot *o, struct kv_err *err)

@@ -7,6 +7,7 @@
 #define KV_ONESHOT_H
 
 #include "agent/cli/cli.h"
+#include "agent/cli/copy/lost_acls.h"
 #include "agent/context/key_table.h"
 #include "agent/process/agent.h"
 #include "agent/report/json.h"
@@ -26,7 +27,10 @@ struct oneshot {
 	 * keys it had handled by then. */
 	uint64_t trouble_ms;
 	uint64_t work_done;
-	bool is_stateless; /* [in] see cli_args */
+	const struct cli_args *args; /* [in] */
+	const char *command;	     /* [in] begins its messages */
+	struct lost_acls lost_acls;
+	bool is_open; /* the route has been seen with its stores */
 	/* Keys that were not copied, and that `status` could not name: those
 	 * that were spared and, in a restore, the first quarantined ones. */
 	json_t *not_copied; /* objects with key and reason; NULL: none */
@@ -51,17 +55,16 @@ bool oneshot_changed(struct oneshot *o,
 
 /* Call this from the `plan` callback of the agent. */
 void oneshot_note_key(struct oneshot *o, const struct route_plan *p);
-/* Prints what `command` has restored, and names the keys in `not_copied`.
+/* Prints what the command has restored, and names the keys in `not_copied`.
  * Returns the exit code for that. */
-int oneshot_report(const struct oneshot *o, const struct cli_args *args,
-		   const char *command);
+int oneshot_report(const struct oneshot *o);
 /* Warns of keys that have arrived without their attributes or leases. */
-void oneshot_warn(const struct oneshot *o, const char *command);
+void oneshot_warn(const struct oneshot *o);
 /* report_replaced() for this run, once it has ended. */
 json_t *oneshot_replaced(const struct oneshot *o) KV_MUSTCHECK;
 /* Says how many values the run has replaced, and how to bring them back. Call
  * it last, however the run has ended. */
-void oneshot_report_replaced(const struct oneshot *o, const char *command);
+void oneshot_report_replaced(const struct oneshot *o);
 void oneshot_free(struct oneshot *o);
 
 /* Fills *err and returns true when the route ended with an error. A route that

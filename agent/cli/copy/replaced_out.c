@@ -7,15 +7,22 @@
 
 #include "agent/cli/cli.h"
 #include "agent/cli/summary.h"
+#include "agent/write/replaced/bring_back.h"
 #include "store/base/text/shown.h"
 
 #define PART_MAX 128
 
 static void print_commands(const json_t *files, const char *member)
 {
+	const char *warning =
+	    bring_back_warning(json_text_of(json_array_get(files, 0), member));
+
 	for (size_t i = 0; i < json_array_size(files); i++) {
 		(void)fprintf(stderr, "  %s\n",
 			      json_text_of(json_array_get(files, i), member));
+	}
+	if (warning != NULL) {
+		(void)fprintf(stderr, "  # Warning: %s.\n", warning);
 	}
 }
 

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "agent/cli/out.h"
+#include "agent/context/dropped.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shown.h"
 #include "store/base/text/time_text.h"
@@ -143,6 +144,17 @@ static void tell_missing_attributes(const struct restore_report *r)
 	}
 }
 
+/* A backup has counters, and so has a standby that is copied back. */
+static void warn_of_last_numbers(const struct restore_report *r)
+{
+	if (!r->args->quiet && r->status->held == NULL) {
+		(void)cli_complain(CLI_OK,
+				   "%s: warning: the counters come back too, "
+				   "but " LAST_NUMBERS_WARNING,
+				   r->command);
+	}
+}
+
 static void tell_revision(const struct restore_report *r)
 {
 	const struct route_status *st = r->status;
@@ -193,6 +205,9 @@ int restore_report(const struct restore_report *r)
 	const struct route_status *st = r->status;
 	const struct restore_result *restored = &st->restored;
 
+	if (restored->has_counters || r->copies_counters_back) {
+		warn_of_last_numbers(r);
+	}
 	if (!restored->is_on) {
 		return CLI_OK;
 	}

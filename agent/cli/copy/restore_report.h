@@ -11,6 +11,7 @@ struct restore_report {
 	const struct cli_args *args;
 	const struct route_status *status; /* the last one */
 	uint64_t puts, deletes;		   /* done, or planned by a dry run */
+	bool copies_counters_back;	   /* from a ZooKeeper */
 	uint64_t undeleted;		   /* in spite of --delete all */
 };
 

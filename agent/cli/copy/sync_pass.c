@@ -45,7 +45,8 @@ void sync_pass_begin(struct sync_pass *s, struct agent *agent)
 				    : kv_strdup("sync");
 	s->shot = (struct oneshot){.agent = agent,
 				   .follow = args->follow,
-				   .is_stateless = args->is_stateless,
+				   .args = args,
+				   .command = s->label,
 				   .timeout_ms = args->timeout_ms};
 	plan_out_init(&s->plan, s->out, args->json, s->route);
 	oneshot_mute_log(&s->shot);
@@ -208,7 +209,7 @@ static int report_plan(struct sync_pass *s)
 	print_plan(s);
 	out_flush(s->out);
 	code = print_findings(s) ? CLI_DIFFERENT : CLI_OK;
-	if (oneshot_report(&s->shot, s->args, s->label) != CLI_OK) {
+	if (oneshot_report(&s->shot) != CLI_OK) {
 		code = CLI_DIFFERENT;
 	}
 	if (st->held != NULL) {
@@ -236,7 +237,7 @@ static int report_not_copied(struct sync_pass *s)
 {
 	const struct route_status *st = &s->shot.last;
 	char keys[64];
-	int code = oneshot_report(&s->shot, s->args, s->label);
+	int code = oneshot_report(&s->shot);
 
 	if (st->quarantine > 0) {
 		const char *count = summary_count(
@@ -371,9 +372,9 @@ static int report_done(struct sync_pass *s)
 	}
 	warn_of_prefix_value(s);
 	warn_of_no_keys(s);
-	oneshot_warn(&s->shot, s->label);
+	oneshot_warn(&s->shot);
 	if (st->held != NULL || st->phase == ROUTE_HELD) {
-		(void)oneshot_report(&s->shot, s->args, s->label);
+		(void)oneshot_report(&s->shot);
 		(void)report_left_out(s, CLI_OK);
 		if (s->args->json) {
 			make_result(s, st->saved);
@@ -521,7 +522,7 @@ int sync_pass_report(struct sync_pass *s)
 	out_flush(s->out);
 	advise_state_for_each_site(s);
 	if (has_run && !is_routine_of_quiet_job(s, code)) {
-		oneshot_report_replaced(&s->shot, s->label);
+		oneshot_report_replaced(&s->shot);
 	}
 	return code;
 }

@@ -4,6 +4,7 @@
 #include "agent/cli/summary.h"
 #include "agent/report/replaced.h"
 #include "agent/rules/advice/store_label.h"
+#include "agent/write/replaced/bring_back.h"
 #include "conf/suggest.h"
 #include "state/saved_files.h"
 #include "store/base/text/shell_word.h"
@@ -62,6 +63,22 @@ static void warn_of_earlier(struct out *o, const json_t *file)
 		   file, "show_earlier");
 }
 
+static void warn_of_acls(struct out *o, const char *command)
+{
+	if (bring_back_warning(command) != NULL) {
+		out_text(o, "  warning: %s\n", bring_back_warning(command));
+	}
+}
+
+/* Is the command for the target shown beside that for the source? */
+static bool shows_both_commands(const json_t *route)
+{
+	const json_t *replaced = json_object_get(route, "replaced");
+
+	return strcmp(word(replaced, "overwrites"), "source") == 0 &&
+	       !has_agent(route);
+}
+
 static void print_file(struct out *o, const json_t *route, const json_t *file)
 {
 	const char *store =
@@ -75,7 +92,7 @@ static void print_file(struct out *o, const json_t *route, const json_t *file)
 				     "values"),
 		       status_saved_time(number(file, "file_ms"), when), store);
 	print_line(o, "  ", label, file, "command");
-	if (strcmp(store, "source") == 0 && !has_agent(route)) {
+	if (shows_both_commands(route)) {
 		print_line(o, "  ",
 			   "or, if the route will not run again (overwrites "
 			   "the target)",
@@ -109,16 +126,6 @@ static void warn_of_rehearsal(struct out *o, const json_t *route)
 			 "  saved values may be from the rehearsal that ended "
 			 "at %s; check them before you bring any back\n",
 			 time_text(ms, when));
-	}
-}
-
-/* Saved files have no ACLs. A route with a login is likely to need some. */
-static void warn_of_acls(struct out *o, const json_t *file)
-{
-	if (strstr(word(file, "command"), "inherit_acls=") != NULL) {
-		out_text(o,
-			 "  a deleted znode comes back with its parent's ACL; "
-			 "first create any that needs a stricter one\n");
 	}
 }
 
@@ -156,12 +163,16 @@ static void print_commands(struct out *o, const json_t *route)
 {
 	const json_t *replaced = json_object_get(route, "replaced");
 	const json_t *files = json_object_get(replaced, "bring_back");
+	const char *command = text(json_array_get(files, 0), "command");
 	size_t n = json_array_size(files);
 	char more[SUMMARY_MAX];
 
+	if (bring_back_warning(command) == NULL && shows_both_commands(route)) {
+		command = text(json_array_get(files, 0), "restore");
+	}
 	warn_of_not_saved(o, route);
 	warn_of_rehearsal(o, route);
-	warn_of_acls(o, json_array_get(files, 0));
+	warn_of_acls(o, command);
 	if (n > 0 && json_is_true(json_object_get(replaced, "needs_pause"))) {
 		print_pause(o, route);
 	}
@@ -201,6 +212,7 @@ static void print_before_switch(struct out *o, const json_t *route)
 		 "  to see the values saved before the switch, and their FILE: "
 		 "kvmirror status %s --list replaced%s\n",
 		 LONG_ROUTE_WORD(word(route, "name")), suggest_options());
+	warn_of_acls(o, text(route, "replaced_command"));
 	print_line(o, "  ",
 		   "if you need them back, and they are not a rehearsal's "
 		   "(overwrites the primary)",
@@ -293,6 +305,7 @@ void status_print_rollback(struct out *o, const json_t *route)
 			warn_of_rehearsal(o, route);
 		}
 		warn_of_not_saved(o, route);
+		warn_of_acls(o, text(json_array_get(files, 0), "command"));
 		print_way_back(o, route, files);
 	} else {
 		print_commands(o, route);

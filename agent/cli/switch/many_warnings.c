@@ -7,6 +7,7 @@
 
 #include "agent/cli/switch/failover_facts.h"
 #include "agent/cli/switch/result_text.h"
+#include "agent/cli/switch/saved_values.h"
 
 static void print_facts(struct out *o, const struct cli_args *args,
 			const json_t *c)
@@ -59,6 +60,7 @@ static void print_of_route(struct out *o, const struct cli_args *args,
 			 "  If you need saved keys that the primary lacks: %s "
 			 "--conflict target-wins\n",
 			 json_text_of(c, "restore"));
+		saved_values_warn_of_acls(o, json_text_of(c, "restore"));
 	}
 	if (args->dry_run) {
 		failover_print_no_mark(o, c);

@@ -11,6 +11,7 @@
 #include "agent/cli/progress.h"
 #include "agent/cli/status/status_members.h"
 #include "agent/cli/summary.h"
+#include "agent/cli/switch/saved_values.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
 
@@ -169,6 +170,7 @@ static void show_work(struct out *o, const json_t *refill)
 			     saved, sizeof saved, number(refill, "saved_keys"),
 			     "replaced value is", "replaced values are"),
 			 text(refill, "undo"));
+		saved_values_warn_of_acls(o, text(refill, "undo"));
 	}
 }
 

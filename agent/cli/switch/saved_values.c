@@ -5,6 +5,8 @@
 
 #include "agent/cli/summary.h"
 #include "agent/cli/switch/result_text.h"
+#include "agent/context/text/command_text.h"
+#include "agent/write/replaced/bring_back.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
 
@@ -15,6 +17,14 @@ bool saved_values_are_expected(const json_t *c)
 	       result_count(c, "overwritten") + result_count(c, "deleted") > 0;
 }
 
+void saved_values_warn_of_acls(struct out *o, const char *command)
+{
+	if (bring_back_warning(command) != NULL) {
+		out_text(o,
+			 "  Warning: " COMMAND_ACL_WARNING_FOR_MISSING ".\n");
+	}
+}
+
 /* The saved values may be older than the primary's, so
  * the command that overwrites nothing comes first. */
 static void print_commands(struct out *err, const json_t *c)
@@ -22,6 +32,7 @@ static void print_commands(struct out *err, const json_t *c)
 	const char *command = json_text_of(c, "restore");
 	const char *primary = result_new_store(c);
 
+	saved_values_warn_of_acls(err, command);
 	out_text(err,
 		 "  If you need saved keys that %s lacks (overwrites "
 		 "nothing):\n      %s --conflict target-wins\n",

@@ -108,6 +108,16 @@ bool command_has_zookeeper_login(const struct uri *u)
 	return has_option(u, "digest") || has_option(u, "sasl");
 }
 
+bool command_uri_has_login(const char *uri)
+{
+	struct uri *u = NULL;
+	bool has_login =
+	    uri_parse(uri, &u, NULL) == KV_OK && command_has_zookeeper_login(u);
+
+	uri_free(u);
+	return has_login;
+}
+
 bool command_needs_inherited_acls(const char *uri)
 {
 	struct uri *u = NULL;

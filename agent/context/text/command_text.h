@@ -19,7 +19,22 @@ bool command_option_is(const struct uri *u, const char *name,
 /* The option that selects the URI's tree, such as "prefix=/app"; or "". */
 char *command_prefix_option(const struct uri *u) KV_MUSTCHECK;
 
+/* For a command that puts data without ACLs back into a ZooKeeper with a login.
+ * An empty znode would keep the value out of one that overwrites nothing, so
+ * that command has a warning of its own. */
+#define COMMAND_LOSES_ACLS                                                     \
+	"a deleted znode comes back without its own ACL, so everybody may be " \
+	"able to read it"
+#define COMMAND_ACL_WARNING                                               \
+	COMMAND_LOSES_ACLS "; list the znodes with --dry-run, and first " \
+			   "create the protected ones with their ACLs"
+#define COMMAND_ACL_WARNING_FOR_MISSING                                     \
+	COMMAND_LOSES_ACLS "; list the znodes with --dry-run, and protect " \
+			   "them afterwards with setAcl, also in any mirror"
+
 bool command_has_zookeeper_login(const struct uri *u);
+/* The same for the text of a URI. */
+bool command_uri_has_login(const char *uri);
 /* Does the URI log in to ZooKeeper, and leave open which ACL a new znode gets?
  * Values that are put back there must not become readable by everybody. */
 bool command_needs_inherited_acls(const char *uri);

@@ -48,8 +48,7 @@ static bool read_page(struct cutover *c, struct slice after)
 	return true;
 }
 
-/* Has the old store the keys of which the new primary has the copies? */
-static bool is_mirrored_now(const struct cutover *c)
+bool failover_is_mirrored_now(const struct cutover *c)
 {
 	const struct agent_route *live = agent_find(c->agent, c->st.from);
 	struct route_status st;
@@ -104,7 +103,7 @@ void failover_begin_old(struct cutover *c)
 	if (c->count.is_kubernetes) {
 		old->forecast->is_kubernetes = true;
 	}
-	if (is_mirrored_now(c) && open_old_store(c)) {
+	if (failover_is_mirrored_now(c) && open_old_store(c)) {
 		(void)read_page(c, slice_str(""));
 	}
 }

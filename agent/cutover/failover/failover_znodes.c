@@ -14,26 +14,64 @@
 
 /* ---- the ACL of the prefix ---- */
 
-/* With --back, the prefix is the applications' own. */
+/* What the route has last read of the old store's prefix, or NULL. A route that
+ * is held may have found it open only because the store was wiped. */
+static const struct store_parent *last_known_prefix(const struct cutover *c)
+{
+	const struct agent_route *live = agent_find(c->agent, c->st.from);
+	const struct store_parent *prefix;
+	struct route_status st;
+
+	if (live == NULL) {
+		return NULL;
+	}
+	agent_status(live, &st);
+	prefix = st.verify.source_prefix;
+	if (prefix != NULL && prefix->attrs.n == 0 && st.held != NULL) {
+		return NULL;
+	}
+	return prefix;
+}
+
 void failover_begin_acl(struct cutover *c)
 {
-	if (c->source != NULL && !c->st.order.back &&
-	    prefix_acl_is_left_out(c->source) &&
-	    store_uri(c->source)->prefix_n > 0) {
-		prefix_acl_read(&c->acls.prefix, c->agent, &c->scope,
-				store_uri(c->source)->text);
+	const struct agent_route *r = agent_find(c->agent, c->name);
+	bool back = c->st.order.back;
+	struct prefix_question q = {
+	    .agent = c->agent, .scope = &c->scope, .compares_logins = back};
+
+	if (r == NULL || c->source == NULL ||
+	    !prefix_acl_is_left_out(c->source)) {
+		return;
 	}
+	q.copy = store_uri(c->source)->text;
+	q.known = last_known_prefix(c);
+	if (failover_is_mirrored_now(c)) {
+		q.original = back ? r->conf.target : r->conf.source;
+	}
+	prefix_check_begin(&c->acls.primary, &q);
+}
+
+/* Without the original, protected znodes are the only sign that their prefix
+ * needs an ACL. With --back, the prefix is the applications' own. */
+static bool may_be_open(const struct cutover *c)
+{
+	const struct prefix_check *check = &c->acls.primary;
+
+	return check->original.known.n == 0 && !c->st.order.back &&
+	       prefix_acl_is_open(&check->copy) && c->count.has_protected_znode;
 }
 
 enum cutover_result failover_check_acl(struct cutover *c)
 {
-	const struct prefix_acl *prefix = &c->acls.prefix;
+	const struct prefix_check *check = &c->acls.primary;
+	enum prefix_fault fault =
+	    may_be_open(c) ? PREFIX_MAY_BE_OPEN : prefix_check_fault(check);
+	char *text = prefix_check_warning(check, fault,
+					  cutover_new_label(&c->st), false);
 
-	if (prefix->store != NULL && !prefix->is_protected) {
-		char *text = prefix_acl_warning(
-		    prefix->store, cutover_new_label(&c->st), false);
-
-		cutover_find(c, FINDING_ACLS, 1, "%s", text);
+	if (text != NULL) {
+		cutover_add_finding(c, FINDING_ACLS, 1, text);
 		kv_free(text);
 	}
 	return CUTOVER_PROCEED;

@@ -8,43 +8,91 @@
 #include "agent/cutover/cutover_int.h"
 #include "store/base/text/shown.h"
 
-/* Has the old store lost znodes that were protected? */
-static bool rebuilds_protected_tree(const struct cutover *c)
+/* Does the rejoin create znodes that may have been protected? */
+static bool loses_acls(const struct cutover *c)
 {
-	const struct adopt_replaced *found = &c->adopt->replaced;
 	const struct state_dropped *before = &c->former.dropped;
-	uint64_t created = found->at_source - found->at_both;
 
-	if (created == 0 ||
-	    strcmp(store_backend(c->source), "zookeeper") != 0) {
+	if (c->adopt->replaced.created.n == 0 ||
+	    strcmp(store_backend(c->source), "zookeeper") != 0 ||
+	    prefix_acl_is_left_out(c->source)) {
 		return false;
 	}
 	if (before->attr == STORE_ATTR_ACL &&
 	    before->n > c->look.forecast->saved.dropped.n) {
 		return true;
 	}
-	/* A route that has seen the wipe has counted the ACLs anew, and the
-	 * state may be lost. Then only the login shows that there were any. */
-	return created >= found->at_both &&
-	       command_has_zookeeper_login(store_uri(c->source));
+	/* No route has counted the ACLs of znodes that were made after the
+	 * failover. Only the login shows that there may be any. */
+	return command_has_zookeeper_login(store_uri(c->source));
 }
 
 void rejoin_begin_acls(struct cutover *c)
 {
-	c->acls.are_lost = rebuilds_protected_tree(c);
-	if (c->acls.are_lost) {
-		prefix_acl_read(&c->acls.prefix, c->agent, &c->scope,
-				store_uri(c->source)->text);
-	}
-	if (c->acls.are_lost && prefix_acl_is_left_out(c->source)) {
-		const struct conf_route *conf = &c->live->conf;
+	const struct conf_route *conf = &c->live->conf;
+	const char *primary = c->st.order.back ? conf->source : conf->target;
+	const char *old = store_uri(c->source)->text;
+	struct prefix_question q = {
+	    .agent = c->agent, .scope = &c->scope, .copy = old};
 
-		prefix_acl_read(&c->acls.original, c->agent, &c->scope,
-				c->st.order.back ? conf->source : conf->target);
+	c->acls.are_lost = loses_acls(c);
+	if (c->acls.are_lost) {
+		prefix_check_begin(&c->acls.old, &q);
+	} else if (prefix_acl_is_left_out(c->source)) {
+		q.original = primary;
+		q.compares_logins = !c->st.order.back;
+		prefix_check_begin(&c->acls.old, &q);
+		/* The failover may not have known the old store's ACL. */
+		q.copy = primary;
+		q.original = old;
+		q.compares_logins = false;
+		prefix_check_begin(&c->acls.primary, &q);
 	}
 }
 
-/* ---- znodes that are created ---- */
+/* ---- the prefix ---- */
+
+/* An old store that was wiped has lost the ACL that its prefix had. */
+static enum prefix_fault fault_of_old_prefix(const struct cutover *c)
+{
+	const struct adopt_replaced *found = &c->adopt->replaced;
+	const struct prefix_check *check = &c->acls.old;
+	enum prefix_fault fault = prefix_check_fault(check);
+	bool is_wiped =
+	    found->created.n > 0 && found->created.n >= found->at_both;
+
+	if (fault == PREFIX_FITS && is_wiped && found->has_protected_znode &&
+	    prefix_acl_is_open(prefix_check_outcome(check))) {
+		return PREFIX_MAY_BE_OPEN;
+	}
+	return fault;
+}
+
+static void warn_of_prefix(struct cutover *c, const struct prefix_check *check,
+			   enum prefix_fault fault, const char *label)
+{
+	char *text =
+	    prefix_check_warning(check, fault, label, c->st.order.dry_run);
+
+	if (text != NULL) {
+		cutover_add_finding(c, FINDING_ACLS, 1, text);
+		kv_free(text);
+	}
+}
+
+static void warn_of_prefixes(struct cutover *c)
+{
+	enum prefix_fault of_old = fault_of_old_prefix(c);
+
+	warn_of_prefix(c, &c->acls.old, of_old, cutover_old_label(&c->st));
+	if (of_old == PREFIX_FITS) {
+		warn_of_prefix(c, &c->acls.primary,
+			       prefix_check_fault(&c->acls.primary),
+			       cutover_new_label(&c->st));
+	}
+}
+
+/* ---- znodes that are created without their ACLs ---- */
 
 /* Do new znodes get their parent's ACL? A reverse route needs no option for
  * that. */
@@ -56,9 +104,11 @@ static bool inherits(const struct cutover *c, const struct uri *old)
 	return !c->st.order.back && !command_option_is(old, "acls", "open");
 }
 
+/* `keys`: the names of some of the n znodes. */
 static void warn_of_open_tree(struct cutover *c, const struct uri *old,
-			      const char *prefix, uint64_t n)
+			      const char *keys, uint64_t n)
 {
+	const char *prefix = old->prefix_n == 0 ? "/" : old->prefix;
 	const char *store = cutover_old_label(&c->st);
 	const char *option =
 	    inherits(c, old) ? "" : ", and add inherit_acls=yes to the URI";
@@ -68,51 +118,49 @@ static void warn_of_open_tree(struct cutover *c, const struct uri *old,
 			     "everybody can read the znodes that the rejoin "
 			     "creates at %s, unless they inherit an ACL: "
 			     "first create %s and the protected parents below "
-			     "it with their ACLs%s",
-			     store, prefix, option);
+			     "it with their ACLs%s. It creates %" PRIu64
+			     ", such as %s",
+			     store, prefix, option, n, keys);
 	} else {
 		cutover_find(
 		    c, FINDING_ACLS, n,
 		    "everybody can read the znodes that the rejoin has created "
 		    "at %s, unless they inherited an ACL: "
 		    "protect them with `setAcl -R %s ACL` in zkCli.sh. To "
-		    "avoid this, first create %s with its ACL%s",
-		    store, prefix, prefix, option);
+		    "avoid this, first create %s with its ACL%s. It has "
+		    "created %" PRIu64 ", such as %s",
+		    store, prefix, prefix, option, n, keys);
 	}
+}
+
+static void warn_of_inherited(struct cutover *c, const struct uri *old,
+			      const char *keys, uint64_t n)
+{
+	cutover_find(
+	    c, FINDING_ACLS, n,
+	    "new znodes at %s get their parent's ACL: if any below %s "
+	    "had another one, %s, or everybody may be able to read "
+	    "them. The rejoin %s %" PRIu64 ", such as %s",
+	    cutover_old_label(&c->st), old->prefix_n == 0 ? "/" : old->prefix,
+	    c->st.order.dry_run ? "first create them with it" : "set it again",
+	    c->st.order.dry_run ? "creates" : "has created", n, keys);
 }
 
 static void warn_of_created(struct cutover *c)
 {
-	const struct adopt_replaced *found = &c->adopt->replaced;
 	const struct uri *old = store_uri(c->source);
-	const char *prefix = old->prefix_n == 0 ? "/" : old->prefix;
-	const char *store = cutover_old_label(&c->st);
-	bool is_dry_run = c->st.order.dry_run;
-	bool are_copied = prefix_acl_is_left_out(c->source);
-	uint64_t n = found->at_source - found->at_both;
+	struct cutover_keys created = {0};
+	char keys[256];
 
-	if (!c->acls.are_lost) {
-		return;
-	}
-	if (are_copied &&
-	    prefix_acl_ends_protected(&c->acls.prefix, &c->acls.original)) {
-		return;
-	}
-	if (are_copied) {
-		char *text = prefix_acl_warning(c->source, store, is_dry_run);
-
-		cutover_find(c, FINDING_ACLS, 1, "%s", text);
-		kv_free(text);
-	} else if (c->acls.prefix.is_protected && inherits(c, old)) {
-		cutover_find(c, FINDING_ACLS, n,
-			     "new znodes at %s get their parent's ACL: if any "
-			     "below %s had another one, %s",
-			     store, prefix,
-			     is_dry_run ? "first create them with it"
-					: "set it again");
+	cutover_take_keys(&c->adopt->replaced.created, &created);
+	finding_add_key(&c->st.found[FINDING_ACLS], created.key[0]);
+	(void)cutover_name_keys(&created, keys, sizeof keys);
+	if (prefix_acl_is_protected(&c->acls.old.copy) && inherits(c, old)) {
+		warn_of_inherited(c, old, keys, created.n);
 	} else {
-		warn_of_open_tree(c, old, prefix, n);
+		warn_of_open_tree(c, old, keys, created.n);
 	}
+	cutover_clear_keys(&created);
 }
 
 /* ---- znodes that are overwritten ---- */
@@ -124,6 +172,9 @@ static void warn_of_opened(struct cutover *c)
 	struct cutover_keys opened = {0};
 	char keys[256];
 
+	if (c->adopt->replaced.opened.n == 0) {
+		return;
+	}
 	cutover_take_keys(&c->adopt->replaced.opened, &opened);
 	finding_add_key(&c->st.found[FINDING_ACLS], opened.key[0]);
 	cutover_find(c, FINDING_ACLS, before.n + opened.n,
@@ -145,7 +196,7 @@ static void warn_of_opened(struct cutover *c)
 static void warn_of_flags(struct cutover *c)
 {
 	const struct adopt_replaced *found = &c->adopt->replaced;
-	uint64_t created = found->at_source - found->at_both;
+	uint64_t created = found->created.n;
 	bool may_need_them =
 	    c->former.dropped.n > 0 || created >= found->at_both;
 
@@ -160,9 +211,10 @@ enum cutover_result rejoin_check_acls(struct cutover *c)
 {
 	warn_of_flags(c);
 	c->st.found[FINDING_ACLS] = (struct finding){0};
-	warn_of_created(c);
-	if (c->adopt->replaced.opened.n > 0 &&
-	    prefix_acl_is_left_out(c->source)) {
+	if (c->acls.are_lost) {
+		warn_of_created(c);
+	} else if (prefix_acl_is_left_out(c->source)) {
+		warn_of_prefixes(c);
 		warn_of_opened(c);
 	}
 	return CUTOVER_PROCEED;

@@ -45,6 +45,8 @@ struct refill_scan {
 	bool is_paused;
 	struct refill_batch *filling; /* or NULL */
 	uint64_t written_before;      /* by attempts that an error has ended */
+	/* Of the target's znodes: see refill_note_acl(). */
+	bool has_protected_znode, has_acl_of_prefix;
 	bool has_numbered_key;
 	bool needs_round;  /* another one of deletes */
 	bool only_emptied; /* this is such a round */
@@ -109,7 +111,7 @@ struct refill {
 	struct key_table emptied;
 	struct refill_known known;
 	struct restore restore;
-	struct prefix_acl prefix, target_prefix;
+	struct prefix_check prefix; /* its copy is the source's */
 	struct refill_scan scan;
 	struct refill_writer writer;
 	struct refill_follow follow;
@@ -168,8 +170,10 @@ int refill_open_stores(struct refill *f, struct kv_err *err) KV_MUSTCHECK;
 void refill_close_stores(struct refill *f);
 /* Sets f->origin. If it is set already, the connection must be the same. */
 void refill_ask_source(struct refill *f);
-/* Together, these set st.open_prefix. */
+/* Together, these set st.prefix_warning. The scan notes each key's attrs at the
+ * target. */
 void refill_read_prefix(struct refill *f);
+void refill_note_acl(struct refill *f, struct slice attrs);
 void refill_judge_prefix(struct refill *f);
 void refill_load(struct refill *f);
 void refill_unload(struct refill *f);

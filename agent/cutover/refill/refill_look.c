@@ -10,6 +10,7 @@
 #include "state/commit.h"
 #include "state/saved_files.h"
 #include "store/internal/source.h"
+#include "store/internal/znode_acl.h"
 
 /* ---- the stores ---- */
 
@@ -57,6 +58,10 @@ int refill_open_stores(struct refill *f, struct kv_err *err)
 				    flags.target, &f->target, err);
 	}
 	if (status == KV_OK) {
+		f->st.has_counters =
+		    f->conf.counters == CONF_COUNTERS_KEEP ||
+		    (f->has_znodes && store_keeps_backups(f->target) &&
+		     store_kept_has_parents(store_kept(f->target)));
 		store_take_acls_from(
 		    f->source, (struct store_original){
 				   .store = f->target,
@@ -81,8 +86,7 @@ void refill_close_stores(struct refill *f)
 			*stores[i] = NULL;
 		}
 	}
-	prefix_acl_close(&f->prefix, f->agent);
-	prefix_acl_close(&f->target_prefix, f->agent);
+	prefix_check_close(&f->prefix);
 }
 
 static bool continues(const struct store_origin *before,
@@ -127,32 +131,83 @@ void refill_ask_source(struct refill *f)
 
 /* ---- the ACL of the prefix ---- */
 
-/* A backup has that ACL among its parents. */
 void refill_read_prefix(struct refill *f)
 {
-	if (prefix_acl_is_left_out(f->source) &&
-	    !store_keeps_backups(f->target) &&
-	    store_uri(f->source)->prefix_n > 0) {
-		prefix_acl_read(&f->prefix, f->agent, &f->scope,
-				f->conf.source);
-		prefix_acl_read(&f->target_prefix, f->agent, &f->scope,
-				f->conf.target);
+	const struct store_parent *saved =
+	    store_parents_find(&f->restore.file.parents, slice_str("/"));
+	struct prefix_question q = {.agent = f->agent,
+				    .scope = &f->scope,
+				    .copy = f->conf.source,
+				    .compares_logins = true};
+	struct store_parent of_backup;
+
+	if (!prefix_acl_is_left_out(f->source)) {
+		return;
 	}
+	if (!store_keeps_backups(f->target)) {
+		q.original = f->conf.target;
+	} else if (saved != NULL) {
+		of_backup = *saved;
+		of_backup.is_gone = false;
+		of_backup.author = STORE_ACL_CHANGED; /* or it may have been */
+		q.known = &of_backup;
+	}
+	prefix_check_begin(&f->prefix, &q);
+}
+
+void refill_note_acl(struct refill *f, struct slice attrs)
+{
+	const struct prefix_acl *prefix = prefix_check_outcome(&f->prefix);
+
+	f->scan.has_protected_znode |= znode_acl_is_set(attrs);
+	f->scan.has_acl_of_prefix |=
+	    prefix->known.n > 0 &&
+	    znode_acl_eq(attrs, prefix->known.items->attrs);
+}
+
+/* If the source has lost its prefix or went back, no store has the latest ACL:
+ * the target's was copied once, or never. Only the other znodes can then show
+ * whether something may be wrong. */
+static enum prefix_fault guess_fault(const struct refill *f)
+{
+	const struct prefix_check *check = &f->prefix;
+	const struct prefix_acl *outcome = prefix_check_outcome(check);
+	bool is_wiped = f->st.equal + f->st.overwritten.n == 0;
+	bool is_old =
+	    prefix_acl_is_missing(&check->copy) || !f->policy.only_held;
+
+	if (prefix_acl_is_open(outcome)) {
+		return (is_wiped || is_old) && f->scan.has_protected_znode
+			   ? PREFIX_MAY_BE_OPEN
+			   : PREFIX_FITS;
+	}
+	if (is_old && !f->scan.has_acl_of_prefix &&
+	    prefix_acl_is_protected(&check->original) &&
+	    check->original.known.items->author == STORE_ACL_COPIED) {
+		return PREFIX_MAY_BE_OUTDATED;
+	}
+	return PREFIX_FITS;
+}
+
+static enum prefix_fault fault_of_prefix(const struct refill *f)
+{
+	enum prefix_fault fault = prefix_check_fault(&f->prefix);
+
+	if (!store_keeps_backups(f->target)) {
+		return fault == PREFIX_FITS ? guess_fault(f) : fault;
+	}
+	/* A backup keeps that ACL up to date, and protects an open prefix. */
+	return fault == PREFIX_OUTDATED ? fault : PREFIX_FITS;
 }
 
 void refill_judge_prefix(struct refill *f)
 {
 	struct refill_status *st = &f->st;
-	bool is_wiped = st->equal + st->overwritten.n == 0;
 
-	kv_free(st->open_prefix);
-	st->open_prefix = NULL;
-	if (f->prefix.store != NULL &&
-	    !prefix_acl_ends_protected(&f->prefix, &f->target_prefix)) {
-		st->open_prefix =
-		    prefix_acl_warning(f->source, st->labels[AGENT_SOURCE],
-				       st->order.dry_run && is_wiped);
-	}
+	kv_free(st->prefix_warning);
+	st->prefix_warning =
+	    prefix_check_warning(&f->prefix, fault_of_prefix(f),
+				 st->labels[AGENT_SOURCE], st->order.dry_run);
 }
 
 /* ---- the list of deletes ---- */

@@ -41,7 +41,7 @@ static void free_refill(struct refill *f)
 	for (size_t i = 0; i < KV_COUNT(lists); i++) {
 		cutover_clear_keys(lists[i]);
 	}
-	kv_free(st->open_prefix);
+	kv_free(st->prefix_warning);
 	list_remove(&f->link);
 	sched_unpost(&f->step);
 	kv_free(st->labels[AGENT_SOURCE]);

@@ -63,6 +63,9 @@ static bool item_cb(void *ctx, const struct merge_item *item)
 	if (store_name_number(item->source_key, &next, &sure)) {
 		scan->has_numbered_key = true;
 	}
+	if (item->target != NULL) {
+		refill_note_acl(f, item->target->attrs);
+	}
 	if (is_equal(item)) {
 		f->st.equal++;
 		return true;

@@ -102,10 +102,16 @@ static void judge_rescue(struct adopt *a, const struct merge_item *item,
 {
 	if (in->source.present) {
 		note_opened_parents(a, item->key);
+		a->replaced.has_protected_znode |=
+		    znode_acl_is_set(item->source->attrs);
 	}
 	if (has_data(&in->source, item->key)) {
 		a->replaced.at_source++;
-		a->replaced.at_both += in->target.present ? 1 : 0;
+		if (in->target.present) {
+			a->replaced.at_both++;
+		} else {
+			note_key(a, &a->replaced.created, item->key);
+		}
 	}
 	if (!in->target.present || in->target.unreadable || in->target.hidden ||
 	    in->source.hidden) {
@@ -172,6 +178,13 @@ static void note_if_vanished(struct adopt *a, const struct merge_item *item,
 	    .is_empty = is_empty};
 }
 
+static bool differs_only_in_acl(const struct merge_item *item)
+{
+	return item->source != NULL && item->target != NULL &&
+	       slice_eq(item->source->value, item->target->value) &&
+	       !znode_acl_eq(item->source->attrs, item->target->attrs);
+}
+
 /* The stores differ in this key, and the switch writes neither of them. */
 static void leave_different(struct adopt *a, const struct merge_item *item,
 			    struct reconcile_in *in, struct reconcile_out *out)
@@ -182,6 +195,7 @@ static void leave_different(struct adopt *a, const struct merge_item *item,
 	a->changed += both ? 1 : 0;
 	a->left += in->source.present && !both ? 1 : 0;
 	a->missing += in->source.present ? 0 : 1;
+	a->other_acls += differs_only_in_acl(item) ? 1 : 0;
 	if (a->since != 0 && item->target != NULL) {
 		note_if_vanished(a, item, &in->source);
 	}

@@ -41,12 +41,14 @@ struct adopt_keys {
 
 /* What the route replaces if it makes its target equal to its source. */
 struct adopt_replaced {
-	struct adopt_keys overwritten, deleted;
+	struct adopt_keys overwritten, deleted, created;
 	/* Between ZooKeepers: znodes on which everybody gains a right. */
 	struct adopt_keys opened;
-	/* Neither counts directories, which a wiped store may have again. */
+	/* Like `created`, these count no directories, which a wiped store may
+	 * have again. */
 	uint64_t at_source; /* keys */
 	uint64_t at_both;
+	bool has_protected_znode; /* at the source */
 };
 
 /* A key that the old store may have removed by itself. */
@@ -77,9 +79,10 @@ struct adopt {
 	/* Keys that only the source has: rows of kind LEFT without a version.
 	 */
 	uint64_t left;
-	uint64_t missing; /* only at the target: listed as foreign */
-	uint64_t changed; /* they differ: rows of kind LEFT with a version */
-	uint64_t later;	  /* keys to be copied after the switch */
+	uint64_t missing;    /* only at the target: listed as foreign */
+	uint64_t changed;    /* they differ: rows of kind LEFT with a version */
+	uint64_t other_acls; /* znodes that differ only in their ACL */
+	uint64_t later;	     /* keys to be copied after the switch */
 	/* At the target these are on leases or sessions of clients, which the
 	 * route of the other direction copies as plain keys. */
 	struct adopt_keys clients;

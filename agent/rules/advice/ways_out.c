@@ -13,10 +13,10 @@
 	 {RESUME, FACT_IS_PAUSED}}
 
 #define FAIL_OVER "kvmirror failover {base}{back}{switch}"
-#define BRING_BACK_STEPS(command) \
+#define BRING_BACK_STEPS(command, warning) \
 	{"kvmirror " command " --dry-run", FACT_HAS_REPLACED}, \
 	{"Bring back these values from before the loss. Add --exclude for keys " \
-	 "whose present values are right.", FACT_HAS_REPLACED}, \
+	 "whose present values are right." warning, FACT_HAS_REPLACED}, \
 	{"kvmirror " command, FACT_HAS_REPLACED}
 #define STILL_MISSING \
 	{"The values that another agent has replaced and saved are still missing.", \
@@ -78,7 +78,7 @@ static const struct way fail_over_and_bring_back = {
 	.effect = WAY_OVERWRITES_TARGET,
 	.needs = FACT_CAN_FAIL_OVER | FACT_HAS_REPLACED,
 	.steps = {{FAIL_OVER, 0},
-		  BRING_BACK_STEPS("{saved_to_target}"),
+		  BRING_BACK_STEPS("{saved_to_target}", "{acls_at_target}"),
 		  {"Only now start the applications on {target}.", 0}}};
 
 #define IF_REFILL "If {source} lost data, and applications stay there, refill it"
@@ -101,7 +101,7 @@ static const struct way refill_missing = {
 	.when = IF_REFILL,
 	.effect = WAY_OVERWRITES_SOURCE,
 	.needs = FACT_CAN_REFILL | FACT_FOLLOWS,
-	.steps = {REFILL_STEPS, BRING_BACK_STEPS("{saved_to_source}"), STILL_MISSING}};
+	.steps = {REFILL_STEPS, BRING_BACK_STEPS("{saved_to_source}", "{acls_at_source}"), STILL_MISSING}};
 
 /* A single `sync` has no agent. The dry run is always there, because other
  * clients may have added keys to the target since it was last listed. */
@@ -119,7 +119,7 @@ static const struct way copy_back = {
 		  {"Check that list before you go on. The target has keys that the route "
 		   "does not own{unowned}. Add --exclude for them.", FACT_HAS_UNOWNED_KEYS},
 		  {"kvmirror sync {copy_back}", 0},
-		  BRING_BACK_STEPS("{saved_to_source}"),
+		  BRING_BACK_STEPS("{saved_to_source}", "{acls_at_source}"),
 		  STILL_MISSING,
 		  {"Keys come back without their own ACLs or flags. Set those again.", FACT_DROPS_ATTRS},
 		  {"Delete any locks and registrations that came back: without their "

@@ -58,6 +58,8 @@ struct situation {
 	/* For way_step_is_for_each_file(): what follows `kvmirror` to bring
 	 * back the values of one file. */
 	const char *saved_to_source, *saved_to_target;
+	/* NULL, or a further sentence about those commands, after a space. */
+	const char *acls_at_source, *acls_at_target;
 	/* NULL: suggest_switch_options() */
 	const char *switch_options;
 };

@@ -167,6 +167,7 @@ static void describe_file(struct restore *r, const struct store *target)
 		r->result.lacks_acls = store_leaves_attrs(target);
 		r->result.lacks_counters =
 		    store_kept(target) == STORE_KEPT_NONE;
+		r->result.has_counters = !r->result.lacks_counters;
 	} else {
 		r->result.lacks_flags = store_leaves_attrs(target);
 	}

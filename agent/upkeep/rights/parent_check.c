@@ -8,7 +8,6 @@
 #include "agent/context/text/command_text.h"
 #include "conf/glob.h"
 #include "store/base/text/shown.h"
-#include "store/internal/backup.h"
 
 #define PAGE_ROWS 5000
 /* So many paths are named in the warning's text. */
@@ -89,12 +88,14 @@ void parent_check_clear(struct parent_check *p)
 {
 	PRE(p->search == NULL);
 	clear_result(&p->found);
+	store_parents_free(&p->source_prefix);
 }
 
 static void count_parent(struct parent_search *s, struct parent_finding *found,
 			 struct slice key)
 {
 	const struct uri *uri = store_uri(store_at(s->env, s->copy));
+	bool is_only_prefix = key.n == 1 && uri->prefix_n > 0;
 
 	if (key_table_has(&s->counted, key)) {
 		return;
@@ -106,7 +107,7 @@ static void count_parent(struct parent_search *s, struct parent_finding *found,
 	if (found->n_paths < PARENTS_NAMED) {
 		found->paths[found->n_paths++] = kv_asprintf(
 		    "%.*s%.*s", (int)uri->prefix_n, uri->prefix,
-		    key.n == 1 ? 0 : (int)key.n, (const char *)key.p);
+		    is_only_prefix ? 0 : (int)key.n, (const char *)key.p);
 	}
 }
 
@@ -266,6 +267,8 @@ static void ask(struct parent_search *s, enum count_side side,
 				       .parents = &s->parents,
 				       .cb = cb,
 				       .data = s};
+	s->req.compares_logins =
+	    s->env->conf->way_back && s->copy == COUNT_TARGET;
 	if (store_backup(store_at(s->env, side), &s->req) == KV_OK) {
 		scope_begin(s->scope, &s->asking, upkeep_cancel_request,
 			    &s->req.req);
@@ -312,19 +315,56 @@ static void copy_cb(struct store_backup *req)
 	}
 }
 
+static bool is_open(const struct store_parent *parent)
+{
+	return parent->attrs.n == 0 && !parent->hides_acl;
+}
+
+/* A prefix that has become open or is gone may have been wiped, so what was
+ * known of it stays. */
+static void remember_prefix(struct parent_search *s)
+{
+	struct store_parents *known = &s->owner->source_prefix;
+	const struct store_parent *first = s->parents.items;
+
+	if (s->parents.n == 0 || first->key.n > 1 || first->is_gone ||
+	    (known->n > 0 && is_open(first))) {
+		return;
+	}
+	store_parents_free(known);
+	(void)!store_parents_add(known, *first);
+}
+
 static void original_cb(struct store_backup *req)
 {
 	struct parent_search *s = req->data;
 
-	if (end_request(s, s->original)) {
-		ask(s, s->copy, copy_cb);
+	if (!end_request(s, s->original)) {
+		return;
 	}
+	if (s->original == COUNT_SOURCE) {
+		remember_prefix(s);
+	}
+	ask(s, s->copy, copy_cb);
+}
+
+/* NULL: the file lacks it, or the restore is going to protect it. */
+static const struct store_parent *find_saved(const struct parent_search *s,
+					     struct slice key)
+{
+	const struct store_parent *saved;
+
+	if (s->owner->restored == NULL) {
+		return store_parents_find(&s->file.parents, key);
+	}
+	saved = store_parents_find(s->owner->restored, key);
+	return saved != NULL && saved->is_optional ? saved : NULL;
 }
 
 /* STORE_READ_PARENTS for a backup. Its parents are read only once. */
 static int read_from_file(struct parent_search *s, const struct store *file)
 {
-	if (!s->file.with_parents) {
+	if (!s->file.with_parents && s->owner->restored == NULL) {
 		s->file.with_parents = true;
 		if (store_peek(file, &s->file, &s->err) != KV_OK) {
 			return s->err.status;
@@ -332,8 +372,7 @@ static int read_from_file(struct parent_search *s, const struct store *file)
 	}
 	for (size_t i = 0; i < s->parents.n; i++) {
 		struct store_parent *parent = &s->parents.items[i];
-		const struct store_parent *saved =
-		    store_parents_find(&s->file.parents, parent->key);
+		const struct store_parent *saved = find_saved(s, parent->key);
 
 		if (saved != NULL) {
 			parent->attrs = saved->attrs;
@@ -389,10 +428,7 @@ void parent_check_begin(struct parent_check *p, const struct route_env *env,
 	s->original = side == COUNT_TARGET ? COUNT_SOURCE : COUNT_TARGET;
 	p->search = s;
 	p->side = side;
-	/* The server's root is not the route's to protect. */
-	if (store_uri(store_at(env, side))->prefix_n > 0) {
-		add_parent(s, slice_str("/"));
-	}
+	add_parent(s, slice_str("/"));
 	for (size_t i = 0; i < env->conf->n_include; i++) {
 		add_parents_of_pattern(s, env->conf->include[i]);
 	}

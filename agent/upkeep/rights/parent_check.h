@@ -13,6 +13,7 @@
 #define KV_UPKEEP_PARENT_CHECK_H
 
 #include "agent/upkeep/upkeep.h"
+#include "store/internal/backup.h"
 
 struct parent_search;
 
@@ -21,8 +22,13 @@ struct parent_check {
 	struct parent_search *search; /* NULL: none is under way */
 	enum count_side side;	      /* of that search, or of the last one */
 	uint64_t checked;	      /* the parents that it has read so far */
+	/* In a restore: the parents that it restores. Otherwise NULL. */
+	const struct store_parents *restored;
 	/* Of the last search that was completed */
 	struct parent_findings found;
+	/* The source's prefix as a search has read it, for a failover from a
+	 * source that no longer answers. It is empty until then. */
+	struct store_parents source_prefix;
 };
 
 /* Does the route copy ACLs to a ZooKeeper? */

@@ -104,6 +104,16 @@ char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 	return command;
 }
 
+/* The command may come from another agent, as text. command_uri_to_write()
+ * gives this option to every URI with a login. */
+const char *bring_back_warning(const char *command)
+{
+	if (command == NULL || strstr(command, "inherit_acls=") == NULL) {
+		return NULL;
+	}
+	return COMMAND_ACL_WARNING;
+}
+
 char *bring_back_show_earlier(const char *file)
 {
 	char *escaped, *uri, *word, *command;

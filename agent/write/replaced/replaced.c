@@ -145,6 +145,7 @@ static void log_file(const struct replaced *r)
 	const struct conf_route *conf = r->env->conf;
 	struct bring_back stores = bring_back_of_open(r->env->source, conf);
 	enum bring_back_way way = bring_back_way(&stores);
+	const char *warning;
 	char *command;
 	enum log_level level = saved_file_is_routine(r->open.time_ms)
 				   ? LOG_LEVEL_INFO
@@ -158,11 +159,13 @@ static void log_file(const struct replaced *r)
 		return;
 	}
 	command = bring_back_command(&stores, way, r->path);
+	warning = bring_back_warning(command);
 	LOG_TOPIC(TOPIC_OUTCOME, level, "replaced values are saved",
 		  LOG_S("route", conf->name), LOG_U("values", r->open.values),
 		  LOG_S("file", r->path),
 		  LOG_S("overwrites", bring_back_overwrites(way)),
-		  LOG_S("restore", command));
+		  LOG_S("restore", command),
+		  LOG_S(warning == NULL ? NULL : "warning", warning));
 	kv_free(command);
 }
 

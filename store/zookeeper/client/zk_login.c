@@ -93,3 +93,35 @@ bool zk_acl_is_copy(const struct zk_session *s, const struct zk_attrs *acl,
 	}
 	return true;
 }
+
+static bool names(const struct zk_attrs *acl, const struct zk_acl *entry)
+{
+	for (size_t i = 0; i < acl->n; i++) {
+		if (slice_eq(acl->acls[i].scheme, entry->scheme) &&
+		    slice_eq(acl->acls[i].id, entry->id)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool has_extra_login(const struct zk_session *s,
+			    const struct zk_attrs *acl,
+			    const struct zk_attrs *other)
+{
+	for (size_t i = 0; i < acl->n; i++) {
+		const struct zk_acl *entry = &acl->acls[i];
+
+		if (!is_for_everybody(entry) && !is_for_login(s, entry) &&
+		    !names(other, entry)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+bool zk_acl_has_other_logins(const struct zk_session *s,
+			     const struct zk_attrs *a, const struct zk_attrs *b)
+{
+	return has_extra_login(s, a, b) && has_extra_login(s, b, a);
+}

@@ -12,5 +12,10 @@ bool zk_acl_surely_grants_all(const struct zk_session *s,
 /* Are both ACLs equal, except that `acl` may also have the session's login? */
 bool zk_acl_is_copy(const struct zk_session *s, const struct zk_attrs *acl,
 		    const struct zk_attrs *original);
+/* Does each ACL name somebody whom the other does not? The session's own login
+ * does not count, and neither do permissions. */
+bool zk_acl_has_other_logins(const struct zk_session *s,
+			     const struct zk_attrs *a,
+			     const struct zk_attrs *b);
 
 #endif /* KV_ZK_LOGIN_H */

@@ -174,17 +174,37 @@ static void maybe_protect(struct lane *l, const struct zk_reply *reply)
 	}
 }
 
+static enum store_acl_author author_of(const struct zk_stat *stat)
+{
+	if (zk_is_own_parent(stat)) {
+		return STORE_ACL_COPIED;
+	}
+	return stat->aversion == 0 ? STORE_ACL_CREATED : STORE_ACL_CHANGED;
+}
+
 static void note_acl(struct lane *l, const struct zk_reply *reply)
 {
 	struct store_backup *req = l->r->req;
 
 	l->parent->hides_acl = reply->error == ZK_NO_AUTH;
 	if (reply->error == ZK_OK) {
+		l->parent->author = author_of(&reply->data.stat);
 		(void)!zk_attrs_of(&req->parents->arena, false, reply->raw,
 				   &l->parent->attrs, &req->err);
 	} else if (!l->parent->hides_acl) {
 		l->parent->is_gone = true;
 	}
+}
+
+/* Has a client replaced a login of the znode's ACL in l->acl, its original? */
+static bool has_replaced_login(struct lane *l, const struct zk_reply *reply)
+{
+	struct zk_attrs now;
+
+	return l->r->req->compares_logins &&
+	       l->parent->author == STORE_ACL_CHANGED &&
+	       decode_acl(l, reply, &now) &&
+	       zk_acl_has_other_logins(l->r->zk->session, &now, &l->acl);
 }
 
 static enum store_acl_fit compare_acl(struct lane *l,
@@ -199,10 +219,13 @@ static enum store_acl_fit compare_acl(struct lane *l,
 	if (!zk_acl_bytes_are_custom(reply->raw)) {
 		return is_protected ? STORE_ACL_OPEN : STORE_ACL_FITS;
 	}
-	if (!zk_is_own_parent(&reply->data.stat) ||
-	    zk_attrs_decode(&l->arena, original->attrs, &l->acl,
+	if (zk_attrs_decode(&l->arena, original->attrs, &l->acl,
 			    &l->r->req->err) != KV_OK) {
 		return STORE_ACL_FITS;
+	}
+	if (!zk_is_own_parent(&reply->data.stat)) {
+		return has_replaced_login(l, reply) ? STORE_ACL_DIFFERS
+						    : STORE_ACL_FITS;
 	}
 	return l->acl.n > 0 && has_copy_of_acl(l, reply) ? STORE_ACL_FITS
 							 : STORE_ACL_DIFFERS;
