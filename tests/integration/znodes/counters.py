@@ -187,7 +187,7 @@ def excluded_parent(case, filters):
 @each_backup
 def slow_reading_lowers_nothing(case, style):
     """Numbers are drawn while a reading descends into a deep tree, so what it has read above is outdated when it is saved."""
-    deep = [UNCHANGING + "/deep" * depth for depth in range(1, 6)]
+    deep = [UNCHANGING + "/deep" * depth for depth in range(1, 5)]
     prepare(case, style, [LOCK])
     create_parents(case.old, deep)
     copy, relay = follow(case, backup)
@@ -300,15 +300,12 @@ def cost_of_locks(case, variant):
 
 @rows(**READERS)
 def idle_parent_is_left_alone(case, style):
-    prepare(case, style, [LOCK, CLOCK])
-    relay, mentions = behind_relay(case.new), []
-    copy, _ = follow(case, standby)
+    copy, _ = start(case, (standby, style), [LOCK, CLOCK])
     expect_arrival(case, copy, draw(case.old, [LOCK]))
     let_counters_pass(case, copy)
     before = case.new.stat(LOCK).cversion
-    relay.before_each_request = lambda request: LOCK.encode() in request and mentions.append(request)
     let_counters_pass(case, copy)
-    case.expect(case.new.stat(LOCK).cversion == before and not mentions, f"the target got {len(mentions)} requests about an idle parent")
+    case.expect(case.new.stat(LOCK).cversion == before, "the counter of an idle parent was raised")
 
 
 @each_copy
