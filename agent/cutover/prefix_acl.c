@@ -94,11 +94,14 @@ static void compare(struct prefix_check *p)
 	}
 }
 
+/* A prefix that was protected, and is open now, may have been wiped since. */
 static void original_cb(struct store_backup *req)
 {
 	struct prefix_check *p = req->data;
+	bool is_protected_now = p->asked.items->attrs.n > 0;
 
-	if (end_request(p)) {
+	if (end_request(p) &&
+	    (is_protected_now || !prefix_acl_is_protected(&p->original))) {
 		set_known(&p->original, p->asked.items);
 	}
 	compare(p);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "agent/context/dropped.h"
+#include "agent/context/text/command_text.h"
 #include "agent/read/excluded_files.h"
 #include "agent/read/forecast.h"
 #include "agent/read/prefix/slashes.h"
@@ -405,6 +406,23 @@ static void describe_lost_leases(struct forecast *f)
 	}
 }
 
+/* Without a state file, no count says whether the copies lack any ACLs. */
+static void describe_uncounted_acls(struct forecast *f)
+{
+	const struct uri *source = store_uri(f->source);
+	const struct state_dropped any = {.attr = STORE_ATTR_ACL};
+	struct dropped_warning warning =
+	    dropped_warning_of(&any, f->conf->source, f->conf->target);
+
+	if (f->saved.dropped.counted || f->has_all_pages ||
+	    warning.is_accepted || command_option_is(source, "acls", "copy")) {
+		return;
+	}
+	add(f, FINDING_DROPPED, command_has_zookeeper_login(source),
+	    "if znodes were protected, their ACLs were not copied: %s",
+	    warning.remedy);
+}
+
 static void describe_settings(struct forecast *f)
 {
 	bool may_exclude = f->has_all_pages ? f->seen[FINDING_EXCLUDED].n > 0
@@ -414,6 +432,7 @@ static void describe_settings(struct forecast *f)
 	    "keys that the route's include and exclude leave out were not "
 	    "mirrored");
 	describe_lost_leases(f);
+	describe_uncounted_acls(f);
 }
 
 void forecast_finish(struct forecast *f)

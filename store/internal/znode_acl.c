@@ -5,6 +5,10 @@
 #define FLAGS_SIZE 4
 #define HAS_NULL 1U
 #define ALL_RIGHTS 31U
+#define INT_SIZE 4
+
+/* A scheme and an ID with their lengths. An entry's rights come just before. */
+static const char world[] = "\0\0\0\5world\0\0\0\6anyone";
 
 bool znode_acl_is_set(struct slice attrs)
 {
@@ -20,10 +24,39 @@ bool znode_acl_eq(struct slice a, struct slice b)
 			slice_of(b.p + FLAGS_SIZE, b.n - FLAGS_SIZE));
 }
 
+/* Where the string at that offset ends, or the end of the attrs. */
+static size_t skip_string(struct slice attrs, size_t at)
+{
+	size_t n = 0;
+
+	for (size_t i = at; i < at + INT_SIZE && i < attrs.n; i++) {
+		n = n << 8 | attrs.p[i];
+	}
+	return KV_MIN(at + INT_SIZE + KV_MIN(n, attrs.n), attrs.n);
+}
+
+bool znode_acl_has_logins(struct slice attrs, struct slice other)
+{
+	/* The count comes first. Each entry has rights, a scheme and an ID. */
+	size_t at = FLAGS_SIZE + INT_SIZE;
+
+	while (at + INT_SIZE < other.n) {
+		size_t begin = at + INT_SIZE;
+		struct slice who;
+
+		at = skip_string(other, skip_string(other, begin));
+		who = slice_of(other.p + begin, at - begin);
+		if (!slice_eq(who, slice_of(world, sizeof world - 1)) &&
+		    (attrs.n == 0 ||
+		     memmem(attrs.p, attrs.n, who.p, who.n) == NULL)) {
+			return false;
+		}
+	}
+	return true;
+}
+
 static unsigned rights_of_everybody(struct slice attrs)
 {
-	/* Scheme and ID with their lengths. The rights come just before. */
-	static const char world[] = "\0\0\0\5world\0\0\0\6anyone";
 	const size_t size = sizeof world - 1;
 	unsigned rights = 0;
 

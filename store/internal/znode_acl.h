@@ -8,6 +8,8 @@
 /* Do the attrs have another ACL than the open one? */
 bool znode_acl_is_set(struct slice attrs);
 bool znode_acl_eq(struct slice a, struct slice b);
+/* Does the ACL in `attrs` name each login that the one in `other` names? */
+bool znode_acl_has_logins(struct slice attrs, struct slice other);
 /* Do the attrs `next` give everybody a right that `now` does not? */
 bool znode_acl_opens(struct slice now, struct slice next);
 /* A copy of `attrs` with the ACL of `from`, which must not be the open one.

@@ -22,9 +22,9 @@ char *command_prefix_option(const struct uri *u) KV_MUSTCHECK;
 /* For a command that puts data without ACLs back into a ZooKeeper with a login.
  * An empty znode would keep the value out of one that overwrites nothing, so
  * that command has a warning of its own. */
-#define COMMAND_LOSES_ACLS                                                     \
-	"a deleted znode comes back without its own ACL, so everybody may be " \
-	"able to read it"
+#define COMMAND_LOSES_ACLS                                                   \
+	"a deleted znode comes back with its parent's ACL or the open one, " \
+	"so everybody may be able to read it"
 #define COMMAND_ACL_WARNING                                               \
 	COMMAND_LOSES_ACLS "; list the znodes with --dry-run, and first " \
 			   "create the protected ones with their ACLs"

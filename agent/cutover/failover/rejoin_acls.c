@@ -8,6 +8,29 @@
 #include "agent/cutover/cutover_int.h"
 #include "store/base/text/shown.h"
 
+static const char *primary_uri(const struct cutover *c)
+{
+	return c->st.order.back ? c->live->conf.source : c->live->conf.target;
+}
+
+static bool primary_is_zookeeper(const struct cutover *c)
+{
+	struct store *named = NULL;
+	bool is_zookeeper = store_name(c->agent->p.registry, primary_uri(c),
+				       &named, NULL) == KV_OK &&
+			    strcmp(store_backend(named), "zookeeper") == 0;
+
+	store_forget(named);
+	return is_zookeeper;
+}
+
+static bool is_wiped(const struct cutover *c)
+{
+	const struct adopt_replaced *found = &c->adopt->replaced;
+
+	return found->created.n > 0 && found->created.n >= found->at_both;
+}
+
 /* Does the rejoin create znodes that may have been protected? */
 static bool loses_acls(const struct cutover *c)
 {
@@ -22,15 +45,16 @@ static bool loses_acls(const struct cutover *c)
 	    before->n > c->look.forecast->saved.dropped.n) {
 		return true;
 	}
-	/* No route has counted the ACLs of znodes that were made after the
-	 * failover. Only the login shows that there may be any. */
-	return command_has_zookeeper_login(store_uri(c->source));
+	/* No route has counted the ACLs that a wipe has taken, or those that
+	 * clients have set in another ZooKeeper since the failover. Only the
+	 * login shows that there may be any. */
+	return command_has_zookeeper_login(store_uri(c->source)) &&
+	       (is_wiped(c) || primary_is_zookeeper(c));
 }
 
 void rejoin_begin_acls(struct cutover *c)
 {
-	const struct conf_route *conf = &c->live->conf;
-	const char *primary = c->st.order.back ? conf->source : conf->target;
+	const char *primary = primary_uri(c);
 	const char *old = store_uri(c->source)->text;
 	struct prefix_question q = {
 	    .agent = c->agent, .scope = &c->scope, .copy = old};
@@ -58,10 +82,8 @@ static enum prefix_fault fault_of_old_prefix(const struct cutover *c)
 	const struct adopt_replaced *found = &c->adopt->replaced;
 	const struct prefix_check *check = &c->acls.old;
 	enum prefix_fault fault = prefix_check_fault(check);
-	bool is_wiped =
-	    found->created.n > 0 && found->created.n >= found->at_both;
 
-	if (fault == PREFIX_FITS && is_wiped && found->has_protected_znode &&
+	if (fault == PREFIX_FITS && is_wiped(c) && found->has_protected_znode &&
 	    prefix_acl_is_open(prefix_check_outcome(check))) {
 		return PREFIX_MAY_BE_OPEN;
 	}
@@ -139,8 +161,8 @@ static void warn_of_inherited(struct cutover *c, const struct uri *old,
 	cutover_find(
 	    c, FINDING_ACLS, n,
 	    "new znodes at %s get their parent's ACL: if any below %s "
-	    "had another one, %s, or everybody may be able to read "
-	    "them. The rejoin %s %" PRIu64 ", such as %s",
+	    "had another one, %s, or they may be open to everyone. "
+	    "The rejoin %s %" PRIu64 ", such as %s",
 	    cutover_old_label(&c->st), old->prefix_n == 0 ? "/" : old->prefix,
 	    c->st.order.dry_run ? "first create them with it" : "set it again",
 	    c->st.order.dry_run ? "creates" : "has created", n, keys);

@@ -46,7 +46,7 @@ struct refill_scan {
 	struct refill_batch *filling; /* or NULL */
 	uint64_t written_before;      /* by attempts that an error has ended */
 	/* Of the target's znodes: see refill_note_acl(). */
-	bool has_protected_znode, has_acl_of_prefix;
+	bool has_protected_znode, has_logins_of_prefix;
 	bool has_numbered_key;
 	bool needs_round;  /* another one of deletes */
 	bool only_emptied; /* this is such a round */

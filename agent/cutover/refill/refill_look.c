@@ -160,30 +160,39 @@ void refill_note_acl(struct refill *f, struct slice attrs)
 	const struct prefix_acl *prefix = prefix_check_outcome(&f->prefix);
 
 	f->scan.has_protected_znode |= znode_acl_is_set(attrs);
-	f->scan.has_acl_of_prefix |=
+	f->scan.has_logins_of_prefix |=
 	    prefix->known.n > 0 &&
-	    znode_acl_eq(attrs, prefix->known.items->attrs);
+	    znode_acl_has_logins(attrs, prefix->known.items->attrs);
 }
 
-/* If the source has lost its prefix or went back, no store has the latest ACL:
- * the target's was copied once, or never. Only the other znodes can then show
- * whether something may be wrong. */
+/* May the source's prefix have lost its ACL together with the keys? */
+static bool may_have_lost_acl(const struct refill *f)
+{
+	bool is_emptied = f->st.equal + f->st.overwritten.n == 0;
+
+	if (prefix_acl_is_missing(&f->prefix.copy) || !f->policy.only_held) {
+		return true;
+	}
+	/* A prefix that was created again counts as gone back. But the root
+	 * never is, and `rollback: follow` only holds the deletes. */
+	return is_emptied && (store_uri(f->source)->prefix_n == 0 ||
+			      f->conf.rollback == CONF_ROLLBACK_FOLLOW);
+}
+
+/* Then no store has the latest ACL: the target's was copied once, or never.
+ * Only the other znodes can show whether something may be wrong. */
 static enum prefix_fault guess_fault(const struct refill *f)
 {
 	const struct prefix_check *check = &f->prefix;
-	const struct prefix_acl *outcome = prefix_check_outcome(check);
-	bool is_wiped = f->st.equal + f->st.overwritten.n == 0;
-	bool is_old =
-	    prefix_acl_is_missing(&check->copy) || !f->policy.only_held;
+	const struct prefix_acl *original = &check->original;
 
-	if (prefix_acl_is_open(outcome)) {
-		return (is_wiped || is_old) && f->scan.has_protected_znode
-			   ? PREFIX_MAY_BE_OPEN
-			   : PREFIX_FITS;
+	if (prefix_acl_is_open(prefix_check_outcome(check))) {
+		return f->scan.has_protected_znode ? PREFIX_MAY_BE_OPEN
+						   : PREFIX_FITS;
 	}
-	if (is_old && !f->scan.has_acl_of_prefix &&
-	    prefix_acl_is_protected(&check->original) &&
-	    check->original.known.items->author == STORE_ACL_COPIED) {
+	if (!f->scan.has_logins_of_prefix &&
+	    prefix_acl_is_protected(original) &&
+	    original->known.items->author == STORE_ACL_COPIED) {
 		return PREFIX_MAY_BE_OUTDATED;
 	}
 	return PREFIX_FITS;
@@ -193,11 +202,14 @@ static enum prefix_fault fault_of_prefix(const struct refill *f)
 {
 	enum prefix_fault fault = prefix_check_fault(&f->prefix);
 
-	if (!store_keeps_backups(f->target)) {
-		return fault == PREFIX_FITS ? guess_fault(f) : fault;
-	}
 	/* A backup keeps that ACL up to date, and protects an open prefix. */
-	return fault == PREFIX_OUTDATED ? fault : PREFIX_FITS;
+	if (store_keeps_backups(f->target)) {
+		return fault == PREFIX_OUTDATED ? fault : PREFIX_FITS;
+	}
+	if (fault == PREFIX_FITS && may_have_lost_acl(f)) {
+		return guess_fault(f);
+	}
+	return fault;
 }
 
 void refill_judge_prefix(struct refill *f)

@@ -327,8 +327,10 @@ static void remember_prefix(struct parent_search *s)
 	struct store_parents *known = &s->owner->source_prefix;
 	const struct store_parent *first = s->parents.items;
 
-	if (s->parents.n == 0 || first->key.n > 1 || first->is_gone ||
-	    (known->n > 0 && is_open(first))) {
+	if (s->parents.n == 0 || first->key.n > 1) {
+		return; /* only the first page has the prefix */
+	}
+	if (first->is_gone || (known->n > 0 && is_open(first))) {
 		return;
 	}
 	store_parents_free(known);

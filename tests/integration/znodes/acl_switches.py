@@ -15,7 +15,6 @@ from znodes import LOGIN, OPEN, user
 # W  Access to the prefix gets worse, and kvmirror names the prefix in a warning.
 # -  Access stays as it was, and kvmirror says nothing about ACLs.
 # !  Access stays as it was. kvmirror cannot know that, and warns.
-# ?  Access stays as it was. kvmirror cannot know that, and may warn.
 # s  kvmirror is silent whatever the access: an administrator has chosen the ACL, or the source's is unknown.
 # .  There is no such row.
 PREFIXES = """
@@ -26,12 +25,12 @@ cutover             -        W          -          -         W         s       s
 back                -        W          -          -         W         s       s
 failover_forced     -        W          -          -         W         s       s
 failover_dead       -        W          -          -         W         s       s
-failover_restarted  -        W          ?          -         s         s       s
-failover_lost       -        W          ?          -         s         s       s
+failover_restarted  -        W          !          -         s         s       s
+failover_lost       -        W          !          -         s         s       s
 rejoin              -        W          -          -         W         s       s
-rejoin_wiped        -        .          -          -         -         .       .
+rejoin_wiped        -        .          !          -         -         .       .
 refill              -        .          -          -         .         .       .
-refill_wiped        !        W          ?          -         W         .       .
+refill_wiped        -        W          !          -         W         .       .
 """
 # A root always exists, so it never gets a copied ACL. In a healthy row, an administrator has protected both roots.
 ROOTS = """
@@ -42,12 +41,12 @@ cutover             -        W          -          -         .
 back                -        W          -          -         W
 failover_forced     -        W          -          -         .
 failover_dead       -        W          -          -         .
-failover_restarted  -        W          ?          -         .
-failover_lost       -        W          ?          -         .
+failover_restarted  -        W          !          -         .
+failover_lost       -        W          !          -         .
 rejoin              -        W          -          -         W
-rejoin_wiped        W        .          -          -         .
-refill              -        .          -          -         .
-refill_wiped        W        W          ?          -         .
+rejoin_wiped        W        .          !          -         .
+refill              -        .          !          -         .
+refill_wiped        W        W          !          -         .
 """
 
 

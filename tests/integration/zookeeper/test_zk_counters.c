@@ -2,6 +2,7 @@
  * another tree, on real servers: the names that clients get afterwards. The two
  * trees are /s and /t of one server.
  */
+#include "store/internal/backup.h"
 #include "tests/lib/integration/test_zk_calls.h"
 
 static struct zk_server *servers[2]; /* 3.8, and 3.4 where it can be had */
@@ -205,6 +206,46 @@ static void what_stays_behind_is_listed(void **state)
 	world_close(&c);
 }
 
+static void given_cb(struct store_backup *req)
+{
+	*(bool *)req->data = true;
+}
+
+/* The counters of a watch arrive while the whole source is being read. */
+static void two_requests_share_the_steps(void **state)
+{
+	struct store_parent given[] = {
+	    {.key = slice_str("/q"), .counter = 6000},
+	    {.key = slice_str("/missing"), .counter = 5},
+	    {.key = slice_str("/far"), .counter = 20000},
+	    {.key = slice_str("/"), .counter = 30}};
+	struct store_parents list = {.items = given, .n = KV_COUNT(given)};
+	bool done = false;
+	struct store_backup req = {.action = STORE_RAISE_COUNTERS,
+				   .parents = &list,
+				   .most_steps = 10000,
+				   .cb = given_cb,
+				   .data = &done};
+	struct world c;
+	long next;
+
+	(void)state;
+	world_open(&c, servers[0], "auto");
+	turn_over(&c, "/s/q", 6000, 0);
+	zk_hand_put_text(c.w.hand, "/t/q", "");
+	zk_hand_put_text(c.w.hand, "/t/far", "");
+	CHECK(store_backup(c.to, &req) == KV_OK);
+	CHECK_STATUS(raise_to(&c, 1000000).err, KV_OK);
+	test_loop_until(&c.w.e.loop, &done);
+	CHECK_STATUS(req.err, KV_OK);
+	next = next_name(&c, "/t/q");
+	CHECK(next >= 6000 && next <= 7000); /* one multi may be sent twice */
+	CHECK(!given[0].is_gone && given[1].is_gone);
+	CHECK(next_name(&c, "/t/far") == 0);
+	CHECK(next_name(&c, "/t") == 30);
+	world_close(&c);
+}
+
 /* It ends at any time, with one callback. */
 static void it_can_be_canceled(void **state)
 {
@@ -238,6 +279,7 @@ int main(void)
 	    cmocka_unit_test(a_copied_queue_goes_on),
 	    cmocka_unit_test(so_it_does_on_an_old_server),
 	    cmocka_unit_test(what_stays_behind_is_listed),
+	    cmocka_unit_test(two_requests_share_the_steps),
 	    cmocka_unit_test(it_can_be_canceled),
 	};
 	static const struct zk_options plain = {.nodes = 1};

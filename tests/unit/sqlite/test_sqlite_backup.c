@@ -259,6 +259,64 @@ a_parent_that_changed_in_the_future_has_changed(void **state KV_UNUSED)
 	world_tear_down(&w);
 }
 
+/* Returns whether the file needs the parent's ACL to add it. */
+static bool raise_counter(struct world *w, struct store_parent parent)
+{
+	struct store_parents list = {.items = &parent, .n = 1};
+	bool done = false;
+	struct store_backup req = {.action = STORE_RAISE_COUNTERS,
+				   .parents = &list,
+				   .epoch = 1,
+				   .cb = saved_cb,
+				   .data = &done};
+
+	assert_int_equal(store_backup(w->st, &req), KV_OK);
+	test_loop_until(&w->loop, &done);
+	assert_int_equal(req.err.status, KV_OK);
+	return parent.is_gone;
+}
+
+static void a_counter_is_raised_in_its_row(void **state KV_UNUSED)
+{
+	struct store_parent queue = {.key = slice_str("/q"), .counter = 7};
+	struct world w;
+
+	begin(&w, "?history=1h");
+	put_at(&w, 1, "r2");
+	save_queue(&w, 5, false);
+	assert_false(raise_counter(&w, queue));
+	queue.counter = 6;
+	assert_false(raise_counter(&w, queue));
+	assert_int_equal(saved_counter(&w, ""), 7);
+	assert_int_equal(query(&w, "SELECT count(*) FROM kv_parents"), 1);
+	world_tear_down(&w);
+}
+
+static void only_a_needed_parent_is_added(void **state KV_UNUSED)
+{
+	struct store_parent queue = {.key = slice_str("/q"), .counter = 1};
+	struct store_parent lock = {.key = slice_str("/lock"), .counter = 3};
+	struct world w;
+
+	begin(&w, "?history=1h");
+	(void)world_put(&w, "/q/0", "");
+	save_queue(&w, 0, false);
+	assert_false(raise_counter(&w, queue)); /* its key restores it */
+	assert_int_equal(saved_counter(&w, ""), 0);
+
+	queue.counter = 2;
+	queue.is_needed = queue.hides_acl = true;
+	assert_true(raise_counter(&w, queue));
+	assert_int_equal(saved_counter(&w, ""), 0);
+	queue.hides_acl = false;
+	assert_false(raise_counter(&w, queue));
+	assert_int_equal(saved_counter(&w, ""), 2);
+
+	assert_false(raise_counter(&w, lock)); /* the file has no child of it */
+	assert_int_equal(saved_counter(&w, ""), 3);
+	world_tear_down(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -270,6 +328,8 @@ int main(void)
 	    cmocka_unit_test(or_fail_hides_no_change),
 	    cmocka_unit_test(old_attributes_are_pruned),
 	    cmocka_unit_test(parents_have_a_history),
+	    cmocka_unit_test(a_counter_is_raised_in_its_row),
+	    cmocka_unit_test(only_a_needed_parent_is_added),
 	    cmocka_unit_test(a_parent_that_changed_in_the_future_has_changed)};
 
 	sqlite3_vfs_find(NULL)->xCurrentTimeInt64 = tell_time;
