@@ -240,6 +240,14 @@ static void restart_after_rollback(struct route *r, const struct kv_err *err)
 	route_stop(r); /* also if it is being closed */
 }
 
+/* The last counters need only the target, and nothing can read them again from
+ * a source that is lost. */
+static bool drains_despite(const struct route *r, const struct kv_err *err)
+{
+	return kv_err_has(err, KV_TAG_SOURCE) &&
+	       counter_watch_has_work(&r->counter_watch);
+}
+
 void route_trouble(struct route *r, const struct kv_err *err)
 {
 	struct kv_err hinted = *err;
@@ -258,7 +266,11 @@ void route_trouble(struct route *r, const struct kv_err *err)
 		if (r->life.canceled) {
 			r->trouble.error = hinted; /* for the last status */
 		}
-		route_stop(r);
+		if (drains_despite(r, err)) {
+			r->u.trouble = true; /* so it waits for nothing else */
+		} else {
+			route_stop(r);
+		}
 		return;
 	}
 	if (r->env.marks != NULL && r->env.marks->cut &&
@@ -355,7 +367,9 @@ static void end_drain(void *ctx)
 
 void route_drain(struct route *r, uint64_t ms)
 {
-	if (ms == 0 || !upkeep_follows(&r->u) || r->u.trouble) {
+	bool is_stuck = r->u.trouble && !drains_despite(r, &r->trouble.error);
+
+	if (ms == 0 || !upkeep_follows(&r->u) || is_stuck) {
 		route_stop(r);
 		return;
 	}

@@ -218,8 +218,23 @@ static bool has_written_keys(const struct counter_watch *w)
 	       follow_reached(w->u->stream) >= w->batch_index;
 }
 
+/* Parents that were created during the gap must be at the target first. */
+static void maybe_close_gap(struct counter_watch *w)
+{
+	if (!w->has_gap || !upkeep_may_work(w->u) || w->u->trouble) {
+		return;
+	}
+	if (upkeep_has_passed(w->u, w->gap_index)) {
+		w->has_gap = false;
+		counters_keep(w->counters);
+	} else {
+		upkeep_hurry_watch(w->u, w->gap_index);
+	}
+}
+
 void counter_watch_step(struct counter_watch *w)
 {
+	maybe_close_gap(w);
 	if (scope_is_pending(&w->asking)) {
 		/* A lost source must not hold up the next batch. */
 		if (w->u->trouble && w->req.action == STORE_READ_PARENTS) {
@@ -230,7 +245,7 @@ void counter_watch_step(struct counter_watch *w)
 	if (!upkeep_follows(w->u)) {
 		parent_set_clear(&w->reported);
 		store_parents_free(&w->batch);
-		w->has_failed = false;
+		w->has_failed = w->has_gap = false;
 		return;
 	}
 	if (w->batch.n == 0 && w->reported.list.n > 0 &&
@@ -262,17 +277,22 @@ void counter_watch_follow(struct counter_watch *w)
 	    backup_keeps_parents(w->backup)) {
 		store_listen_to_counters(env->source, &w->listener);
 	}
-	counters_keep(w->counters);
+	w->has_gap = env->conf->counters == CONF_COUNTERS_KEEP;
+	w->gap_index = env->pos.cp.source_index;
+	counters_keep_soon(w->counters); /* in case it stays far behind */
 	backup_list_again(w->backup);
+	scope_wake(w->u->run);
+}
+
+bool counter_watch_has_work(const struct counter_watch *w)
+{
+	return !w->has_failed && w->batch.n + w->reported.list.n > 0;
 }
 
 bool counter_watch_finish(struct counter_watch *w)
 {
 	counter_watch_step(w);
-	if (scope_is_pending(&w->asking)) {
-		return false;
-	}
-	return w->has_failed || w->batch.n + w->reported.list.n == 0;
+	return !counter_watch_has_work(w);
 }
 
 void counter_watch_clear(struct counter_watch *w)

@@ -22,6 +22,10 @@ struct counter_watch {
 	struct backup *backup;
 	struct store_counter_listener listener;
 
+	/* The whole source is read when the route has passed this index. */
+	bool has_gap;
+	uint64_t gap_index;
+
 	struct parent_set reported;
 	uint64_t reported_ms; /* when the first of them was */
 
@@ -42,6 +46,8 @@ void counter_watch_init(struct counter_watch *w);
 void counter_watch_follow(struct counter_watch *w);
 /* Call this whenever the route may have moved. */
 void counter_watch_step(struct counter_watch *w);
+/* Are there counters that can still reach the target? */
+bool counter_watch_has_work(const struct counter_watch *w);
 /* The route has drained. False: call this again when the route is woken. */
 bool counter_watch_finish(struct counter_watch *w);
 void counter_watch_clear(struct counter_watch *w);

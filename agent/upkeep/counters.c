@@ -164,11 +164,16 @@ void counters_keep(struct counters *c)
 
 void counters_keep_soon(struct counters *c)
 {
-	if (c->rest_ms <= SOON_MS) {
+	bool is_planned =
+	    scope_timer_running(&c->timer) && c->rest_ms <= SOON_MS;
+
+	if (c->u->env->conf->counters != CONF_COUNTERS_KEEP || is_planned) {
 		return;
 	}
-	c->rest_ms = SOON_MS;
-	if (scope_timer_running(&c->timer)) {
+	if (scope_is_pending(&c->raising)) {
+		c->rest_ms = KV_MIN(c->rest_ms, SOON_MS);
+	} else {
+		c->rest_ms = SOON_MS;
 		scope_timer_start(c->u->run, &c->timer, c->rest_ms, keep, c);
 	}
 }

@@ -1,6 +1,6 @@
 /* counters.h: raises the target's counters of sequential names (ZooKeeper) to
  * the source's. That takes time, so a route with `counters: keep` raises them
- * whenever it has opened its watch, and then every hour. Each of these raises
+ * whenever a new watch has caught up, and then every hour. Each of these raises
  * reads the whole source; counter_watch.h covers the time in between. Little is
  * left to do at a cutover. A one-shot raises them once, in the stage COUNTERS.
  */

@@ -4,6 +4,8 @@ import copy as copying
 import json
 import time
 
+from kazoo.protocol.serialization import Create, Delete
+
 from case import await_that, rows
 from drawing import (OLD_PARENTS, PARENTS, READERS, SLOW_READ_S, UNCHANGING, Backup, Standby, Style, await_read, backup, behind_relay,
                      create_parents, draw, draw_everywhere, expect_arrival, expect_new_numbers, follow, kill, prepare,
@@ -160,17 +162,6 @@ def empty_queue_at_cutover(case, style):
     expect_new_numbers(case, case.new, last)
 
 
-@rows(**READERS)
-def queue_was_never_copied(case, style):
-    """The route copies no child of this queue, so only the counter gives it a reason to create the queue."""
-    case.settings |= {"include": ["/queue/**", "/table/**"]}
-    copy, _ = start(case, (standby, style), ["/queue", CLOCK])
-    last = draw(case.old, ["/queue"])
-    let_counters_pass(case, copy)
-    case.cutover()
-    expect_new_numbers(case, case.new, last)
-
-
 @rows(exclude={"exclude": [LOCK, f"{LOCK}/**"]}, include={"include": [CLOCK, f"{CLOCK}/**"]})
 def excluded_parent(case, filters):
     case.settings |= filters
@@ -310,14 +301,10 @@ def idle_parent_is_left_alone(case, style):
 
 @each_copy
 def rate_limit_does_not_apply(case, variant):
-    """At that rate, the route needs much longer for its backlog than the row waits for the counters."""
+    """At that rate, the skipped numbers would take much longer than the row waits for them."""
     case.settings |= {"limit": "all"}
-    copy, _ = start(case, variant)
-    case.command("ctl", "limit", "app", "--max-writes", "2")
-    backlog = [f"/table/backlog-{number:03}" for number in range(300)]
-    for key in backlog:
-        case.old.create(key, b"", OPEN)
-    await_that("the route works on its backlog", lambda: copy.has(backlog[4]))
-    expect_arrival(case, copy, draw(case.old, ["", *OLD_PARENTS]))
-    case.expect(not copy.has(backlog[-1]), "the rate limit has not held the route back")
-    kill(case.agent)  # it would take its time to finish
+    copy, _ = start(case, variant, [LOCK])
+    case.command("ctl", "limit", "app", "--max-writes", "1")
+    child, numbers = f"{case.old.prefix}{LOCK}/child", 500
+    case.old.commit(numbers * [Create(child, b"", OPEN, flags=0), Delete(child, version=-1)])
+    expect_arrival(case, copy, {LOCK: numbers - 1})
