@@ -432,13 +432,13 @@ int cutover_next_conf(const struct cutover *c, struct conf_route *out,
 /* Sets the number and the text of a finding. */
 void cutover_find(struct cutover *c, enum finding_kind kind, uint64_t n,
 		  const char *fmt, ...) KV_PRINTF(4, 5);
-/* These write the texts of the findings about the source, about its clients,
- * and from a comparison. */
-/* What the switch means for the other routes of the old store. */
-enum cutover_result cutover_check_neighbours(struct cutover *c);
 /* The same, but it keeps what was found of that kind before. */
 void cutover_add_finding(struct cutover *c, enum finding_kind kind, uint64_t n,
 			 const char *text);
+/* What the switch means for the other routes of the old store. */
+enum cutover_result cutover_check_neighbours(struct cutover *c);
+/* These write the texts of the findings about the source, about its clients,
+ * and from a comparison. */
 void cutover_take_forecast(struct cutover *c, const struct forecast *f);
 void cutover_describe_leases(struct cutover *c, const struct cutover_keys *k);
 void cutover_describe_compared(struct cutover *c);
@@ -671,9 +671,9 @@ void failover_preview_counters(struct cutover *c);
 
 /* ---- failover_old.c ---- */
 
-/* Makes the findings, and reads the old store for that if it works. */
 /* Has the old store the keys of which the new primary has the copies? */
 bool failover_is_mirrored_now(const struct cutover *c);
+/* Makes the findings, and reads the old store for that if it works. */
 void failover_begin_old(struct cutover *c);
 enum cutover_result failover_check_old(struct cutover *c);
 void failover_clear_old(struct cutover_old *old);

@@ -210,6 +210,19 @@ static const char *counter_advice(const struct forecast *f)
 		     "old ones";
 }
 
+static bool leaves_out_znodes(const struct store *st)
+{
+	const char *data = command_option_value(store_uri(st), "data");
+
+	return data != NULL && strcmp(data, "all") != 0;
+}
+
+/* A parent that is no key loses its counter together with its last child. */
+static bool drops_empty_parents(const struct forecast *f)
+{
+	return leaves_out_znodes(f->source) || leaves_out_znodes(f->target);
+}
+
 static void describe_counters(struct forecast *f)
 {
 	const struct finding *seen = &f->seen[FINDING_COUNTERS_LOST];
@@ -218,7 +231,11 @@ static void describe_counters(struct forecast *f)
 	if (f->purpose == FORECAST_FAILOVER &&
 	    f->conf->counters == CONF_COUNTERS_KEEP) {
 		add(f, FINDING_COUNTERS_LOST, 1,
-		    "the counters were copied, but " LAST_NUMBERS_WARNING);
+		    "even with counters: keep, " LAST_NUMBERS_WARNING "%s",
+		    drops_empty_parents(f)
+			? "; with the option `data`, so can all those of a "
+			  "parent that was empty at times"
+			: "");
 	}
 	if (advice == NULL) {
 		return;

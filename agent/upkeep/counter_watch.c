@@ -3,6 +3,7 @@
 #include "agent/upkeep/counter_watch.h"
 
 #include "agent/rules/filter.h"
+#include "store/base/log.h"
 
 /* Counters are collected for this long, so that a busy lock costs the target
  * three requests a second, however often it is taken. */
@@ -41,6 +42,26 @@ static bool may_be_copied(const struct conf_route *conf, struct slice key)
 	return may;
 }
 
+static void note_directory(struct counter_watch *w, struct slice key)
+{
+	/* The backup's next list finds the deletes of those that are forgotten.
+	 */
+	if (w->directories.n >= PARENT_SET_MAX) {
+		key_table_clear(&w->directories);
+	}
+	(void)key_table_add(&w->directories, key);
+}
+
+static bool is_wanted(const struct counter_watch *w,
+		      const struct store_parent *parent)
+{
+	if (parent->is_deleted) {
+		return key_table_has(&w->directories, parent->key) &&
+		       !backup_only_adds(w->backup);
+	}
+	return may_be_copied(w->u->env->conf, parent->key);
+}
+
 static void report_cb(struct store_counter_listener *l,
 		      const struct store_parent *reported)
 {
@@ -49,11 +70,14 @@ static void report_cb(struct store_counter_listener *l,
 	const struct conf_route *conf = w->u->env->conf;
 	struct store_parent parent = *reported;
 
-	if (upkeep_may_work(w->u) && may_be_copied(conf, parent.key)) {
-		parent.is_optional =
-		    parent.key.n > 1 && !filter_pass(conf, parent.key);
-		collect(w, &parent);
+	if (!upkeep_may_work(w->u) || !is_wanted(w, &parent)) {
+		return;
 	}
+	if (parent.is_directory && backup_is_on(w->backup)) {
+		note_directory(w, parent.key);
+	}
+	parent.is_optional = parent.key.n > 1 && !filter_pass(conf, parent.key);
+	collect(w, &parent);
 }
 
 /* ---- sending a batch ---- */
@@ -152,6 +176,19 @@ static void read_acls(struct counter_watch *w)
 	ask(w, w->u->env->source, STORE_READ_PARENTS, acls_cb);
 }
 
+/* A busy parent is refused every second. The hourly raise repeats the warning.
+ */
+static void log_refusal(struct counter_watch *w)
+{
+	if (w->req.refused > 0 && !w->has_logged_refusal) {
+		w->has_logged_refusal = true;
+		LOG_WARN("counters of sequential names are still behind",
+			 LOG_S("route", w->u->env->conf->name),
+			 LOG_U("counters", w->req.refused),
+			 LOG_S("reason", w->req.refusal.text));
+	}
+}
+
 static void raised_cb(struct store_backup *req)
 {
 	struct counter_watch *w = req->data;
@@ -160,6 +197,7 @@ static void raised_cb(struct store_backup *req)
 		end_batch(w, true);
 		return;
 	}
+	log_refusal(w);
 	keep_in_batch(w, is_gone);
 	if (backup_is_on(w->backup)) {
 		read_acls(w);
@@ -278,6 +316,7 @@ void counter_watch_follow(struct counter_watch *w)
 		store_listen_to_counters(env->source, &w->listener);
 	}
 	w->has_gap = env->conf->counters == CONF_COUNTERS_KEEP;
+	w->has_logged_refusal = false;
 	w->gap_index = env->pos.cp.source_index;
 	counters_keep_soon(w->counters); /* in case it stays far behind */
 	backup_list_again(w->backup);
@@ -298,6 +337,7 @@ bool counter_watch_finish(struct counter_watch *w)
 void counter_watch_clear(struct counter_watch *w)
 {
 	list_remove(&w->listener.link);
+	key_table_clear(&w->directories);
 	parent_set_clear(&w->reported);
 	store_parents_free(&w->batch);
 }

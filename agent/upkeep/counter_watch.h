@@ -26,6 +26,11 @@ struct counter_watch {
 	bool has_gap;
 	uint64_t gap_index;
 
+	/* For a backup: the directories that were reported lately. If one is
+	 * deleted, the file must drop it again, or a restore would create it.
+	 */
+	struct key_table directories;
+
 	struct parent_set reported;
 	uint64_t reported_ms; /* when the first of them was */
 
@@ -36,6 +41,7 @@ struct counter_watch {
 	struct store_backup req;
 	struct scope_work asking;
 	bool has_failed; /* the last batch has, and is in `reported` again */
+	bool has_logged_refusal; /* since the last gap */
 	struct scope_timer timer;
 };
 

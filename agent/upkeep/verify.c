@@ -10,6 +10,7 @@
 #include "store/base/log.h"
 #include "store/base/text/shown.h"
 #include "store/internal/backup.h"
+#include "store/internal/source.h"
 
 /* The most keys of a part. */
 #define PART_KEYS 1000
@@ -67,8 +68,22 @@ static bool passed_back_cb(void *ctx, uint64_t index, bool hurry)
 	return v->peer == NULL || has_passed(v->peer, index, hurry);
 }
 
+/* A failover relies on what the last check has read of the source's prefix. */
+static void notice_new_prefix_acl(struct verifier *v)
+{
+	const struct route_env *env = v->u->env;
+
+	if (!v->owes_parent_check && v->parents.search == NULL &&
+	    v->prefix_acl_version != store_prefix_acl_version(env->source) &&
+	    parent_check_applies(env)) {
+		v->owes_parent_check = true;
+		verifier_step(v);
+	}
+}
+
 void verifier_moved(struct verifier *v)
 {
+	notice_new_prefix_acl(v);
 	if (v->run != NULL) {
 		verify_moved(v->run);
 	}
@@ -371,6 +386,7 @@ static void maybe_check_parents(struct verifier *v)
 	    env->conf->way_back && !store_keeps_backups(env->source);
 
 	if (v->parents.search == NULL && parent_check_applies(env)) {
+		v->prefix_acl_version = store_prefix_acl_version(env->source);
 		parent_check_begin(&v->parents, env,
 				   has_copy_as_source ? COUNT_SOURCE
 						      : COUNT_TARGET,

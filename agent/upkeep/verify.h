@@ -55,6 +55,7 @@ struct verifier {
 	uint64_t repair;      /* see upkeep_is_reread() */
 	bool repaired;
 	struct parent_check parents; /* are checked with the last part */
+	uint64_t prefix_acl_version; /* of the source, at the last such check */
 	bool owes_parent_check;	     /* ... after a start or a reconcile */
 
 	/* The job, and what it saves. */

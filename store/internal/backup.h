@@ -87,7 +87,8 @@ struct store_parent {
 	bool is_optional;
 	/* Restoring its children would not be enough to restore it. */
 	bool is_needed;
-	bool is_lost; /* in a file: see store_backup.doubts_source */
+	bool is_deleted; /* a watch has found it missing */
+	bool is_lost;	 /* in a file: see store_backup.doubts_source */
 	/* store_peek(): it was deleted after that moment. STORE_READ_PARENTS,
 	 * STORE_RAISE_COUNTERS: the store lacks it. */
 	bool is_gone;
@@ -177,9 +178,10 @@ enum store_backup_action {
 	 */
 	STORE_COMPARE_PARENTS,
 	/* Both: raises the counters to those of the parents, which need not be
-	 * sorted. ZooKeeper leaves one that it refuses to raise, or that is
-	 * more than `most_steps` behind. A file adds each parent that it lacks
-	 * and needs, but only marks it as `is_gone` if its ACL is unknown. */
+	 * sorted. ZooKeeper counts one as `refused` if it may not raise it, or
+	 * if it is more than `most_steps` behind. A file drops each parent that
+	 * `is_deleted`. It adds each one that it lacks and needs, but only
+	 * marks it as `is_gone` if its ACL is unknown. */
 	STORE_RAISE_COUNTERS,
 	/* A file: saves `manifest`, and `parents` unless that is NULL. */
 	STORE_SAVE_MANIFEST
@@ -222,8 +224,8 @@ struct store_backup {
 	/* out, LIST: changes when the ACL of a key is set, which no watch
 	 * reports. 0: all keys have the ACL that they were created with. */
 	uint64_t acl_sum;
-	/* out, CREATE and PROTECT: how many parents were changed, and how many
-	 * the server has refused. `refusal` names the first of those. */
+	/* out: how many parents CREATE or PROTECT has changed, and how many of
+	 * them or of RAISE were refused. `refusal` names the first of those. */
 	uint64_t changed, refused;
 	struct kv_err refusal;
 };

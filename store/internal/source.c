@@ -50,6 +50,14 @@ void store_take_acls_from(struct store *copy, struct store_original original)
 	}
 }
 
+uint64_t store_prefix_acl_version(const struct store *st)
+{
+	if (st->source == NULL || st->source->prefix_acl_version == NULL) {
+		return 0;
+	}
+	return st->source->prefix_acl_version(st);
+}
+
 void store_listen_to_counters(struct store *st,
 			      struct store_counter_listener *l)
 {

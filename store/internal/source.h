@@ -47,9 +47,15 @@ struct store_original {
  * the caller reads those keys again. */
 void store_take_acls_from(struct store *copy, struct store_original original);
 
+/* A number that changes with the ACL of the prefix, or 0 if there is none. No
+ * watch reports that, but each scan reads it, and so does each question for the
+ * store's latest index. */
+uint64_t store_prefix_acl_version(const struct store *st);
+
 /* Is told the counter of each parent whose children change, as soon as any
  * watch of the store has read it. That is before the watch returns those
- * changes. What happens while no watch is open is not reported. */
+ * changes. A znode that is found missing is reported too, with `is_deleted`.
+ * What happens while no watch is open is not reported. */
 struct store_counter_listener {
 	struct list link; /* list_remove() ends the reports */
 	/* The parent is valid during the call. It has an `index`, but no ACL.
@@ -63,11 +69,12 @@ struct store_counter_listener {
 void store_listen_to_counters(struct store *st,
 			      struct store_counter_listener *l);
 
-/* The backend's side of the last three. Each may be NULL. */
+/* The backend's side of the last four. Each may be NULL. */
 struct store_source {
 	char *(*find_full_name)(const struct store *st, bool *has_others);
 	void (*take_acls_from)(struct store *copy,
 			       struct store_original original);
+	uint64_t (*prefix_acl_version)(const struct store *st);
 	void (*listen_to_counters)(struct store *st,
 				   struct store_counter_listener *l);
 };

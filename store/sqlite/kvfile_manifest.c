@@ -182,18 +182,19 @@ static bool has_ended(const struct store_backup *req,
 	"EXISTS (SELECT 1 FROM kv k INDEXED BY kv_bytes WHERE " KVFILE_BYTES \
 	" = CAST(?1 || ?4 AS BLOB))"
 
-/* A parent that is not listed stays while the file has keys below it. It may
+/* A parent that the source lacks stays while the file has keys below it. It may
  * have become unreadable, or the route has not deleted those keys. A lost one
  * also stays if it has come back as a key. */
+#define END_MISSING_PARENT                         \
+	END_PARENT " AND NOT EXISTS (" KEYS_BELOW( \
+	    "?1 || rtrim(?4, '/')") ")"            \
+				    " AND NOT (" IS_LOST " AND " IS_KEY ")"
+
 static int end_parents(const struct saving *s,
 		       const struct store_parents *saved)
 {
 	struct query changed = open_on_tree(s, END_PARENT);
-	struct query missing =
-	    open_on_tree(s, END_PARENT " AND NOT EXISTS (" KEYS_BELOW(
-				"?1 || rtrim(?4, '/')") ")"
-							" AND NOT (" IS_LOST
-							" AND " IS_KEY ")");
+	struct query missing = open_on_tree(s, END_MISSING_PARENT);
 
 	for (size_t i = 0;
 	     i < saved->n && changed.rc == SQLITE_OK && missing.rc == SQLITE_OK;
@@ -313,7 +314,20 @@ static int find_needed(const struct saving *s, bool *has_needed)
 			parent->is_needed = query_uint(&q, 0) != 0;
 			(void)query_step(&q); /* ends the statement */
 		}
-		*has_needed = *has_needed || parent->is_needed;
+		*has_needed |= parent->is_needed && !parent->is_deleted;
+	}
+	return query_close(&q);
+}
+
+static int end_deleted_parents(const struct saving *s)
+{
+	const struct store_parents *list = s->req->parents;
+	struct query q = open_on_tree(s, END_MISSING_PARENT);
+
+	for (size_t i = 0; i < list->n; i++) {
+		if (list->items[i].is_deleted) {
+			run_on_parent(&q, &list->items[i]);
+		}
 	}
 	return query_close(&q);
 }
@@ -330,7 +344,8 @@ static int raise_or_add_parents(const struct saving *s)
 		struct store_parent *parent = &list->items[i];
 
 		run_on_parent(&raise, parent);
-		if (sqlite3_changes(s->f->h) > 0 || !parent->is_needed) {
+		if (sqlite3_changes(s->f->h) > 0 || !parent->is_needed ||
+		    parent->is_deleted) {
 			continue;
 		}
 		if (parent->hides_acl) {
@@ -354,7 +369,10 @@ static int raise_counters(struct saving *s)
 	if (rc == SQLITE_OK) {
 		rc = find_last_list(s);
 	}
-	return rc == SQLITE_OK ? raise_or_add_parents(s) : rc;
+	if (rc == SQLITE_OK) {
+		rc = raise_or_add_parents(s);
+	}
+	return rc == SQLITE_OK ? end_deleted_parents(s) : rc;
 }
 
 /* ---- the request --------------------------------------------------------- */

@@ -302,6 +302,18 @@ static void take_acls_from(struct store *copy, struct store_original original)
 	}
 }
 
+/* Each change of the ACL uses a zxid, so a znode that is created later begins
+ * above all numbers of an earlier one. */
+static uint64_t prefix_acl_version(const struct store *st)
+{
+	const struct zk_root *root = &zk_of(st)->root_znode;
+
+	if (!root->there) {
+		return 0;
+	}
+	return (uint64_t)root->stat.czxid + (uint32_t)root->stat.aversion + 1;
+}
+
 static void listen_to_counters(struct store *st,
 			       struct store_counter_listener *l)
 {
@@ -309,7 +321,9 @@ static void listen_to_counters(struct store *st,
 }
 
 static const struct store_source source_calls = {
-    .take_acls_from = take_acls_from, .listen_to_counters = listen_to_counters};
+    .take_acls_from = take_acls_from,
+    .prefix_acl_version = prefix_acl_version,
+    .listen_to_counters = listen_to_counters};
 
 static void set_caps(struct store *st, const struct zk *zk)
 {

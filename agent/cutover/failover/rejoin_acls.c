@@ -2,6 +2,7 @@
  * has their ACLs only with acls=copy, as of the last reconcile.
  * Likewise for Consul keys that are created without Flags. */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "agent/context/dropped.h"
 #include "agent/context/text/command_text.h"
@@ -172,11 +173,15 @@ static void warn_of_created(struct cutover *c)
 {
 	const struct uri *old = store_uri(c->source);
 	struct cutover_keys created = {0};
-	char keys[256];
+	char names[256], keys[sizeof names + 64];
 
 	cutover_take_keys(&c->adopt->replaced.created, &created);
 	finding_add_key(&c->st.found[FINDING_ACLS], created.key[0]);
-	(void)cutover_name_keys(&created, keys, sizeof keys);
+	(void)cutover_name_keys(&created, names, sizeof names);
+	(void)snprintf(keys, sizeof keys, "%s%s", names,
+		       c->st.order.dry_run && created.n > 3
+			   ? "; `kvmirror diff` with both URIs lists all"
+			   : "");
 	if (prefix_acl_is_protected(&c->acls.old.copy) && inherits(c, old)) {
 		warn_of_inherited(c, old, keys, created.n);
 	} else {

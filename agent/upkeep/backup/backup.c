@@ -95,6 +95,18 @@ void backup_note_counters(struct backup *b, const struct store_parents *saved)
 	}
 }
 
+static void drop_deleted(struct store_parents *list)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < list->n; i++) {
+		if (!list->items[i].is_deleted) {
+			list->items[n++] = list->items[i];
+		}
+	}
+	list->n = n;
+}
+
 /* Otherwise the file would take a lower counter for a parent that was created
  * again, and a missing parent for a deleted one. */
 static void update_list(struct backup_list *list)
@@ -110,6 +122,7 @@ static void update_list(struct backup_list *list)
 		if (listed != NULL) {
 			listed->counter =
 			    KV_MAX(listed->counter, parent.counter);
+			listed->is_deleted = parent.is_deleted;
 		} else if (parent.is_needed && !parent.hides_acl) {
 			newer.items[n_unlisted++] = parent;
 		}
@@ -117,6 +130,7 @@ static void update_list(struct backup_list *list)
 	for (size_t i = 0; i < n_unlisted; i++) {
 		(void)!store_parents_add(&list->parents, newer.items[i]);
 	}
+	drop_deleted(&list->parents);
 	if (n_unlisted > 0) {
 		store_parents_sort(&list->parents);
 	}
@@ -230,12 +244,26 @@ static void prepare_manifest(struct backup *b, enum coverage_flaw flaw)
 	kv_free(route);
 }
 
+static bool doubts_source(const struct route_env *env)
+{
+	bool has_only_foreign = env->lists.keys == 0 && env->lists.foreign > 0;
+
+	return env->lists.held > 0 || has_only_foreign;
+}
+
+bool backup_only_adds(const struct backup *b)
+{
+	const struct route_env *env = b->u->env;
+
+	return doubts_source(env) || env->shared.n_others > 0 ||
+	       env->conf->delete_policy == CONF_DELETE_NEVER;
+}
+
 /* `wall_ms`: the file has all changes up to then; 0: not known. */
 static void save_manifest(struct backup *b, uint64_t wall_ms)
 {
 	const struct route_env *env = b->u->env;
 	bool holds_deletes = env->lists.held > 0;
-	bool has_only_foreign = env->lists.keys == 0 && env->lists.foreign > 0;
 
 	prepare_manifest(b, env->lists.foreign > 0 ? COVERAGE_FOREIGN
 						   : COVERAGE_WHOLE);
@@ -246,9 +274,8 @@ static void save_manifest(struct backup *b, uint64_t wall_ms)
 		b->req.parents = &b->list.parents;
 	}
 	b->req.continues = b->continues;
-	b->req.doubts_source = holds_deletes || has_only_foreign;
-	b->req.only_adds = b->req.doubts_source || env->shared.n_others > 0 ||
-			   env->conf->delete_policy == CONF_DELETE_NEVER;
+	b->req.doubts_source = doubts_source(env);
+	b->req.only_adds = backup_only_adds(b);
 	b->req.cb = saved_cb;
 	send_request(b, env->target);
 }

@@ -3,7 +3,7 @@
  *
  * A route that follows saves its manifest whenever the source has confirmed
  * that the file is up to date. Counters are saved as the watch reads them
- * (counter_watch.h). But no watch reports ACLs or deleted directories, so the
+ * (counter_watch.h). But the watch reports no ACLs, and has gaps, so the
  * route also reads the whole tree again after changes:
  *
  *   list the parents --> the file catches up --> save them with the manifest
@@ -62,6 +62,8 @@ struct backup {
 bool backup_is_on(const struct backup *b);
 /* Is that file the backup of a ZooKeeper? */
 bool backup_keeps_parents(const struct backup *b);
+/* Must the file keep the parents that the source lacks? */
+bool backup_only_adds(const struct backup *b);
 /* Before a scan: marks a first copy as unfinished, until the next manifest. */
 void backup_begin_copy(struct backup *b);
 /* The stage BACKUP. */

@@ -491,6 +491,8 @@ static void read_cb(struct zk_fetch *f, const struct zk_reply *r)
 
 	if (r->error == ZK_OK && todo->wants_counter) {
 		zk_watch_report_counter(zw, f->path, &r->data);
+	} else if (r->error == ZK_NO_NODE) {
+		zk_watch_report_deleted(zw, f->path, r->zxid);
 	}
 	if (!may_have_changed_key(todo)) {
 		finish_todo(zw, todo);

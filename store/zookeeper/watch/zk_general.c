@@ -268,6 +268,7 @@ static void handle_gone(struct zk_watch *zw, struct zk_todo *todo,
 	struct zk_node *n =
 	    zk_table_find(&zw->general->table, todo->fetch.path);
 
+	zk_watch_report_deleted(zw, todo->fetch.path, zxid);
 	if (n != NULL) {
 		if (key.n > 0 && n->is_key) {
 			report_gone(zw, n, key, zxid);

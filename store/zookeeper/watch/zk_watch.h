@@ -190,6 +190,10 @@ bool zk_watch_wants_counter(const struct zk_watch *zw, struct slice path);
 void zk_watch_report_counter(const struct zk_watch *zw, struct slice path,
 			     const struct zk_data *d);
 
+/* The same for a znode that was missing as of `zxid`. */
+void zk_watch_report_deleted(const struct zk_watch *zw, struct slice path,
+			     uint64_t zxid);
+
 /* Do the known keys and their directories include every znode that existed at
  * the index w->after? PRE: there are known keys. */
 bool zk_watch_knows_all(const struct zk_watch *zw);

@@ -41,23 +41,41 @@ bool zk_watch_wants_counter(const struct zk_watch *zw, struct slice path)
 	return slice_eq(path, zw->root) || zk_watch_key(zw, path).n > 0;
 }
 
-void zk_watch_report_counter(const struct zk_watch *zw, struct slice path,
-			     const struct zk_data *d)
+static void report_parent(const struct zk_watch *zw,
+			  const struct store_parent *parent)
 {
-	const struct zk *zk = zw->zk;
-	const struct list *all = &zk->counter_listeners;
-	struct store_parent parent;
+	const struct list *all = &zw->zk->counter_listeners;
 
-	if (!zk_watch_wants_counter(zw, path) || zk_counter(&d->stat) == 0) {
-		return;
-	}
-	parent = zk_parent_from(zk, path, d);
-	parent.hides_acl = zk->copy_acls;
 	for (struct list *l = all->next; l != all; l = l->next) {
 		struct store_counter_listener *listener =
 		    kv_container_of(l, struct store_counter_listener, link);
 
-		listener->report(listener, &parent);
+		listener->report(listener, parent);
+	}
+}
+
+void zk_watch_report_counter(const struct zk_watch *zw, struct slice path,
+			     const struct zk_data *d)
+{
+	struct store_parent parent;
+
+	if (zk_watch_wants_counter(zw, path) && zk_counter(&d->stat) > 0) {
+		parent = zk_parent_from(zw->zk, path, d);
+		parent.hides_acl = zw->zk->copy_acls;
+		report_parent(zw, &parent);
+	}
+}
+
+void zk_watch_report_deleted(const struct zk_watch *zw, struct slice path,
+			     uint64_t zxid)
+{
+	struct store_parent parent = {.key = zk_watch_key(zw, path),
+				      .index = zxid,
+				      .is_deleted = true,
+				      .hides_acl = zw->zk->copy_acls};
+
+	if (parent.key.n > 0 && zk_watch_wants_counter(zw, path)) {
+		report_parent(zw, &parent);
 	}
 }
 

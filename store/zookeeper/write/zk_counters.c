@@ -45,6 +45,7 @@ struct dir {
 	struct slice path;	    /* at the source */
 	struct store_parent *given; /* what it was made from, or NULL */
 	struct slice child; /* at the target: what is created and deleted */
+	bool is_transient;  /* a write removes it with its last child */
 	bool carried;	    /* the route copies it, or a znode in it */
 	int error;	 /* the target's answer to the question for its Stat */
 	uint64_t wanted; /* the counter of the source, and of the target */
@@ -282,6 +283,18 @@ static void end_no_memory(struct counters *c)
 	end_counters(c, &err);
 }
 
+static void note_refusal(struct store_backup *req, struct slice key,
+			 const char *refused)
+{
+	char name[SLICE_PRINT_MAX];
+
+	if (req->refused++ == 0) {
+		(void)kv_fail(&req->refusal, KV_REFUSED, "%s: %s",
+			      slice_print(key, name, sizeof name),
+			      refused != NULL ? refused : "too many steps");
+	}
+}
+
 /* Lists a directory that stays behind. False: no memory. */
 static bool give_up(struct counters *c, struct dir *d, const char *refused)
 {
@@ -290,7 +303,8 @@ static bool give_up(struct counters *c, struct dir *d, const char *refused)
 	struct store_behind b = {.next = d->next, .wanted = d->wanted};
 
 	if (c->given != NULL) {
-		drop_dir(d); /* that request has no list */
+		note_refusal(c->given, key, refused);
+		drop_dir(d);
 		return true;
 	}
 	if (req->behind == NULL) {
@@ -469,7 +483,19 @@ static void stat_cb(struct zk_read *r, size_t i, const struct zk_reply *res)
 		l = l->next;
 	}
 	dir_of(l)->error = res->error;
+	dir_of(l)->is_transient =
+	    res->error == ZK_OK && !c->to->all_dirs &&
+	    zk_is_own_parent(&res->data.stat) &&
+	    !slice_eq(dir_of(l)->path, slice_str(c->from->root));
 	dir_of(l)->next = res->error == ZK_OK ? zk_counter(&res->data.stat) : 0;
+}
+
+/* Such a parent begins at 0 whenever a child brings it back. To raise it all
+ * the way each time would flood the server. */
+static bool is_too_costly(const struct dir *d)
+{
+	return d->given != NULL && d->is_transient &&
+	       d->wanted - d->next > STEPS_MAX;
 }
 
 static void stats_cb(struct zk_read *r)
@@ -494,7 +520,8 @@ static void stats_cb(struct zk_read *r)
 		if (d->given != NULL) {
 			d->given->is_gone = d->error == ZK_NO_NODE;
 		}
-		if (d->error == ZK_NO_NODE || d->next >= d->wanted) {
+		if (d->error == ZK_NO_NODE || d->next >= d->wanted ||
+		    is_too_costly(d)) {
 			drop_dir(d);
 		} else if ((refused != NULL ||
 			    d->wanted - d->next > c->req->most) &&

@@ -43,6 +43,7 @@ failover_forced     -        W          -          -         .
 failover_dead       -        W          -          -         .
 failover_restarted  -        W          !          -         .
 failover_lost       -        W          !          -         .
+failover_wiped      -        W          !          -         .
 rejoin              -        W          -          -         W
 rejoin_wiped        W        .          !          -         .
 refill              -        .          !          -         .
@@ -183,6 +184,15 @@ def failover_lost(case, story):
     return with_dry_run(case, "failover", "app")
 
 
+def failover_wiped(case, story):
+    """The restarted agent finds an open root, which says nothing about the one that was lost."""
+    story.mirror()
+    with agent_stopped(case):
+        wipe(case.old)
+    await_hold(case)
+    return with_dry_run(case, "failover", "app", "--force")
+
+
 def rejoin(case, story, befall=lambda tree: None):
     story.start()
     case.command("failover", "app", "--force")
@@ -243,6 +253,19 @@ def add_rows(table, has_roots):
 
 add_rows(PREFIXES, has_roots=False)
 add_rows(ROOTS, has_roots=True)
+
+
+@row
+def protected_while_following(case):
+    """No full comparison comes between the change of the ACL and the failover."""
+    relay = Relay(case.old.address)
+    case.old.address = relay.address
+    Story(case, SITUATIONS["open_both"]).start()
+    case.old.set_acl("", public())
+    await_that("the log names the prefix", lambda: names_prefix(case.agent.log.read_text(), case.new))
+    relay.cut()
+    text = case.command("failover", "app", "--force")
+    case.expect(names_prefix(text, case.new), f"the failover does not name the prefix: {text}")
 
 
 @row

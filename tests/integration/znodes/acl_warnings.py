@@ -12,5 +12,5 @@ SAMPLE = """
     rollback-no_inherit rollback_without_agent-login conflict-no_login routine_save-login released_hold-copy held_deletes-copy
     refill_undo-open sync_file-copy sync_rollback-login history-login history-copy delete_never-login sync_copy_back-login
     quiet_create-saved_values quiet_overwrite-history cutover_after_set_acl verify-healthy refill-open_both refill_wiped-replaced
-    single_sync-open_copy single_sync-root_open_copy verify-root_open_copy
+    single_sync-open_copy single_sync-root_open_copy verify-root_open_copy protected_while_following failover_wiped-root_open_copy
 """.split()

@@ -6,11 +6,11 @@ import time
 
 from kazoo.protocol.serialization import Create, Delete
 
-from case import await_that, rows
+from case import await_that, row, rows
 from drawing import (OLD_PARENTS, PARENTS, READERS, SLOW_READ_S, UNCHANGING, Backup, Standby, Style, await_read, backup, behind_relay,
                      create_parents, draw, draw_everywhere, expect_arrival, expect_new_numbers, follow, kill, prepare,
                      slow_down_readings, standby)
-from znodes import OPEN
+from znodes import OPEN, grant
 
 LOCK, CLOCK = "/table/lock", "/table/clock"
 each_copy = rows(**{f"{kind.__name__}_{name}": (kind, style) for kind in (standby, backup) for name, style in READERS.items()})
@@ -72,6 +72,52 @@ def drawn_while_disconnected(case, variant):
     last = draw_everywhere(case.old)
     relay.mend()
     expect_arrival(case, copy, last)
+
+
+@rows(**READERS)
+def target_is_cut_off(case, style):
+    """The source stays connected, so no whole reading makes up for a batch that is dropped."""
+    prepare(case, style)
+    relay, copy = behind_relay(case.new), standby(case)
+    case.start()
+    expect_arrival(case, copy, draw(case.old, OLD_PARENTS))
+    cuts = []
+
+    def cut_once(request):
+        if b"kvmirror-counter" in request and not cuts:
+            cuts.append(request)
+            relay.cut()
+
+    relay.before_each_request = cut_once
+    last = draw(case.old, OLD_PARENTS)
+    await_that("the route raises a counter", lambda: cuts)
+    relay.mend()
+    expect_arrival(case, copy, last)
+
+
+@row
+def refusal_is_logged(case):
+    copy, _ = start(case, (standby, Style()), [LOCK, CLOCK])
+    let_counters_pass(case, copy)
+    case.new.set_acl(LOCK, grant("world", "anyone", "rw"))
+    draw(case.old, [LOCK])
+    await_that("the log names the parent", lambda: f"{LOCK}: no permission" in case.agent.log.read_text())
+
+
+@row
+def transient_parent_is_not_raised_far(case):
+    """Each job would cost as many steps as the queue has ever had jobs."""
+    queue, child = "/table/queue-null", "/table/queue-null/job"
+    prepare(case, Style(), [queue, CLOCK])
+    case.old.options |= {"data": "nonempty"}
+    case.old.commit(2000 * [Create(case.old.prefix + child, b"", OPEN, flags=0), Delete(case.old.prefix + child, version=-1)])
+    copy, _ = follow(case, standby)
+    let_counters_pass(case, copy)
+    case.old.create(child, b"job", OPEN)
+    case.await_znode(case.new, child)
+    let_counters_pass(case, copy)
+    case.expect(copy.counter(queue) == 1, f"the queue's counter was raised to {copy.counter(queue)}")
+    case.expect("`data`" in case.command("failover", "app", "--force", "--dry-run"), "the failover does not mention the option")
 
 
 # ---- two routes with the same source URI share one store ----
@@ -231,6 +277,21 @@ def deleted_directory_stays_away(case, style):
     case.sync(copy.uri("at=0s"), case.new.uri())
     for parent in doomed:
         case.expect_gone(case.new, parent)
+
+
+@each_backup
+def short_lived_directory_stays_away(case, style):
+    """No reading of the whole tree comes between the delete and the restore."""
+    directory = "/table/job-null"
+    copy, _ = start(case, (backup, style), [CLOCK])
+    create_parents(case.old, [directory])
+    expect_arrival(case, copy, draw(case.old, [directory]))
+    case.old.delete(directory)
+    let_counters_pass(case, copy)
+    kill(case.agent)
+    case.settings = {}
+    case.sync(copy.uri("at=0s"), case.new.uri())
+    case.expect_gone(case.new, directory)
 
 
 # ---- cost ----
