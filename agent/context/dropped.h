@@ -19,6 +19,13 @@
 
 struct route_env;
 
+/* Follows "N existing parents keep their ACLs,", for
+ * restore_result.other_logins. */
+#define OTHER_LOGINS_WARNING                                                  \
+	"with other logins than the backup has (%s), so applications may be " \
+	"locked out, and revoked logins let in: check that with getAcl in "   \
+	"zkCli.sh, and correct it with setAcl"
+
 /* For a failover, refill or restore that relies on copied counters. */
 #define LAST_NUMBERS_WARNING                                                 \
 	"numbers of sequential names from the last second that was copied, " \

@@ -391,7 +391,14 @@ static void parents_cb(void *ctx, const struct kv_err *err)
 void cutover_begin_parents(struct cutover *c)
 {
 	const struct route_env *env = route_env_of(c->live->route);
+	struct route_status st;
 
+	agent_status(c->live, &st);
+	if (st.verify.source_prefix != NULL) {
+		store_parents_free(&c->acls.parents.source_prefix);
+		(void)!store_parents_add(&c->acls.parents.source_prefix,
+					 *st.verify.source_prefix);
+	}
 	if (parent_check_applies(env)) {
 		parent_check_begin(&c->acls.parents, env, COUNT_TARGET,
 				   &c->scope, parents_cb, c);
@@ -401,10 +408,14 @@ void cutover_begin_parents(struct cutover *c)
 static void warn_of_parents(struct cutover *c,
 			    const struct parent_finding *found)
 {
+	struct finding *acls = &c->st.found[FINDING_ACLS];
+
 	if (found->n > 0) {
-		finding_add_key(&c->st.found[FINDING_ACLS],
-				slice_str(found->paths[0]));
 		cutover_add_finding(c, FINDING_ACLS, found->n, found->warning);
+		if (acls->example[0] == '\0') {
+			(void)slice_print(slice_str(found->paths[0]),
+					  acls->example, sizeof acls->example);
+		}
 	}
 }
 

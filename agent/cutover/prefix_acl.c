@@ -72,10 +72,13 @@ static bool end_request(struct prefix_check *p)
 
 static void set_known(struct prefix_acl *acl, const struct store_parent *prefix)
 {
-	store_parents_free(&acl->known);
+	struct store_parents before = acl->known; /* `prefix` may use it */
+
+	acl->known = (struct store_parents){0};
 	if (prefix != NULL) {
 		(void)!store_parents_add(&acl->known, *prefix);
 	}
+	store_parents_free(&before);
 }
 
 static void compared_cb(struct store_backup *req)
@@ -100,6 +103,10 @@ static void original_cb(struct store_backup *req)
 	struct prefix_check *p = req->data;
 	bool is_protected_now = p->asked.items->attrs.n > 0;
 
+	if (p->original.known.n > 0) {
+		p->asked.items->former_attrs =
+		    p->original.known.items->former_attrs;
+	}
 	if (end_request(p) &&
 	    (is_protected_now || !prefix_acl_is_protected(&p->original))) {
 		set_known(&p->original, p->asked.items);

@@ -140,9 +140,17 @@ static void warn_of_parents(json_t *list, const struct refill_status *st)
 	const struct restore_result *parents = &st->parents;
 
 	if (st->has_counters) {
-		warn(list, "counters",
-		     "The counters come back too, but " LAST_NUMBERS_WARNING
-		     ".");
+		warn(list, "counters", "Some " LAST_NUMBERS_WARNING "%s%s.",
+		     st->counters_behind[0] != '\0' ? "; " : "",
+		     st->counters_behind);
+	}
+	if (parents->other_logins.n > 0) {
+		warn(list, "other_logins",
+		     "%" PRIu64 " existing %s " OTHER_LOGINS_WARNING ".",
+		     parents->other_logins.n,
+		     plural(parents->other_logins.n, "parent keeps its ACL,",
+			    "parents keep their ACLs,"),
+		     parents->other_logins.example);
 	}
 	if (parents->unsaved.n > 0) {
 		warn(

@@ -152,6 +152,7 @@ struct route_status {
 	 * `owes_audit`, keys are known to have been hidden. */
 	bool looks_for_hidden, owes_audit;
 	struct verify_status verify;
+	const char *counters_behind; /* see counters.behind; or NULL */
 	uint64_t reconciled_ms; /* when the last reconcile ended; 0: unknown */
 	uint64_t scanned;	/* keys that the reconcile has compared */
 	uint64_t written;	/* keys written since start */

@@ -251,6 +251,9 @@ void route_status(const struct route *r, struct route_status *out)
 		out->progress = copy_progress(&r->copy, r->stage >= STAGE_SEED);
 	}
 	verifier_status(&r->verify, &out->verify);
+	if (r->counters.behind[0] != '\0') {
+		out->counters_behind = r->counters.behind;
+	}
 	out->reconciled_ms = r->reconciled_ms;
 	out->scanned = r->seed.scanned;
 	out->written = r->env.counts.written;

@@ -180,8 +180,9 @@ static void read_acls(struct counter_watch *w)
  */
 static void log_refusal(struct counter_watch *w)
 {
-	if (w->req.refused > 0 && !w->has_logged_refusal) {
-		w->has_logged_refusal = true;
+	if (w->req.refused > 0 && w->counters->behind[0] == '\0') {
+		counters_note_behind(w->counters, w->req.refused,
+				     w->req.refusal.text);
 		LOG_WARN("counters of sequential names are still behind",
 			 LOG_S("route", w->u->env->conf->name),
 			 LOG_U("counters", w->req.refused),
@@ -316,7 +317,6 @@ void counter_watch_follow(struct counter_watch *w)
 		store_listen_to_counters(env->source, &w->listener);
 	}
 	w->has_gap = env->conf->counters == CONF_COUNTERS_KEEP;
-	w->has_logged_refusal = false;
 	w->gap_index = env->pos.cp.source_index;
 	counters_keep_soon(w->counters); /* in case it stays far behind */
 	backup_list_again(w->backup);

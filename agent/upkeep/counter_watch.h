@@ -41,7 +41,6 @@ struct counter_watch {
 	struct store_backup req;
 	struct scope_work asking;
 	bool has_failed; /* the last batch has, and is in `reported` again */
-	bool has_logged_refusal; /* since the last gap */
 	struct scope_timer timer;
 };
 

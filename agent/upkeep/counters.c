@@ -2,8 +2,12 @@
  * to the source's. */
 #include "agent/upkeep/counters.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "agent/rules/filter.h"
 #include "store/base/log.h"
+#include "store/base/text/shown.h"
 
 #define AGAIN_MS (3600U * 1000U)
 #define SOON_MS (60U * 1000U)
@@ -54,6 +58,33 @@ static void log_result(const struct counters *c,
 			 LOG_S("reason", b->refused != NULL
 					     ? b->refused
 					     : "too many steps"));
+	}
+}
+
+void counters_note_behind(struct counters *c, uint64_t n, const char *example)
+{
+	(void)snprintf(c->behind, sizeof c->behind,
+		       "the route could not raise %" PRIu64
+		       " %s (%.280s), so all numbers there can repeat: point "
+		       "the application at a new parent",
+		       n, plural(n, "counter", "counters"), example);
+}
+
+/* Only a complete reading shows that no counter is behind. */
+static void note_result(struct counters *c, const struct store_counters *req)
+{
+	const struct store_behind *b = req->behind;
+	char key[SLICE_PRINT_MAX];
+
+	if (req->n_behind > 0) {
+		char *example = kv_asprintf(
+		    "%s: %s", slice_print(b->key, key, sizeof key),
+		    b->refused != NULL ? b->refused : "too many steps");
+
+		counters_note_behind(c, req->n_behind, example);
+		kv_free(example);
+	} else if (req->err.status == KV_OK && !req->dry_run) {
+		c->behind[0] = '\0';
 	}
 }
 
@@ -141,6 +172,7 @@ static void raised_cb(struct store_counters *req)
 
 	(void)scope_end(&c->raising);
 	log_result(c, req);
+	note_result(c, req);
 	ended(c);
 }
 

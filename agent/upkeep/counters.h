@@ -16,6 +16,8 @@ struct counters {
 	struct list asked;	 /* of struct route_raise, which wait */
 	struct route_raise *now; /* the one that is under way, or NULL */
 	struct scope_timer timer;
+	/* For a failover or refill: what stays behind, as a clause; or "". */
+	char behind[KV_ERR_TEXT_MAX];
 	uint64_t rest_ms; /* between this periodic raise and the next */
 };
 
@@ -25,6 +27,8 @@ void counters_init(struct counters *c, struct upkeep *u);
 void counters_keep(struct counters *c);
 /* With `counters: keep`: the next raise comes after a minute, not an hour. */
 void counters_keep_soon(struct counters *c);
+/* `n` counters could not be raised. `example` is "KEY: REASON". */
+void counters_note_behind(struct counters *c, uint64_t n, const char *example);
 /* See route_raise_counters. */
 int counters_raise(struct counters *c, struct route_raise *raise,
 		   struct kv_err *err) KV_MUSTCHECK;

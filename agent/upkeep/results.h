@@ -112,6 +112,9 @@ struct restore_result {
 	/* Directories that were deleted later, and that the filters leave out.
 	 */
 	struct restore_paths unselected;
+	/* Existing parents that keep other logins than the file has. `example`
+	 * names as many as fit. */
+	struct restore_paths other_logins;
 	uint64_t matches; /* keys and directories that pass the filters */
 	uint64_t created, closed, raised; /* directories, ACLs and counters */
 	uint64_t unfinished; /* parents; the first of them is in `why` */

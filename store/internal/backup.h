@@ -78,8 +78,11 @@ enum store_acl_author {
 struct store_parent {
 	struct slice key;   /* "/" is the prefix */
 	struct slice attrs; /* its ACL; empty: open, or not kept */
-	uint64_t counter;   /* the number in its next sequential name */
-	uint64_t index;	    /* from a watch: when its children last changed */
+	/* For STORE_COMPARE_PARENTS: an ACL that it had before, or empty. A
+	 * copy that still has it differs, whoever has set it. */
+	struct slice former_attrs;
+	uint64_t counter; /* the number in its next sequential name */
+	uint64_t index;	  /* from a watch: when its children last changed */
 	/* It has null data, and is created if no key restores it. Whether such
 	 * a znode is a key changes with its last child. */
 	bool is_directory;
@@ -169,7 +172,8 @@ enum store_backup_action {
 	/* ZooKeeper: creates the directories that are missing. */
 	STORE_CREATE_PARENTS,
 	/* ZooKeeper: gives their ACL to the parents that have the open one, and
-	 * to those that a write has created with it and with our login. */
+	 * to those that a write has created with it and with our login. One
+	 * that keeps an ACL with other logins gets STORE_ACL_DIFFERS. */
 	STORE_PROTECT_PARENTS,
 	/* ZooKeeper: reads the ACLs of the parents, which need not be sorted.
 	 */

@@ -24,6 +24,20 @@ static bool is_saved_file(const struct store *source)
 	return path != NULL && saved_file_has_name(path);
 }
 
+/* An ordinary mirror's znodes never had other ACLs at this target. */
+static bool may_be_way_back(const struct agent_route *r,
+			    const struct cli_args *args)
+{
+	const struct conf_route *conf = agent_conf(r);
+	const struct store *source = agent_source(r);
+	bool is_file = store_keeps_backups(source) ||
+		       strcmp(store_backend(source), "file") == 0;
+	bool only_fills_gaps = conf->conflict == CONF_TARGET_WINS &&
+			       conf->delete_policy == CONF_DELETE_NEVER;
+
+	return is_file || only_fills_gaps || args->is_stateless;
+}
+
 static const char *choose_warning(const struct conf_route *conf,
 				  const struct cli_args *args)
 {
@@ -61,7 +75,7 @@ void lost_acls_begin(struct lost_acls *l, const struct agent_route *r,
 	if (args->quiet) {
 		l->applies = st.restored.is_backup || is_saved_file(source);
 	} else {
-		l->applies = st.restored.has_file || args->is_stateless;
+		l->applies = may_be_way_back(r, args);
 	}
 	l->command = command;
 	l->warning = l->applies ? choose_warning(conf, args) : NULL;

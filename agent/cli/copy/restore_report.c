@@ -95,6 +95,7 @@ static void tell_directories(const struct restore_report *r)
 	const struct restore_paths *unsaved = &r->status->restored.unsaved;
 	const struct restore_paths *unselected =
 	    &r->status->restored.unselected;
+	const struct restore_paths *other = &r->status->restored.other_logins;
 
 	if (unsaved->n > 0) {
 		(void)cli_complain(
@@ -105,6 +106,15 @@ static void tell_directories(const struct restore_report *r)
 		    r->command, unsaved->n,
 		    plural(unsaved->n, "directory,", "directories, such as"),
 		    unsaved->example);
+	}
+	if (other->n > 0) {
+		(void)cli_complain(CLI_OK,
+				   "%s: warning: %" PRIu64
+				   " existing %s " OTHER_LOGINS_WARNING,
+				   r->command, other->n,
+				   plural(other->n, "parent keeps its ACL,",
+					  "parents keep their ACLs,"),
+				   other->example);
 	}
 	if (unselected->n > 0) {
 		(void)cli_complain(
@@ -148,9 +158,7 @@ static void tell_missing_attributes(const struct restore_report *r)
 static void warn_of_last_numbers(const struct restore_report *r)
 {
 	if (!r->args->quiet && r->status->held == NULL) {
-		(void)cli_complain(CLI_OK,
-				   "%s: warning: the counters come back too, "
-				   "but " LAST_NUMBERS_WARNING,
+		(void)cli_complain(CLI_OK, "%s: warning: " LAST_NUMBERS_WARNING,
 				   r->command);
 	}
 }
@@ -205,7 +213,7 @@ int restore_report(const struct restore_report *r)
 	const struct route_status *st = r->status;
 	const struct restore_result *restored = &st->restored;
 
-	if (restored->has_counters || r->copies_counters_back) {
+	if (r->copies_counters_back) {
 		warn_of_last_numbers(r);
 	}
 	if (!restored->is_on) {
@@ -227,6 +235,9 @@ int restore_report(const struct restore_report *r)
 		    " matches; check at=, the prefix and the filters, where "
 		    "only ** matches a /",
 		    r->command, st->past.revision);
+	}
+	if (restored->has_counters) {
+		warn_of_last_numbers(r);
 	}
 	if (st->held == NULL && !r->args->quiet) {
 		tell_outcome(r);

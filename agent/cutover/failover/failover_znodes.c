@@ -174,8 +174,25 @@ void failover_begin_counters(struct cutover *c)
 			  upkeep_cancel_request, &req->req);
 }
 
+/* Names cannot show this: the parent of a lock is usually empty. */
+static void warn_of_known_behind(struct cutover *c)
+{
+	const struct agent_route *live = agent_find(c->agent, c->st.from);
+	struct route_status st;
+
+	if (live == NULL) {
+		return;
+	}
+	agent_status(live, &st);
+	if (st.counters_behind != NULL) {
+		cutover_add_finding(c, FINDING_COUNTERS_LOST, 1,
+				    st.counters_behind);
+	}
+}
+
 void failover_preview_counters(struct cutover *c)
 {
+	warn_of_known_behind(c);
 	if (c->st.order.dry_run) {
 		failover_begin_counters(c);
 	}

@@ -218,6 +218,32 @@ static void warn_of_opened(struct cutover *c)
 	cutover_clear_keys(&opened);
 }
 
+/* The primary's ACLs are outdated if a login was replaced at the old store
+ * after the last reconcile. */
+static void warn_of_logins(struct cutover *c)
+{
+	struct cutover_keys changed = {0};
+	char keys[256], *text;
+
+	if (c->adopt->replaced.other_logins.n == 0) {
+		return;
+	}
+	cutover_take_keys(&c->adopt->replaced.other_logins, &changed);
+	text = kv_asprintf(
+	    "the primary's ACLs %s logins from %" PRIu64
+	    " %s at %s, such as %s, and ACLs are not saved: if those logins "
+	    "are "
+	    "the current ones, %s",
+	    c->st.order.dry_run ? "would remove" : "have removed", changed.n,
+	    plural(changed.n, "znode", "znodes"), cutover_old_label(&c->st),
+	    cutover_name_keys(&changed, keys, sizeof keys),
+	    c->st.order.dry_run ? "first set the ACLs at the primary"
+				: "set the ACLs again in both stores");
+	cutover_add_finding(c, FINDING_ACLS, changed.n, text);
+	kv_free(text);
+	cutover_clear_keys(&changed);
+}
+
 /* ---- Consul keys that are created ---- */
 
 static void warn_of_flags(struct cutover *c)
@@ -243,6 +269,7 @@ enum cutover_result rejoin_check_acls(struct cutover *c)
 	} else if (prefix_acl_is_left_out(c->source)) {
 		warn_of_prefixes(c);
 		warn_of_opened(c);
+		warn_of_logins(c);
 	}
 	return CUTOVER_PROCEED;
 }

@@ -68,7 +68,8 @@ struct refill_status {
 	uint64_t unknown;
 	uint64_t replaced; /* by the route, see state_hold.saved */
 	bool drops_leases, lacks_acls, lacks_flags;
-	bool has_counters;    /* it copies those of the target */
+	bool has_counters; /* it copies those of the target */
+	char counters_behind[KV_ERR_TEXT_MAX]; /* see route_status; or "" */
 	char *prefix_warning; /* see prefix_check_warning(); or NULL */
 	struct restore_result parents;
 };

@@ -1,5 +1,6 @@
 /* refill_look.c: opens the stores of a refill, and reads what it needs to know
  * before it compares them. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "agent/context/deletes.h"
@@ -22,6 +23,22 @@ static bool has_copied_attrs(const struct store *source)
 		return false;
 	}
 	return store_carries_attrs(source);
+}
+
+static void note_counters(struct refill *f)
+{
+	bool is_backup = f->has_znodes && store_keeps_backups(f->target) &&
+			 store_kept_has_parents(store_kept(f->target));
+	struct route_status route;
+
+	f->st.has_counters =
+	    is_backup || f->conf.counters == CONF_COUNTERS_KEEP;
+	agent_status(f->live, &route);
+	if (route.counters_behind != NULL) {
+		(void)snprintf(f->st.counters_behind,
+			       sizeof f->st.counters_behind, "%s",
+			       route.counters_behind);
+	}
 }
 
 /* Both get the route's own flags, so that keys read as the ledger knows them.
@@ -58,10 +75,7 @@ int refill_open_stores(struct refill *f, struct kv_err *err)
 				    flags.target, &f->target, err);
 	}
 	if (status == KV_OK) {
-		f->st.has_counters =
-		    f->conf.counters == CONF_COUNTERS_KEEP ||
-		    (f->has_znodes && store_keeps_backups(f->target) &&
-		     store_kept_has_parents(store_kept(f->target)));
+		note_counters(f);
 		store_take_acls_from(
 		    f->source, (struct store_original){
 				   .store = f->target,

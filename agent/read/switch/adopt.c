@@ -69,6 +69,10 @@ static void note_acl(struct adopt *a, const struct merge_item *item,
 	    in->source.present ? item->source->attrs : slice_of(NULL, 0);
 
 	if (!znode_acl_opens(item->target->attrs, next)) {
+		if (in->source.present &&
+		    !znode_acl_has_logins(next, item->target->attrs)) {
+			note_key(a, &a->replaced.other_logins, item->key);
+		}
 		return;
 	}
 	if (in->source.present) {

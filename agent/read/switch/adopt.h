@@ -44,6 +44,7 @@ struct adopt_replaced {
 	struct adopt_keys overwritten, deleted, created;
 	/* Between ZooKeepers: znodes on which everybody gains a right. */
 	struct adopt_keys opened;
+	struct adopt_keys other_logins; /* the others whose ACL loses a login */
 	/* Like `created`, these count no directories, which a wiped store may
 	 * have again. */
 	uint64_t at_source; /* keys */

@@ -296,11 +296,36 @@ static void change_parents(struct restore *r, enum store_backup_action action,
 	}
 }
 
+static void note_other_logins(struct restore *r)
+{
+	struct restore_paths *paths = &r->result.other_logins;
+	char key[SLICE_PRINT_MAX];
+
+	*paths = (struct restore_paths){0};
+	for (size_t i = 0; i < r->file.parents.n; i++) {
+		const struct store_parent *parent = &r->file.parents.items[i];
+		size_t used = strlen(paths->example);
+		size_t room = sizeof paths->example - used;
+
+		if (parent->fit != STORE_ACL_DIFFERS) {
+			continue;
+		}
+		(void)slice_print(parent->key, key, sizeof key);
+		if (paths->n++ == 0) {
+			memcpy(paths->example, key, sizeof key);
+		} else if (strlen(key) + sizeof ", " <= room) {
+			memcpy(paths->example + used, ", ", 2);
+			memcpy(paths->example + used + 2, key, strlen(key) + 1);
+		}
+	}
+}
+
 static void protected_cb(struct store_backup *req)
 {
 	struct restore *r = req->data;
 
 	r->result.closed += req->changed;
+	note_other_logins(r);
 	note_unfinished(r, req->refused, &req->refusal);
 	if (end_request(r, &req->err)) {
 		end_job(r, &req->err);

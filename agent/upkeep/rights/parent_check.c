@@ -113,7 +113,7 @@ static void count_parent(struct parent_search *s, struct parent_finding *found,
 
 static void add_warning(const struct parent_search *s,
 			struct parent_finding *found, const char *fault,
-			const char *danger)
+			const char *danger, const char *doubt)
 {
 	const char *original = name_of(s->env, s->original);
 	const char *copy = name_of(s->env, s->copy);
@@ -133,12 +133,12 @@ static void add_warning(const struct parent_search *s,
 	found->warning = kv_asprintf(
 	    "at the %s, %" PRIu64 " %s %s (%s%s), so %s: in zkCli.sh, read the "
 	    "%s's ACL with getAcl, and set it at the %s with setAcl, including "
-	    "cdrwa for kvmirror",
+	    "cdrwa for kvmirror%s",
 	    copy, found->n, plural(found->n, "parent has", "parents have"),
 	    fault, names,
 	    found->n > WARNING_PATHS ? ", ...; `ctl verify --wait` lists more"
 				     : "",
-	    danger, original, copy);
+	    danger, original, copy, doubt);
 }
 
 static void end_search(struct parent_search *s)
@@ -150,14 +150,17 @@ static void end_search(struct parent_search *s)
 	if (s->err.status == KV_OK && !s->scope->canceled) {
 		clear_result(&p->found);
 		p->found = s->found;
+		add_warning(s, &p->found.open,
+			    "the open ACL instead of the protected original's",
+			    "everybody can delete and replace the znodes there",
+			    "");
 		add_warning(
-		    s, &p->found.open,
-		    "the open ACL instead of the protected original's",
-		    "everybody can delete and replace the znodes there");
-		add_warning(s, &p->found.outdated,
-			    "an outdated or incomplete ACL",
-			    "applications may be locked out, and revoked "
-			    "logins let in");
+		    s, &p->found.outdated, "an outdated or incomplete ACL",
+		    "applications may be locked out, and revoked "
+		    "logins let in",
+		    ". But first check which of the two has the current "
+		    "logins: after a restore or a switch, it can be "
+		    "either");
 	} else {
 		clear_result(&s->found);
 	}
@@ -290,6 +293,35 @@ static bool end_request(struct parent_search *s, enum count_side side)
 	return true;
 }
 
+/* NULL unless the present page has the source's prefix, as the first one does.
+ */
+static struct store_parent *prefix_of_source(const struct parent_search *s)
+{
+	struct store_parent *first = s->parents.items;
+	bool has_it = s->parents.n > 0 && first->key.n == 1;
+
+	return has_it && s->original == COUNT_SOURCE ? first : NULL;
+}
+
+/* A prefix that has become open or is gone may have been wiped, so what was
+ * known of it stays. */
+static void remember_prefix(struct parent_check *p, struct store_parent prefix)
+{
+	bool is_open = prefix.attrs.n == 0 && !prefix.hides_acl;
+	struct store_parents before = p->source_prefix;
+
+	if (prefix.is_gone || (before.n > 0 && is_open)) {
+		return;
+	}
+	/* While the copy is outdated, the ACL that it still has counts. */
+	if (prefix.fit != STORE_ACL_DIFFERS) {
+		prefix.former_attrs = prefix.attrs;
+	}
+	p->source_prefix = (struct store_parents){0};
+	(void)!store_parents_add(&p->source_prefix, prefix);
+	store_parents_free(&before);
+}
+
 static void copy_cb(struct store_backup *req)
 {
 	struct parent_search *s = req->data;
@@ -306,6 +338,9 @@ static void copy_cb(struct store_backup *req)
 			count_parent(s, &s->found.outdated, parent->key);
 		}
 	}
+	if (prefix_of_source(s) != NULL) {
+		remember_prefix(s->owner, *prefix_of_source(s));
+	}
 	s->owner->checked += s->parents.n;
 	store_parents_free(&s->parents);
 	if (s->is_last_page) {
@@ -315,37 +350,17 @@ static void copy_cb(struct store_backup *req)
 	}
 }
 
-static bool is_open(const struct store_parent *parent)
-{
-	return parent->attrs.n == 0 && !parent->hides_acl;
-}
-
-/* A prefix that has become open or is gone may have been wiped, so what was
- * known of it stays. */
-static void remember_prefix(struct parent_search *s)
-{
-	struct store_parents *known = &s->owner->source_prefix;
-	const struct store_parent *first = s->parents.items;
-
-	if (s->parents.n == 0 || first->key.n > 1) {
-		return; /* only the first page has the prefix */
-	}
-	if (first->is_gone || (known->n > 0 && is_open(first))) {
-		return;
-	}
-	store_parents_free(known);
-	(void)!store_parents_add(known, *first);
-}
-
 static void original_cb(struct store_backup *req)
 {
 	struct parent_search *s = req->data;
+	struct store_parent *prefix = prefix_of_source(s);
 
 	if (!end_request(s, s->original)) {
 		return;
 	}
-	if (s->original == COUNT_SOURCE) {
-		remember_prefix(s);
+	if (prefix != NULL && s->owner->source_prefix.n > 0) {
+		prefix->former_attrs =
+		    s->owner->source_prefix.items->former_attrs;
 	}
 	ask(s, s->copy, copy_cb);
 }

@@ -156,7 +156,9 @@ static bool has_copy_of_acl(struct lane *l, const struct zk_reply *reply)
 static void maybe_protect(struct lane *l, const struct zk_reply *reply)
 {
 	const struct zk_stat *stat = &reply->data.stat;
+	struct zk_attrs now;
 
+	l->parent->fit = STORE_ACL_FITS;
 	if (reply->error != ZK_OK || stat->ephemeral_owner != 0) {
 		return;
 	}
@@ -171,6 +173,9 @@ static void maybe_protect(struct lane *l, const struct zk_reply *reply)
 		zk_put_set_acl(begin_query(l, ZK_OP_SET_ACL), l->path,
 			       l->acl.acls, l->acl.n, stat->aversion);
 		send_query(l);
+	} else if (decode_acl(l, reply, &now) &&
+		   zk_acl_has_other_logins(l->r->zk->session, &now, &l->acl)) {
+		l->parent->fit = STORE_ACL_DIFFERS;
 	}
 }
 
@@ -196,15 +201,26 @@ static void note_acl(struct lane *l, const struct zk_reply *reply)
 	}
 }
 
-/* Has a client replaced a login of the znode's ACL in l->acl, its original? */
-static bool has_replaced_login(struct lane *l, const struct zk_reply *reply)
+/* For an ACL that a client has set. l->acl is the original's. */
+static bool is_outdated(struct lane *l, const struct zk_reply *reply)
 {
-	struct zk_attrs now;
+	const struct zk_session *session = l->r->zk->session;
+	const struct store_parent *original = l->parent;
+	struct zk_attrs now, former;
 
+	if (l->acl.n == 0 || !decode_acl(l, reply, &now) ||
+	    zk_acl_is_copy(session, &now, &l->acl)) {
+		return false;
+	}
+	if (original->former_attrs.n > 0 &&
+	    zk_attrs_decode(&l->arena, original->former_attrs, &former,
+			    &l->r->req->err) == KV_OK &&
+	    zk_acl_is_copy(session, &now, &former)) {
+		return true;
+	}
 	return l->r->req->compares_logins &&
-	       l->parent->author == STORE_ACL_CHANGED &&
-	       decode_acl(l, reply, &now) &&
-	       zk_acl_has_other_logins(l->r->zk->session, &now, &l->acl);
+	       original->author == STORE_ACL_CHANGED &&
+	       zk_acl_has_other_logins(session, &now, &l->acl);
 }
 
 static enum store_acl_fit compare_acl(struct lane *l,
@@ -224,8 +240,8 @@ static enum store_acl_fit compare_acl(struct lane *l,
 		return STORE_ACL_FITS;
 	}
 	if (!zk_is_own_parent(&reply->data.stat)) {
-		return has_replaced_login(l, reply) ? STORE_ACL_DIFFERS
-						    : STORE_ACL_FITS;
+		return is_outdated(l, reply) ? STORE_ACL_DIFFERS
+					     : STORE_ACL_FITS;
 	}
 	return l->acl.n > 0 && has_copy_of_acl(l, reply) ? STORE_ACL_FITS
 							 : STORE_ACL_DIFFERS;

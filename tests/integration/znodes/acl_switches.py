@@ -268,6 +268,42 @@ def protected_while_following(case):
     case.expect(names_prefix(text, case.new), f"the failover does not name the prefix: {text}")
 
 
+@rows(cutover=("cutover", "app", *FREEZE), failover=("failover", "app", "--force"))
+def second_rotation(case, words):
+    """The administrator has followed the first warning, so the target's ACL is no longer kvmirror's."""
+    Story(case, SITUATIONS["replaced"]).start()
+    case.new.set_acl("", public(FORMER_APP))
+    case.expect(not acl_lines(case.command("ctl", "verify", "app", "--wait")), "an equal ACL is questioned")
+    replace_login(case.old)
+    case.reconcile()
+    case.command("ctl", "verify", "app", "--wait")
+    for name, text in with_dry_run(case, *words).items():
+        case.expect(names_prefix(text, case.new), f"{name} does not name the prefix: {text}")
+        case.expect(not re.search(r"(^|: ) *; ", text, re.MULTILINE), f"{name} is garbled: {text}")
+
+
+@row
+def restore_over_revoked_login(case):
+    """The prefix and /vault exist, so they keep their ACLs."""
+    Story(case, Situation())
+    case.sync(case.old.uri(), "sqlite:backup.db?history=1d")
+    case.expect(not acl_lines(case.sync("sqlite:backup.db?at=0s", case.old.uri())), "equal ACLs are questioned")
+    case.old.set_acl("", public(FORMER_APP))
+    case.old.set_acl("/vault", private(FORMER_APP))
+    text = case.sync("sqlite:backup.db?at=0s", case.old.uri())
+    case.expect(any("(/, /vault)" in line for line in acl_lines(text)), f"the restore does not name both parents: {text}")
+
+
+@row
+def rejoin_removes_login(case):
+    """The old store got the new login too late for the standby."""
+    Story(case, SITUATIONS["replaced"]).start()
+    case.command("failover", "app", "--force")
+    replace_login(case.old)
+    for name, text in with_dry_run(case, "failover", "app", "--rejoin").items():
+        case.expect(re.search("removed? logins from 6 znodes", text), f"{name} does not count the znodes: {text}")
+
+
 @row
 def cutover_after_set_acl(case):
     """No reconcile has copied the new ACLs, so the stores differ. Nobody has written to the target."""

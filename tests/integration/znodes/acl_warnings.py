@@ -13,4 +13,5 @@ SAMPLE = """
     refill_undo-open sync_file-copy sync_rollback-login history-login history-copy delete_never-login sync_copy_back-login
     quiet_create-saved_values quiet_overwrite-history cutover_after_set_acl verify-healthy refill-open_both refill_wiped-replaced
     single_sync-open_copy single_sync-root_open_copy verify-root_open_copy protected_while_following failover_wiped-root_open_copy
+    second_rotation-cutover restore_over_revoked_login rejoin_removes_login export typed_copy-ordinary_mirror
 """.split()

@@ -8,7 +8,7 @@ import typing
 
 from acl_judge import (SETTINGS, access, acl_lines, agent_stopped, at_roots, await_hold, delete_secrets, harm, on_terminal,
                        plant_secrets, plant_settings, private, public, wipe)
-from case import PATIENCE_S, ROWS, Failure, await_that, rows
+from case import PATIENCE_S, ROWS, Failure, await_that, row, rows
 from relay import Relay
 from znodes import OPEN, Tree
 
@@ -299,6 +299,24 @@ def sync_copy_back(case):
     case.sync(*words)
     restore_older_source(case)
     return Loss({"sync": case.sync(*words, codes=(1,))}, case.old, copies_acls(case))
+
+
+# ---- commands that a person types ----
+
+@row
+def export(case):
+    plant(case, URIS["login"])
+    (case.folder / "export.json").write_text(case.run("store", "tree", case.old.uri(), "--format", "consul").stdout)
+    delete_secrets(case.old)
+    paste(case, ["sync", "file:export.json", case.old.uri()], case.old, must_warn=True)
+
+
+@rows(missing_keys=["--delete", "never", "--conflict", "target-wins"], ordinary_mirror=[])
+def typed_copy(case, options):
+    """The source is open, so the route has no dropped ACLs to warn of."""
+    plant(case, URIS["no_login"])
+    case.new.options = DIGEST
+    paste(case, ["sync", case.old.uri(), case.new.uri(), *options], case.new, must_warn=bool(options))
 
 
 # ---- --quiet ----

@@ -102,6 +102,8 @@ def refusal_is_logged(case):
     case.new.set_acl(LOCK, grant("world", "anyone", "rw"))
     draw(case.old, [LOCK])
     await_that("the log names the parent", lambda: f"{LOCK}: no permission" in case.agent.log.read_text())
+    failover = case.command("failover", "app", "--force", "--dry-run")
+    case.expect(f"{LOCK}: no permission" in failover, f"the failover does not name the counter: {failover}")
 
 
 @row
