@@ -56,7 +56,7 @@ enum finding_kind {
 struct finding {
 	uint64_t n; /* keys; 1 if it is not about keys; 0: none */
 	char example[SLICE_PRINT_MAX];	/* the first key, or "" */
-	char text[2 * KV_ERR_TEXT_MAX]; /* what it means, and what to do */
+	char text[3 * KV_ERR_TEXT_MAX]; /* what it means, and what to do */
 	/* A short sentence that replaces the text on a terminal, or "". */
 	char brief[256];
 };

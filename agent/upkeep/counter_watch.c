@@ -56,8 +56,7 @@ static bool is_wanted(const struct counter_watch *w,
 		      const struct store_parent *parent)
 {
 	if (parent->is_deleted) {
-		return key_table_has(&w->directories, parent->key) &&
-		       !backup_only_adds(w->backup);
+		return key_table_has(&w->directories, parent->key);
 	}
 	return may_be_copied(w->u->env->conf, parent->key);
 }
@@ -143,12 +142,28 @@ static bool is_unsaved(const struct counter_watch *w,
 	return !backup_has_listed(w->backup, parent->index);
 }
 
+/* A view of the backup from before a delete still needs the parent. So unless
+ * the route has judged and written that delete, it is left to the next list. */
+static void ignore_unwritten_deletes(struct counter_watch *w)
+{
+	uint64_t reached = follow_reached(w->u->stream);
+
+	for (size_t i = 0; i < w->batch.n; i++) {
+		struct store_parent *parent = &w->batch.items[i];
+
+		if (parent->index > reached || backup_only_adds(w->backup)) {
+			parent->is_deleted = false;
+		}
+	}
+}
+
 static void raised_cb(struct store_backup *req);
 
 static void raise_batch(struct counter_watch *w)
 {
 	if (backup_is_on(w->backup)) {
 		keep_in_batch(w, is_unsaved);
+		ignore_unwritten_deletes(w);
 		backup_note_counters(w->backup, &w->batch);
 	}
 	ask(w, w->u->env->target, STORE_RAISE_COUNTERS, raised_cb);
@@ -176,8 +191,8 @@ static void read_acls(struct counter_watch *w)
 	ask(w, w->u->env->source, STORE_READ_PARENTS, acls_cb);
 }
 
-/* A busy parent is refused every second. The hourly raise repeats the warning.
- */
+/* A busy parent is refused every second. Whole readings repeat the warning, or
+ * find that it is over. */
 static void log_refusal(struct counter_watch *w)
 {
 	if (w->req.refused > 0 && w->counters->behind[0] == '\0') {
@@ -187,6 +202,7 @@ static void log_refusal(struct counter_watch *w)
 			 LOG_S("route", w->u->env->conf->name),
 			 LOG_U("counters", w->req.refused),
 			 LOG_S("reason", w->req.refusal.text));
+		counters_keep_soon(w->counters);
 	}
 }
 

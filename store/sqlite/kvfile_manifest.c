@@ -322,7 +322,7 @@ static int find_needed(const struct saving *s, bool *has_needed)
 static int end_deleted_parents(const struct saving *s)
 {
 	const struct store_parents *list = s->req->parents;
-	struct query q = open_on_tree(s, END_MISSING_PARENT);
+	struct query q = open_on_tree(s, END_MISSING_PARENT " AND NOT " IS_KEY);
 
 	for (size_t i = 0; i < list->n; i++) {
 		if (list->items[i].is_deleted) {

@@ -296,6 +296,27 @@ def short_lived_directory_stays_away(case, style):
     case.expect_gone(case.new, directory)
 
 
+@rows(**READERS)
+def directory_is_deleted_during_backlog(case, style):
+    """The watch reads the delete long before the route writes it. Until then, a view of the backup needs the counter."""
+    directory = "/table/lock-null"
+    case.settings |= {"limit": "all"}
+    copy, _ = start(case, (backup, style), [directory, CLOCK])
+    last = draw(case.old, [directory])
+    expect_arrival(case, copy, last)
+    deleted = "SELECT max(revision) FROM kv_log WHERE gone AND key = ?", directory.encode()
+    before = copy.select(*deleted)
+    case.command("ctl", "limit", "app", "--max-writes", "20")
+    backlog = [f"/table/backlog-{number:03}" for number in range(120)]
+    create_parents(case.old, backlog)
+    case.old.delete(directory)
+    await_that("the delete is written", lambda: copy.select(*deleted) > before)
+    case.wait()
+    case.settings = {}
+    case.sync(copy.uri(f"at=r{copy.select(*deleted) - 1}"), case.new.uri())
+    expect_new_numbers(case, case.new, last)
+
+
 # ---- cost ----
 
 LOCKS = 200

@@ -13,5 +13,5 @@ SAMPLE = """
     one_of_two_is_paused-standby_fast excluded_parent-exclude agent_stops_without_source-backup_fast cost_of_locks-fast
     second_of_two_is_removed-standby_general empty_queue_at_cutover-fast drawn_while_disconnected-standby_fast
     route_is_paused-standby_general target_is_cut_off-fast short_lived_directory_stays_away-fast slow_reading_lowers_nothing-general
-    drawn_while_disconnected-backup_fast transient_parent_is_not_raised_far refusal_is_logged
+    drawn_while_disconnected-backup_fast transient_parent_is_not_raised_far refusal_is_logged directory_is_deleted_during_backlog-fast
 """.split()
