@@ -13,7 +13,7 @@ struct text {
 };
 
 /* The options. A switch also gets -c, with which it works without an agent. */
-static struct text for_all, for_switch;
+static struct text for_all, for_switch, for_config;
 static _Thread_local const char *of_client;
 
 static void add(struct text *t, const char *p, size_t n)
@@ -40,7 +40,8 @@ static void add_option(struct text *t, const char *name, const char *value)
 
 void suggest_set(const struct suggest_agent *a)
 {
-	for_all.n = for_switch.n = 0;
+	for_all.n = for_switch.n = for_config.n = 0;
+	add_option(&for_config, " -c ", a->conf);
 	add_option(&for_all, " --admin ", a->admin);
 	if (a->admin == NULL) {
 		add_option(a->state == NULL ? &for_all : &for_switch, " -c ",
@@ -78,6 +79,21 @@ const char *suggest_options(void)
 const char *suggest_switch_options(void)
 {
 	return choose(&for_switch);
+}
+
+static bool names_only_files(const char *options)
+{
+	return strncmp(options, " -c ", strlen(" -c ")) == 0 &&
+	       strstr(options, " --token-file ") == NULL;
+}
+
+const char *suggest_config_options(void)
+{
+	if (names_only_files(suggest_switch_options())) {
+		return suggest_switch_options();
+	}
+	return for_config.n > 0 && for_config.n < SUGGEST_MAX ? for_config.s
+							      : " -c FILE";
 }
 
 int suggest_room(int room, const char *options)

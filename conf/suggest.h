@@ -24,6 +24,9 @@ void suggest_set_files(const char *conf, const char *state);
 const char *suggest_options(void);
 /* The same for cutover and failover, which need -c to work without an agent. */
 const char *suggest_switch_options(void);
+/* The same for diff, which reads the configuration instead of asking an agent.
+ * A client that has named none gets the agent's own path. */
+const char *suggest_config_options(void);
 
 /* How many bytes of another error a message can quote, if it has `room` for
  * that and for `options`. For "%.*s". */

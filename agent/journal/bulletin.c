@@ -5,6 +5,9 @@
 #include <jansson.h>
 #include <stdio.h>
 
+static const char *const fill_words[] = {
+    [FILL_NO] = "", [FILL_MAYBE] = "maybe", [FILL_YES] = "yes"};
+
 bool bulletin_eq(const struct bulletin *a, const struct bulletin *b)
 {
 	if (strcmp(a->command, b->command) != 0 ||
@@ -20,7 +23,7 @@ bool bulletin_eq(const struct bulletin *a, const struct bulletin *b)
 	    strcmp(a->left_out_text, b->left_out_text) != 0) {
 		return false;
 	}
-	return a->lost_ms == b->lost_ms &&
+	return a->lost_ms == b->lost_ms && a->source_fill == b->source_fill &&
 	       a->target_may_lack == b->target_may_lack &&
 	       a->client_changes == b->client_changes;
 }
@@ -62,6 +65,7 @@ char *bulletin_format(const struct bulletin *b, uint64_t term, uint64_t beat)
 	add_text(object, "source_primary", b->source_primary);
 	add_text(object, "source_tree", b->source_tree);
 	add_number(object, "source_abandoned_ms", b->source_abandoned_ms);
+	add_text(object, "source_filled", fill_words[b->source_fill]);
 	add_number(object, "left_out", b->left_out);
 	add_text(object, "left_out_reason", b->left_out_text);
 	add_number(object, "lost_ms", b->lost_ms);
@@ -92,6 +96,19 @@ static void take_text(const json_t *object, const char *name, char *out,
 	(void)snprintf(out, cap, "%s", text == NULL ? "" : text);
 }
 
+static enum fill_verdict fill_of(const json_t *object)
+{
+	char word[BULLETIN_WORD];
+
+	take_text(object, "source_filled", word, sizeof word);
+	for (size_t i = 0; i < KV_COUNT(fill_words); i++) {
+		if (strcmp(word, fill_words[i]) == 0) {
+			return (enum fill_verdict)i;
+		}
+	}
+	return FILL_MAYBE;
+}
+
 static void take_members(const json_t *object, struct bulletin *b)
 {
 	take_text(object, "command", b->command, sizeof b->command);
@@ -100,6 +117,7 @@ static void take_members(const json_t *object, struct bulletin *b)
 		  sizeof b->source_primary);
 	take_text(object, "source_tree", b->source_tree, sizeof b->source_tree);
 	b->source_abandoned_ms = number_of(object, "source_abandoned_ms");
+	b->source_fill = fill_of(object);
 	b->left_out = number_of(object, "left_out");
 	take_text(object, "left_out_reason", b->left_out_text,
 		  sizeof b->left_out_text);

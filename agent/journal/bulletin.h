@@ -23,6 +23,7 @@ struct bulletin {
 	char source_primary[HANDOVER_TEXT];
 	char source_tree[HANDOVER_TEXT];
 	uint64_t source_abandoned_ms;
+	enum fill_verdict source_fill;
 	uint64_t left_out;
 	char left_out_text[KV_ERR_TEXT_MAX];
 	uint64_t lost_ms;

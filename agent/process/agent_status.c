@@ -275,6 +275,7 @@ static void add_findings(struct bulletin *b, const struct route_status *st)
 		memcpy(b->left_out_text, st->left_out_text,
 		       sizeof b->left_out_text);
 	}
+	b->source_fill = st->source_fill;
 	b->lost_ms = st->lost_ms;
 	b->target_may_lack = st->target_may_lack;
 }

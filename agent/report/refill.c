@@ -100,6 +100,12 @@ static void warn_of_values(json_t *list, const struct refill_status *st)
 		     "Another route has refilled these keys already. This "
 		     "refill undoes what applications have changed since.");
 	}
+	if (st->undoes_switch) {
+		warn(list, "switched",
+		     "A switch has filled the source since this route last "
+		     "read it. This refill undoes what applications have "
+		     "changed since the switch.");
+	}
 	if (st->cause == WAIT_DELETES_HELD &&
 	    st->left_out.n + st->foreign.n > 0) {
 		warn(list, "still_held",

@@ -171,14 +171,15 @@ static void find_abandoned_source(const struct route_status *s,
 		find(h, true, HEALTH_NEEDS_PERSON, s->source_abandoned_ms,
 		     "the source has handed over to %s; if this is a "
 		     "rehearsal, leave the route as it is; otherwise change it "
-		     "to read the keys below %s from there",
+		     "to read the keys below %s from there, and release it if "
+		     "it then stops",
 		     s->source_primary, s->source_tree);
 	} else {
 		find(h, true, HEALTH_NEEDS_PERSON, s->source_abandoned_ms,
 		     "the source has handed over to %s, and its keys below %s "
 		     "are no longer kept "
 		     "up to date; change the route to read these keys from "
-		     "there",
+		     "there, and release it if it then stops",
 		     s->source_primary, s->source_tree);
 	}
 }

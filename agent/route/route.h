@@ -209,7 +209,9 @@ struct route_status {
 	const char *source_primary;
 	const char *source_tree; /* the prefix that it has handed over */
 	uint64_t source_abandoned_ms;
-	bool may_be_rehearsal;	/* it has handed over by a forced failover */
+	bool may_be_rehearsal; /* it has handed over by a forced failover */
+	/* FILL_NO unless the route suspects that its source has lost data. */
+	enum fill_verdict source_fill;
 	bool target_may_lack;	/* keys, and its comparison is postponed */
 	bool is_target_doubted; /* by the other route of its pair */
 	bool is_one_tree;	/* its two ends, see write/ends/ends.h */

@@ -4,6 +4,8 @@
 #include "store/internal/poll.h"
 
 #define MARKS_MS 60000
+/* Another agent may rejoin the source, which changes the advice. */
+#define MARKS_IN_DOUBT_MS 5000
 
 static void checked_cb(struct marks_check *c)
 {
@@ -38,9 +40,12 @@ static void check(struct mark_watch *m, enum marks_source source)
 
 static void repeat_later(struct mark_watch *m, void (*read)(void *m))
 {
+	const struct route_env *env = m->u->env;
+	bool is_in_doubt = env->pos.cp.doubt.cause == STATE_DOUBT_ROLLBACK;
+	uint64_t period_ms = is_in_doubt ? MARKS_IN_DOUBT_MS : MARKS_MS;
+
 	scope_timer_start(m->u->run, &m->timer,
-			  store_poll_delay(m->u->env->sched, MARKS_MS), read,
-			  m);
+			  store_poll_delay(env->sched, period_ms), read, m);
 }
 
 static void check_both(void *ctx)

@@ -1,7 +1,7 @@
 /* mark_watch.h: checks whether the route's target has become primary
  * (agent/write/marks/marks.h): when the target's marks change, and once a
- * minute in both stores. The other checks are part of
- * route/identity/history_check.c and apply.c. */
+ * minute in both stores, or more often while the source is in doubt. The other
+ * checks are part of route/identity/history_check.c and apply.c. */
 #ifndef KV_UPKEEP_MARK_WATCH_H
 #define KV_UPKEEP_MARK_WATCH_H
 

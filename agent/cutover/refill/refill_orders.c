@@ -102,6 +102,7 @@ static struct refill *new_refill(struct agent_route *r,
 	    .began_ms = sched_wall(agent_sched(r->agent)),
 	    .total = st.keys,
 	    .is_redundant = refill_is_redundant(r),
+	    .undoes_switch = st.source_fill == FILL_YES,
 	    .misses_earlier_deletes = st.held_for == WAIT_DELETES_HELD &&
 				      refill_misses_earlier_deletes(r),
 	    .quarantined = f->policy.only_held ? 0 : st.quarantine,

@@ -11,8 +11,8 @@
 	"Keys that went missing before the hold began are gone from both " \
 	"stores. Restore those that you need from a backup."
 
-#define WAYS_MAX 7
-#define WAY_STEPS_MAX 14
+#define WAYS_MAX 8
+#define WAY_STEPS_MAX 15
 
 /* What a way or one of its steps can depend on. */
 enum advice_fact {
@@ -40,7 +40,9 @@ enum advice_fact {
 	FACT_REJOINS_ZOOKEEPER = 1 << 19, /* the old store is one */
 	FACT_HAS_NEW_TARGET = 1 << 20,	  /* since its switch */
 	FACT_IS_FIRST_COPY = 1 << 21,	  /* that is in doubt */
-	ALL_FACTS = (1 << 22) - 1
+	FACT_MAY_BE_FILLED = 1 << 22, /* the source, by a switch: see fill.h */
+	FACT_SAVES = 1 << 23,	      /* the values that it replaces */
+	ALL_FACTS = (1 << 24) - 1
 };
 
 struct situation {

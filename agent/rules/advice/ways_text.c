@@ -52,6 +52,7 @@ char *way_expand(const char *text, const struct situation *s)
 	    {"{hold}", s->hold},
 	    {"{copy_back}", s->copy_back},
 	    {"{options}", suggest_options()},
+	    {"{config}", suggest_config_options()},
 	    {"{switch}", or_else(s->switch_options, suggest_switch_options())},
 	    {NULL, NULL}};
 	char *out = kv_strdup("");

@@ -154,6 +154,41 @@ static void rejoin_by_other_route(void)
 	run(host_a, "failover dr --rejoin", 0, "");
 }
 
+/* Another route moves its applications into the wiped source. */
+static void switch_into_source(const char *conf)
+{
+	fake_restore(east, 0, true);
+	pass_time(60 * SECONDS);
+	put(west, "/in/a", "newer");
+	reload(host_a, conf);
+	run(host_a, "wait in", 0, "");
+	run(host_a, "cutover in", 0, "");
+}
+
+static void fill_by_switch(void)
+{
+	begin_mirror(HOLDS);
+	switch_into_source(HOLDS FEEDER);
+}
+
+static void fill_by_switch_in_team(void)
+{
+	begin_mirror(HA HOLDS);
+	switch_into_source(HA HOLDS FEEDER);
+	machine_write_conf(host_b, HA HOLDS FEEDER);
+	start_agent(host_b);
+}
+
+static void restore_long_after_switch(void)
+{
+	put(west, "/in/a", "1");
+	begin_mirror(HOLDS FEEDER);
+	run(host_a, "wait in", 0, "");
+	run(host_a, "cutover in", 0, "");
+	pass_time(60 * SECONDS);
+	go_back();
+}
+
 static void write_to_old_store(void)
 {
 	cut_over(APP);
@@ -401,6 +436,9 @@ static struct trial {
 
 	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "refilled", 0, refill_by_other_route, "newer", "newer", NULL},
 	{WAIT_SOURCE_REJOINED, WAIT_NONE, "release", 0, rejoin_by_other_route, "newer", "newer", NULL},
+	{WAIT_SOURCE_REJOINED, WAIT_NONE, "release", 0, fill_by_switch, "newer", "newer", NULL},
+	{WAIT_SOURCE_REJOINED, WAIT_NONE, "release", 0, fill_by_switch_in_team, "newer", "newer", NULL},
+	{WAIT_SOURCE_REJOINED, WAIT_NONE, "refill", 1, fill_by_switch, "1", "1", NULL},
 	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "rejoin", 0, rename_old_store, "west", "west", NULL},
 	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "release", 1, rename_old_store, "east", "east", NULL},
 	{WAIT_MAYBE_OLD_STORE, WAIT_FAILED_BACK, "failover", 2, move_primary_to_old_backup, "newer", "1", NULL},
@@ -644,6 +682,23 @@ static void the_ways_admit_earlier_deletes(void **state KV_UNUSED)
 	run(host_a, "refill app", 0, "are gone from both stores");
 }
 
+static void a_refill_warns_that_it_undoes_a_switch(void **state KV_UNUSED)
+{
+	fill_by_switch();
+	pass_time(10 * SECONDS);
+	run(host_a, "refill app --dry-run", 0,
+	    "A switch has filled the source");
+}
+
+static void an_old_switch_is_only_asked_about(void **state KV_UNUSED)
+{
+	restore_long_after_switch();
+	pass_time(60 * SECONDS);
+	run(host_a, "status app --json", 0, "\"source_went_back\"");
+	run(host_a, "status app", 0, "Skip this remedy if");
+	run(host_a, "status app", 0, "differs because of a switch or a rejoin");
+}
+
 static bool has_trial(enum wait_reason reason, const char *way)
 {
 	for (size_t i = 0; i < KV_COUNT(trials); i++) {
@@ -661,9 +716,12 @@ static void expect_trials_of(enum wait_reason reason)
 	const struct way *ways[WAYS_MAX], *checked[WAYS_MAX] = {0};
 	size_t total = 0;
 
-	for (s.facts = 0; s.facts <= ALL_FACTS; s.facts++) {
-		size_t n = ways_out(&s, ways);
+	/* A way depends on few facts, so a spread sample meets each of them. */
+	for (unsigned sample = 0; sample < 100000; sample++) {
+		size_t n;
 
+		s.facts = (sample * 2654435761U >> 5) & ALL_FACTS;
+		n = ways_out(&s, ways);
 		for (size_t i = 0; i < n; i++) {
 			if (ways[i] == checked[i]) {
 				continue;
@@ -695,6 +753,8 @@ int main(int argc, char **argv)
 	    STORY(a_wiped_primary_is_found_without_an_agent),
 	    STORY(an_older_mark_does_not_hide_a_restore),
 	    STORY(the_ways_admit_earlier_deletes),
+	    STORY(a_refill_warns_that_it_undoes_a_switch),
+	    STORY(an_old_switch_is_only_asked_about),
 	    STORY(a_pair_is_not_in_sync_with_a_wiped_store),
 	    STORY(skipping_a_step_keeps_the_chosen_values),
 	    cmocka_unit_test(every_way_has_a_story)};

@@ -17,6 +17,22 @@ static void the_table(void **state)
 	assert_int_equal(identity_judge("??", ""), HISTORY_DOUBTED);
 }
 
+static void a_replaced_identity_is_remembered(void **state)
+{
+	char saved[STORE_IDENTITY_MAX] = "x";
+
+	(void)state;
+	identity_set_history(saved, HISTORY_REPLACED);
+	identity_set_history(saved, HISTORY_REPLACED);
+	identity_set_history(saved, HISTORY_DOUBTED);
+	assert_string_equal(saved, "?x");
+	assert_int_equal(identity_judge(saved, "x"), HISTORY_REPLACED);
+	assert_string_equal(identity_of_ledger(saved), "x");
+	assert_string_equal(identity_of_ledger("x"), "x");
+	assert_string_equal(identity_of_ledger("?"), "");
+	assert_string_equal(identity_of_ledger("??"), "");
+}
+
 static void it_is_learned_once(void **state)
 {
 	char saved[STORE_IDENTITY_MAX] = "";
@@ -188,6 +204,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(the_table),
 	    cmocka_unit_test(it_is_learned_once),
+	    cmocka_unit_test(a_replaced_identity_is_remembered),
 	    cmocka_unit_test(both_start_as_nothing),
 	    cmocka_unit_test(known_after_a_cut),
 	    cmocka_unit_test(told_by_a_hidden_key),

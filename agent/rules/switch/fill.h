@@ -1,0 +1,39 @@
+/* fill.h: a switch is no loss. Pure.
+ *
+ * A route that finds other data at its source suspects a wipe or a restore. But
+ * if another route's switch has filled that store since this route last read
+ * it, the differences are the applications' newer writes.
+ *
+ * The source's primary mark, or its notice of a running way back, shows such a
+ * fill. That alone proves nothing, because a primary can be restored later. */
+#ifndef KV_FILL_H
+#define KV_FILL_H
+
+#include "agent/rules/identity/identity.h"
+
+/* What a mark or notice of another route says about the route's source. */
+struct fill {
+	bool there;
+	/* It shows that all of the source has got the primary's data. */
+	bool is_complete;
+	uint64_t time_ms;	       /* of the switch */
+	char from[STORE_IDENTITY_MAX]; /* the switch's other store, or "" */
+};
+
+/* Returns the one that says more. */
+struct fill fill_better(const struct fill *a, const struct fill *b);
+
+/* What the route knows of its own copy. */
+struct fill_reader {
+	uint64_t copied_ms; /* the copy is the source of that time */
+	const char *ledger; /* identity of the store that it was made from */
+	const char *source; /* present identity of the source */
+};
+
+/* Has a switch filled the source since the route last read that store? */
+enum fill_verdict { FILL_NO, FILL_MAYBE, FILL_YES };
+
+enum fill_verdict fill_judge(const struct fill *fill,
+			     const struct fill_reader *reader);
+
+#endif /* KV_FILL_H */
