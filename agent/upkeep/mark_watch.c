@@ -4,8 +4,8 @@
 #include "store/internal/poll.h"
 
 #define MARKS_MS 60000
-/* Another agent may rejoin the source, which changes the advice. */
-#define MARKS_IN_DOUBT_MS 5000
+/* A switch or a rejoin may fill the source, which changes the advice. */
+#define MARKS_AFTER_LOSS_MS 5000
 
 static void checked_cb(struct marks_check *c)
 {
@@ -40,12 +40,11 @@ static void check(struct mark_watch *m, enum marks_source source)
 
 static void repeat_later(struct mark_watch *m, void (*read)(void *m))
 {
-	const struct route_env *env = m->u->env;
-	bool is_in_doubt = env->pos.cp.doubt.cause == STATE_DOUBT_ROLLBACK;
-	uint64_t period_ms = is_in_doubt ? MARKS_IN_DOUBT_MS : MARKS_MS;
+	uint64_t period_ms = m->suspects_loss ? MARKS_AFTER_LOSS_MS : MARKS_MS;
 
 	scope_timer_start(m->u->run, &m->timer,
-			  store_poll_delay(env->sched, period_ms), read, m);
+			  store_poll_delay(m->u->env->sched, period_ms), read,
+			  m);
 }
 
 static void check_both(void *ctx)
@@ -124,5 +123,16 @@ void mark_watch_start(struct mark_watch *m)
 		m->poll.changed = marks_changed;
 		m->poll.reconnected = target_reconnected;
 		mark_poll_join(&m->poll, m->u->run);
+	}
+}
+
+void mark_watch_note_loss(struct mark_watch *m, bool suspects_loss)
+{
+	bool has_begun = suspects_loss && !m->suspects_loss;
+
+	m->suspects_loss = suspects_loss;
+	if (has_begun && scope_timer_running(&m->timer)) {
+		repeat_later(m,
+			     m->of_source != NULL ? read_source : check_both);
 	}
 }

@@ -11,7 +11,7 @@
 	"Keys that went missing before the hold began are gone from both " \
 	"stores. Restore those that you need from a backup."
 
-#define WAYS_MAX 8
+#define WAYS_MAX 9
 #define WAY_STEPS_MAX 15
 
 /* What a way or one of its steps can depend on. */
@@ -40,9 +40,11 @@ enum advice_fact {
 	FACT_REJOINS_ZOOKEEPER = 1 << 19, /* the old store is one */
 	FACT_HAS_NEW_TARGET = 1 << 20,	  /* since its switch */
 	FACT_IS_FIRST_COPY = 1 << 21,	  /* that is in doubt */
-	FACT_MAY_BE_FILLED = 1 << 22, /* the source, by a switch: see fill.h */
-	FACT_SAVES = 1 << 23,	      /* the values that it replaces */
-	ALL_FACTS = (1 << 24) - 1
+	/* The source, by a switch: see fill.h. The second is certain. */
+	FACT_MAY_BE_FILLED = 1 << 22,
+	FACT_IS_FILLED = 1 << 23,
+	FACT_SAVES = 1 << 24, /* the values that it replaces */
+	ALL_FACTS = (1 << 25) - 1
 };
 
 struct situation {

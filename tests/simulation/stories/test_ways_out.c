@@ -155,11 +155,11 @@ static void rejoin_by_other_route(void)
 }
 
 /* Another route moves its applications into the wiped source. */
-static void switch_into_source(const char *conf)
+static void switch_into_source(const char *conf, const char *key)
 {
 	fake_restore(east, 0, true);
 	pass_time(60 * SECONDS);
-	put(west, "/in/a", "newer");
+	put(west, key, "newer");
 	reload(host_a, conf);
 	run(host_a, "wait in", 0, "");
 	run(host_a, "cutover in", 0, "");
@@ -168,13 +168,19 @@ static void switch_into_source(const char *conf)
 static void fill_by_switch(void)
 {
 	begin_mirror(HOLDS);
-	switch_into_source(HOLDS FEEDER);
+	switch_into_source(HOLDS FEEDER, "/in/a");
+}
+
+static void fill_by_switch_while_deletes_are_held(void)
+{
+	begin_mirror(APP);
+	switch_into_source(APP FEEDER, "/in/d");
 }
 
 static void fill_by_switch_in_team(void)
 {
 	begin_mirror(HA HOLDS);
-	switch_into_source(HA HOLDS FEEDER);
+	switch_into_source(HA HOLDS FEEDER, "/in/a");
 	machine_write_conf(host_b, HA HOLDS FEEDER);
 	start_agent(host_b);
 }
@@ -417,6 +423,7 @@ static struct trial {
 	{WAIT_DELETES_HELD, WAIT_NONE, "refill", 1, wipe_source_and_lag, "1", "1", NULL},
 	{WAIT_DELETES_HELD, WAIT_NONE, "release", 2, wipe_source, NULL, NULL, NULL},
 	{WAIT_DELETES_HELD, WAIT_NONE, "refill", 1, empty_new_primary, "1", "1", NULL},
+	{WAIT_DELETES_HELD, WAIT_NONE, "release", 0, fill_by_switch_while_deletes_are_held, NULL, NULL, NULL},
 	{WAIT_DELETES_HELD, WAIT_NONE, "repair", 1, wipe_fed_source, "1", "1", put_back_all},
 
 	{WAIT_TARGET_WENT_BACK, WAIT_NONE, "keep", 0, restore_target, "1", "1", put_back_east},

@@ -341,12 +341,40 @@ static void damaged_values_are_harmless(void **state)
 	}
 }
 
+/* A second standby reads the new primary. The old store, the primary and the
+ * standby's cluster all have one identity. */
+static void a_mark_does_not_turn_a_route_to_a_third_store(void **state)
+{
+	struct mark mark = {.generation = 1};
+	struct route_ends r;
+	char *text;
+
+	(void)state;
+	name_route(&r, "etcd://a:2379/app", "etcd://b:2379/app");
+	(void)identity_learn(r.marks.identity[MARK_SOURCE], "alike");
+	text = mark_format(&r.marks, MARK_TARGET, &mark);
+	forget_route(&r);
+
+	name_route(&r, "etcd://b:2379/app", "etcd://c:2379/app");
+	(void)identity_learn(r.marks.identity[MARK_TARGET], "alike");
+	assert_int_equal(mark_parse(&r.marks, MARK_SOURCE, MARK_PRIMARY,
+				    slice_str(text), &found),
+			 MARK_EXACT);
+	(void)identity_learn(r.marks.identity[MARK_SOURCE], "alike");
+	assert_int_equal(mark_parse(&r.marks, MARK_SOURCE, MARK_PRIMARY,
+				    slice_str(text), &found),
+			 MARK_STRANGER);
+	forget_route(&r);
+	kv_free(text);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(version_1_is_read),
 	    cmocka_unit_test(it_applies_to_routes_from_the_old_store),
 	    cmocka_unit_test(a_notice_cuts_only_by_its_address),
+	    cmocka_unit_test(a_mark_does_not_turn_a_route_to_a_third_store),
 	    cmocka_unit_test(a_tree_that_is_left_out_does_not_count),
 	    cmocka_unit_test(a_mark_leaves_out_the_subtrees_that_it_lists),
 	    cmocka_unit_test(a_switch_lists_only_whole_subtrees),
