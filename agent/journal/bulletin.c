@@ -5,8 +5,10 @@
 #include <jansson.h>
 #include <stdio.h>
 
-static const char *const fill_words[] = {
-    [FILL_NO] = "", [FILL_MAYBE] = "maybe", [FILL_YES] = "yes"};
+static const char *const fill_words[] = {[FILL_NO] = "",
+					 [FILL_MAYBE] = "maybe",
+					 [FILL_YES] = "yes",
+					 [FILL_PENDING] = "pending"};
 
 bool bulletin_eq(const struct bulletin *a, const struct bulletin *b)
 {

@@ -360,6 +360,8 @@ void route_keep_doubt(struct route *r, bool keeps);
 void route_recount_doubt(struct route *r);
 /* Did it switch to a target that has since been replaced? See marks.former. */
 bool route_has_former_target(const struct route *r);
+/* Not if no switch can concern its source, as with a folder. */
+bool route_reads_source_marks(const struct route *r);
 
 /* ---- what a person asks for, see route_steer.c ---- */
 

@@ -79,6 +79,7 @@ static void source_cb(struct mark_read *r)
 
 	if (scope_end(&m->checking) && r->err.status == KV_OK) {
 		m->of_source->handover = r->found.handover;
+		m->of_source->has_read_source = true;
 	}
 }
 

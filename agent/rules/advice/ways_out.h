@@ -49,7 +49,8 @@ enum advice_fact {
 
 struct situation {
 	enum wait_reason reason;
-	unsigned facts; /* of enum advice_fact */
+	unsigned facts;	   /* of enum advice_fact */
+	bool is_too_early; /* to know which way is safe, so none is offered */
 	const char *route;
 	const char *base;	     /* ROUTE of a ROUTE-back; NULL: `route` */
 	const char *source, *target; /* short names; NULL: "the source" */

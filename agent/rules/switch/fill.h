@@ -31,7 +31,12 @@ struct fill_reader {
 };
 
 /* Has a switch filled the source since the route last read that store? */
-enum fill_verdict { FILL_NO, FILL_MAYBE, FILL_YES };
+enum fill_verdict {
+	FILL_NO,
+	FILL_MAYBE,
+	FILL_YES,
+	FILL_PENDING /* the route is about to read the source's marks */
+};
 
 enum fill_verdict fill_judge(const struct fill *fill,
 			     const struct fill_reader *reader);

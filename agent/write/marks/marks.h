@@ -78,6 +78,7 @@ struct marks {
 	struct mark stranger;
 	uint64_t forgotten;	  /* see struct direction_out */
 	struct handover handover; /* of the source, when it was last read */
+	bool has_read_source;	  /* or was denied its marks */
 	/* No mark cut the route at this time of sched_now(); 0: one does. */
 	uint64_t clear_ms;
 

@@ -207,6 +207,8 @@ static void take_result(struct marks_check *c)
 {
 	struct marks *m = c->marks;
 	struct direction_out out = judge(c);
+	enum direction_answer of_source =
+	    mark_read_result(&c->reads[MARK_SOURCE]).answer;
 
 	c->lowest_index = lowest_index(c);
 	m->checked = true;
@@ -215,9 +217,11 @@ static void take_result(struct marks_check *c)
 	    mark_read_result(&c->reads[MARK_TARGET]).answer == DIRECTION_DENIED;
 	m->stranger = *out.stranger[MARK_TARGET];
 	m->forgotten = out.forgotten;
-	if (mark_read_result(&c->reads[MARK_SOURCE]).answer ==
-	    DIRECTION_ANSWERED) {
+	if (of_source == DIRECTION_ANSWERED) {
 		m->handover = c->reads[MARK_SOURCE].found.handover;
+	}
+	if (of_source == DIRECTION_ANSWERED || of_source == DIRECTION_DENIED) {
+		m->has_read_source = true;
 	}
 	if (m->cut) {
 		m->clear_ms = 0;

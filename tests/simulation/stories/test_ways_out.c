@@ -697,6 +697,22 @@ static void a_refill_warns_that_it_undoes_a_switch(void **state KV_UNUSED)
 	    "A switch has filled the source");
 }
 
+static void no_way_is_offered_before_the_marks_are_read(void **state KV_UNUSED)
+{
+	fill_by_switch();
+	kill_agent(host_a);
+	stall(east, FAKE_READS, "");
+	start_agent(host_a);
+	pass_time(1 * SECONDS);
+	run(host_a, "status app --json", 0, "\"ways\":[]");
+	take_down(east);
+	pass_time(60 * SECONDS);
+	run(host_a, "status app", 0, "Skip this remedy if");
+	repair(east);
+	pass_time(60 * SECONDS);
+	run(host_a, "status app --json", 0, "\"source_rejoined\"");
+}
+
 static void an_old_switch_is_only_asked_about(void **state KV_UNUSED)
 {
 	restore_long_after_switch();
@@ -761,6 +777,7 @@ int main(int argc, char **argv)
 	    STORY(an_older_mark_does_not_hide_a_restore),
 	    STORY(the_ways_admit_earlier_deletes),
 	    STORY(a_refill_warns_that_it_undoes_a_switch),
+	    STORY(no_way_is_offered_before_the_marks_are_read),
 	    STORY(an_old_switch_is_only_asked_about),
 	    STORY(a_pair_is_not_in_sync_with_a_wiped_store),
 	    STORY(skipping_a_step_keeps_the_chosen_values),
