@@ -17,6 +17,7 @@ static void drop_batches(struct follow *f)
 	f->open = NULL;
 	store_batch_free(f->pulled);
 	f->pulled = NULL;
+	received_clear(&f->received);
 	f->in_transaction = false;
 	f->transaction_is_split = false;
 }

@@ -25,6 +25,7 @@
 #include "agent/read/filter_log.h"
 #include "agent/read/follow/backlog.h"
 #include "agent/read/follow/permits.h"
+#include "agent/read/follow/received.h"
 #include "agent/write/apply/apply.h"
 
 /* The most batches that are under way. */
@@ -40,10 +41,11 @@ struct follow {
 	/* The watch, and the pull that is under way. */
 	struct store_watch *watch; /* NULL: closed */
 	struct store_next next;
-	bool pulling;  /* `next` is outstanding */
-	bool paused;   /* see follow_pause */
-	bool no_pulls; /* see follow_stop_pulls */
-	uint64_t want; /* see follow_want */
+	bool is_opening; /* its first answer has yet to come */
+	bool pulling;	 /* `next` is outstanding */
+	bool paused;	 /* see follow_pause */
+	bool no_pulls;	 /* see follow_stop_pulls */
+	uint64_t want;	 /* see follow_want */
 
 	/* How far it has come, as indexes of the source. */
 	uint64_t position; /* everything up to here was pulled */
@@ -56,6 +58,7 @@ struct follow {
 	uint64_t moved_to;   /* everything up to here is in a batch or done */
 	uint64_t settled_at; /* the newest index at which store_batch.settled
 				was set */
+	struct received received; /* the last changes that were pulled */
 
 	/* What was pulled last, until all of it is in a batch or in the
 	 * backlog. */

@@ -24,6 +24,9 @@
  *
  * Otherwise it `is_unproven`, and the route lists all keys (route_audit.c).
  *
+ * The ledger lacks the changes that still wait for the target. These have a
+ * check of their own (undone_check.h).
+ *
  * The check fails if the primary marks say that the route must not write
  * (marks.h), or if the server that has answered cannot be believed
  * (server_check.h).
@@ -35,6 +38,7 @@
 #include "agent/read/follow/permits.h"
 #include "agent/read/sample.h"
 #include "agent/route/identity/server_check.h"
+#include "agent/route/identity/undone_check.h"
 
 /* So many of the newest keys are read. */
 #define HISTORY_CHECK_KEYS 8
@@ -59,6 +63,7 @@ struct history_check {
 	struct sched_task read_values;
 	struct marks_check marks;
 	struct server_check servers;
+	struct undone_check waiting; /* its `is_undone` is a result, too */
 	bool running;
 	bool canceled;
 	/* What the route knew as the check began. The route goes on meanwhile;
@@ -85,6 +90,7 @@ struct history_check {
 	struct kv_err err; /* a store or the state could not be read */
 	enum history source_history;
 	enum history target_history;
+	bool needs_proof; /* the source may have been restored in a gap */
 	bool is_unproven; /* see above */
 	/* Each of the newest keys is gone or rewritten.
 	 */
@@ -98,6 +104,7 @@ struct history_check {
 };
 
 void history_check_init(struct history_check *c, struct route_env *env,
+			const struct received *received,
 			void (*done)(struct history_check *c), void *ctx);
 /* Makes the check take turns with those of other routes to read the target's
  * values, which may be large. */

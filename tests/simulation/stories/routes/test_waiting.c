@@ -1,0 +1,213 @@
+/* test_waiting.c: changes wait for a target that is down, while the source is
+ * restored or only restarted. */
+#include <stdio.h>
+
+#include "../story.h"
+#include "store/base/log.h"
+
+#define HOLDS APP_WITH("rollback: hold")
+#define DELETES 100
+
+/* Returns the index of a backup that has all that the target has. */
+static uint64_t mirror_until_target_fails(void)
+{
+	begin_mirror(HOLDS);
+	take_down(west);
+	return east->index;
+}
+
+/* The route reads the changes so far. Then the source loses them. */
+static void restore(uint64_t backup)
+{
+	pass_time(10 * SECONDS);
+	fake_restore(east, backup, false);
+}
+
+static void pass_old_index(void)
+{
+	for (unsigned i = 0; i < 20; i++) {
+		put(east, "/other", "1");
+	}
+}
+
+static void catches_up_without_comparing(void)
+{
+	repair(west);
+	pass_time(60 * SECONDS);
+	run(host_a, "wait app", 0, "");
+	run(host_a, "status --json", 0, "\"fine\"");
+	run(host_a, "status --json", 0, "\"reconciles\":1,");
+}
+
+/* The target must never have had the values "bad". */
+static void undo_puts_and_delete(void (*go_back)(uint64_t backup))
+{
+	uint64_t backup = mirror_until_target_fails();
+	uint64_t index = west->index;
+
+	put(east, "/app/a", "bad");
+	put(east, "/app/b", "bad");
+	erase(east, "/app/c");
+	go_back(backup);
+	put(east, "/app/new", "good");
+	pass_old_index();
+	catches_up_without_comparing();
+	assert_int_equal(count_keys(west, "/app/", "1"), 3);
+	assert_true(has(west, "/app/new", "good"));
+	assert_int_equal(west->index, index + 1);
+}
+
+static void undone_changes_are_not_copied(void **state KV_UNUSED)
+{
+	undo_puts_and_delete(restore);
+}
+
+static void nor_from_consul(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	undo_puts_and_delete(restore);
+}
+
+static void nor_from_zookeeper(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	east->kind.caps.resumable = east->kind.runs = true;
+	undo_puts_and_delete(restore);
+}
+
+static void a_corrected_value_gets_the_same_index(void **state KV_UNUSED)
+{
+	uint64_t backup = mirror_until_target_fails();
+
+	put(east, "/app/a", "1");
+	pass_time(SECONDS); /* the write of this one is open */
+	put(east, "/app/b", "bad");
+	restore(backup);
+	put(east, "/app/a", "1");
+	put(east, "/app/b", "good");
+	catches_up_without_comparing();
+	assert_true(has(west, "/app/b", "good"));
+}
+
+static void only_the_past_shows_an_undone_heartbeat(void **state KV_UNUSED)
+{
+	uint64_t backup = mirror_until_target_fails();
+
+	put(east, "/app/a", "beat");
+	restore(backup);
+	put(east, "/app/new", "good");
+	put(east, "/app/a", "beat");
+	catches_up_without_comparing();
+	assert_true(has(west, "/app/new", "good"));
+}
+
+static void or_the_undone_delete_of_a_rewritten_key(void **state KV_UNUSED)
+{
+	uint64_t backup = mirror_until_target_fails();
+
+	erase(east, "/app/a");
+	restore(backup);
+	put(east, "/app/new", "good");
+	put(east, "/app/a", "2");
+	catches_up_without_comparing();
+	assert_true(has(west, "/app/new", "good") && has(west, "/app/a", "2"));
+}
+
+static void or_a_job_that_neither_history_has_kept(void **state KV_UNUSED)
+{
+	uint64_t backup = mirror_until_target_fails();
+
+	put(east, "/app/job", "1");
+	pass_time(SECONDS);
+	erase(east, "/app/job");
+	restore(backup);
+	put(east, "/app/new", "good");
+	pass_old_index();
+	catches_up_without_comparing();
+	assert_true(has(west, "/app/new", "good"));
+}
+
+static void a_compacted_restore_is_compared(void **state KV_UNUSED)
+{
+	uint64_t backup = mirror_until_target_fails();
+
+	put(east, "/app/a", "1");
+	pass_time(SECONDS);
+	put(east, "/app/b", "bad");
+	restore(backup);
+	put(east, "/app/a", "1");
+	put(east, "/app/new", "good");
+	fake_compact(east, east->index);
+	repair(west);
+	AWAIT(has(west, "/app/new", "good"));
+	run(host_a, "wait app", 0, "");
+	assert_true(has(west, "/app/b", "1"));
+}
+
+static unsigned starts;
+
+static void count_start(void *ctx, const char *line, size_t n)
+{
+	static const char text[] = "\"to\":\"LOADING\"";
+
+	starts += memmem(line, n, text, strlen(text)) != NULL;
+	trace_log(ctx, line, n);
+}
+
+/* A route that started over would depend on the source's history, and the fuse
+ * might hold the deletes. Later writes of the same keys are no sign either. */
+static void keep_deletes_across_a_restart(const char *conf)
+{
+	put_many(east, "/app/k", DELETES);
+	put_many(east, "/app/staying", 2 * DELETES);
+	begin_mirror(conf);
+	take_down(west);
+	for (unsigned i = 0; i < DELETES; i++) {
+		char key[32];
+
+		(void)snprintf(key, sizeof key, "/app/k%05u", i);
+		erase(east, key);
+	}
+	put(east, "/app/a", "2");
+	pass_time(10 * SECONDS);
+	starts = 0;
+	log_set_level(LOG_LEVEL_DEBUG);
+	log_set_sink(count_start, NULL);
+	fake_cut(east);
+	erase(east, "/app/a");
+	put(east, "/app/k00099", "again");
+	catches_up_without_comparing();
+	assert_int_equal(count_keys(west, "/app/k", ""), 1);
+	assert_true(has(west, "/app/a", NULL));
+	assert_int_equal(starts, 0);
+}
+
+static void a_restart_keeps_waiting_deletes(void **state KV_UNUSED)
+{
+	keep_deletes_across_a_restart(HOLDS);
+}
+
+static void so_does_one_of_consul(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	keep_deletes_across_a_restart(APP_WITH("max_delete: 200"));
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest tests[] = {
+	    STORY(undone_changes_are_not_copied),
+	    STORY(nor_from_consul),
+	    STORY(nor_from_zookeeper),
+	    STORY(a_corrected_value_gets_the_same_index),
+	    STORY(only_the_past_shows_an_undone_heartbeat),
+	    STORY(or_the_undone_delete_of_a_rewritten_key),
+	    STORY(or_a_job_that_neither_history_has_kept),
+	    STORY(a_compacted_restore_is_compared),
+	    STORY(a_restart_keeps_waiting_deletes),
+	    STORY(so_does_one_of_consul),
+	};
+
+	story_take_arguments(argc, argv);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
