@@ -99,6 +99,9 @@ struct route_counts {
 	uint64_t errors[COUNT_ERRORS];
 	uint64_t sides[COUNT_SIDES]; /* the same by their side */
 	uint64_t mass_deletes;	     /* see rules/loss.h */
+	/* Keys that reconciles have stopped mirroring because of a filter or of
+	 * `leases: skip`. */
+	uint64_t let_go;
 	/* How long writes or reads have waited for max_writes or max_bytes. */
 	uint64_t throttled_ms;
 	uint64_t error_ms; /* wall clock of the last error; 0: none */

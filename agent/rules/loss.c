@@ -35,3 +35,12 @@ uint64_t loss_note(struct loss *l, uint64_t now_ms, uint64_t keys, bool found)
 	l->quiet_until_ms = now_ms + LOSS_MINUTES * MINUTE_MS;
 	return most;
 }
+
+void loss_let_go(struct loss *l, uint64_t keys)
+{
+	for (size_t i = 0; i < LOSS_MINUTES; i++) {
+		l->kept[i] -= KV_MIN(l->kept[i], keys);
+	}
+	l->least -= KV_MIN(l->least, keys);
+	l->keys -= KV_MIN(l->keys, keys);
+}

@@ -25,5 +25,8 @@ struct loss {
  * comes from the state file or from a comparison. Returns how many keys there
  * were before a loss, or 0 if there is none to report. */
 uint64_t loss_note(struct loss *l, uint64_t now_ms, uint64_t keys, bool found);
+/* Takes keys out of the measure that the route has stopped mirroring, although
+ * the source has them. They are not lost, and must not hide a later loss. */
+void loss_let_go(struct loss *l, uint64_t keys);
 
 #endif /* KV_LOSS_H */

@@ -136,6 +136,19 @@ static void save_free(struct apply *a)
 
 /* ---- the usual case: a batch that is done ---- */
 
+/* Does the item's row end the mirroring of a key that a setting leaves out? */
+static bool lets_key_go(const struct batch_item *it)
+{
+	const struct state_row *before = &it->decided_by;
+	bool was_mirrored =
+	    state_row_is_ours(before) || state_row_is_yielded(before);
+	bool is_left_out = it->relevance == ITEM_EXCLUDED ||
+			   it->found_skipped || it->why == DELETE_SKIPPED;
+
+	return was_mirrored && is_left_out &&
+	       state_row_base_kind(&it->row) != state_row_base_kind(before);
+}
+
 /* The rows are saved: notes that in the env, and hands keys to other routes. */
 static void note_saved(struct apply *a)
 {
@@ -162,6 +175,11 @@ static void note_saved(struct apply *a)
 
 		if (it->step != ITEM_DONE || !it->has_row) {
 			continue;
+		}
+		/* A changed setting takes effect in a reconcile. At other
+		 * times, a lock may leave and return without end. */
+		if (s->cp.hold.reconciling && lets_key_go(it)) {
+			env->counts.let_go++;
 		}
 		reverse_note_unreported(env, it);
 		if (env->way_back.row_saved != NULL) {

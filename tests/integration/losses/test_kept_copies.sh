@@ -72,4 +72,15 @@ said "more than half of the keys were deleted"
 check "the next pass" kvmirror sync -c job.yaml --quiet
 not_said "more than half"
 
+note "keys that a changed setting skips are not deleted keys"
+echo "{state: skip.state, routes: [{name: app, source: '$(store_uri e /skip)', target: 'sqlite:skip.db', delete: never, leases: drop}]}" >skip.yaml
+lease=$(ectl e lease grant 600 | cut -d " " -f 2)
+for i in {1..10}; do
+	check "register" ectl e put "/skip/service$i" host --lease "$lease"
+done
+check "first pass" kvmirror sync -c skip.yaml --quiet
+sed -i 's/leases: drop/leases: skip/' skip.yaml
+check "with leases: skip" kvmirror sync -c skip.yaml --quiet
+not_said "more than half"
+
 echo PASS

@@ -63,3 +63,45 @@ source delete /k1..20; settle; expect counts.mass_deletes = 2
 == delete: never does not take quarantined keys for deleted ones
 follow_without_deletes; set target_max_value 4; source put /k1..11 too-long
 settle; expect quarantine = 11; reconcile; wait 2m; expect counts.mass_deletes = 0
+
+# /k1 to /k10 are settings, and /r1 to /r30 are registrations on a lease.
+define follow_registry DELETE
+set delete $1; set leases drop; source put /k1..10 1; source put /r1..30 1^
+start; settle; wait 2m; stop
+
+define only_a_real_loss_counts
+start; settle; wait 20m; expect counts.mass_deletes = 0 and health = fine
+source delete /k1..5; settle; expect counts.mass_deletes = 0
+source delete /k6; settle; expect counts.mass_deletes = 1
+
+== the step to leases: skip is no mass delete
+follow_registry owned; set leases skip; only_a_real_loss_counts
+
+== nor is it with delete: never
+follow_registry never; set leases skip; only_a_real_loss_counts
+
+== nor if the leased keys change during the comparison
+vary steps 0..40
+follow_registry owned; set leases skip; start; repeat $steps step 3
+source put /r1..30 2^; settle; expect counts.mass_deletes = 0 and count:/r = 0
+
+== nor if the agent restarts during the comparison
+vary steps 0..40
+follow_registry owned; set leases skip; start; repeat $steps step 3
+stop; start; settle; expect counts.mass_deletes = 0 and count:/r = 0
+
+== excluded keys hide no mass delete
+follow_registry owned; set exclude /r*; start; settle; expect counts.mass_deletes = 0
+source delete /k1..6; settle; expect counts.mass_deletes = 1
+
+== a comparison for a changed setting finds a real mass delete
+follow_registry owned; set max_delete 100; set leases skip; source delete /k1..6
+start; settle; expect counts.mass_deletes = 1
+
+== a lock that leaves and returns hides no mass delete
+set leases skip; source put /k1..20 1; start; settle
+repeat 20 take_and_release_lock
+source delete /k1..11; settle; expect counts.mass_deletes = 1
+
+define take_and_release_lock
+source put /lock 1; settle; source put /lock 1^; settle
