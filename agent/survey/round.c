@@ -322,6 +322,50 @@ static bool maybe_confirm(struct survey *s)
 	return true;
 }
 
+static bool are_apart(const struct agreement_server *a,
+		      const struct agreement_server *b)
+{
+	return agreement_finds_several((struct agreement_server[]){*a, *b}, 2);
+}
+
+static bool may_be_one_store(const struct agreement_server *a,
+			     const struct agreement_server *b)
+{
+	return b->second.reply == REPLY_GIVEN && !are_apart(a, b);
+}
+
+/* Does the answer fit two servers that are different stores? */
+static bool fits_two_stores(const struct survey *s,
+			    const struct agreement_server *server)
+{
+	for (size_t i = 0; i < s->n; i++) {
+		for (size_t k = 0; k < i; k++) {
+			if (are_apart(&s->servers[i], &s->servers[k]) &&
+			    may_be_one_store(server, &s->servers[i]) &&
+			    may_be_one_store(server, &s->servers[k])) {
+				return true;
+			}
+		}
+	}
+	return false;
+}
+
+/* A fresh copy of a cluster differs from it only in its leader. A server that
+ * names no leader may then belong to either. If its answer counted, it would
+ * join the two into one store, or give the copy a majority. */
+static void ignore_ambiguous_answers(struct survey *s)
+{
+	for (size_t i = 0; i < s->n; i++) {
+		struct agreement_answer *answer = &s->servers[i].second;
+
+		if (answer->reply == REPLY_GIVEN &&
+		    answer->traits[TRAIT_CLUSTER] == 0 &&
+		    fits_two_stores(s, &s->servers[i])) {
+			answer->reply = REPLY_FAILED;
+		}
+	}
+}
+
 static void step_answers(struct survey *s)
 {
 	struct survey_round *r = &s->round;
@@ -347,6 +391,7 @@ static void step_answers(struct survey *s)
 		begin_recall(s);
 		return;
 	}
+	ignore_ambiguous_answers(s);
 	agreement =
 	    agreement_judge(s->servers, s->n, reference_basis(&r->reference));
 	if (has_kept_reference(r) && agreement == AGREEMENT_ONLY_STRAYS) {
