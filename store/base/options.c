@@ -184,6 +184,26 @@ static int fail_to_open(const char *name, const char *path, int errnum,
 	return KV_BAD_ARGUMENT;
 }
 
+/* The length of a file's text without the end of its last line, and without the
+ * blank lines after it. Spaces within that line may be part of a password. */
+static size_t length_of_value(const char *text, size_t n)
+{
+	size_t end = n;
+	const char *line_end;
+
+	while (end > 0 && strchr(" \t\r\n", text[end - 1]) != NULL) {
+		end--;
+	}
+	line_end = memchr(text + end, '\n', n - end);
+	if (line_end == NULL) {
+		return n;
+	}
+	if (line_end > text && line_end[-1] == '\r') {
+		line_end--;
+	}
+	return (size_t)(line_end - text);
+}
+
 static int read_file(const char *name, const char *path, char **out,
 		     struct kv_err *err)
 {
@@ -207,10 +227,7 @@ static int read_file(const char *name, const char *path, char **out,
 		kv_free(text);
 		goto out_fd;
 	}
-	if (n > 0 && text[n - 1] == '\n') {
-		n -= n > 1 && text[n - 2] == '\r' ? 2 : 1;
-	}
-	text[n] = '\0';
+	text[length_of_value(text, (size_t)n)] = '\0';
 	*out = text;
 out_fd:
 	(void)close(fd);

@@ -6,7 +6,8 @@
  * Instead of a value, a URI can name a place to read it from: `env:NAME` for an
  * environment variable, `file:PATH` for a file, `cred:NAME` for a credential
  * that systemd has passed to the service. (The line end at the end of a file,
- * LF or CRLF, is removed.) Secrets must be given in this way. */
+ * LF or CRLF, is removed, and so are blank lines after it.) Secrets must be
+ * given in this way. */
 #ifndef KV_OPTIONS_H
 #define KV_OPTIONS_H
 

@@ -32,7 +32,7 @@ static bool is_untouched(const struct stat *a, const struct stat *b)
 	       a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
 }
 
-/* The end of a file's last line has already been removed. */
+/* A file's blank lines are already removed, but a variable may end with one. */
 static const char *hint_about_lines(const char *text)
 {
 	const char *last_break = strrchr(text, '\n');

@@ -34,7 +34,7 @@ await 10 renewed etcd 1
 ectl e user add n:npw >/dev/null && ectl e user grant-role n m >/dev/null ||
 	fail "another user"
 replace user n
-replace pw npw
+replace pw $'npw\r\n\r\n'
 ectl e user delete m >/dev/null || fail "user delete"
 expect_put sqlite:etcd.db /a 3
 await 30 key_is "$E" /a 3
@@ -57,7 +57,7 @@ lock_for() {
 	zk_do z "$3" <<<"closeoff $1"
 }
 zk_start z
-replace digest joe:old
+replace digest $'joe:old\n\n \n' # blank lines are no part of the password
 zk_do z <<-END
 	put /app/open 1
 	put /app/sec 1

@@ -155,7 +155,16 @@ static void files(void **state KV_UNUSED)
 	assert_string_equal(text, "abc");
 	kv_free(text);
 	assert_int_equal(text_of_file("a\n\n", 3, &text), KV_OK);
-	assert_string_equal(text, "a\n"); /* one newline only */
+	assert_string_equal(text, "a");
+	kv_free(text);
+	assert_int_equal(text_of_file("a \r\n\t\r\n ", 8, &text), KV_OK);
+	assert_string_equal(text, "a "); /* a password may end with a space */
+	kv_free(text);
+	assert_int_equal(text_of_file("a\n\nb\n\n", 6, &text), KV_OK);
+	assert_string_equal(text, "a\n\nb");
+	kv_free(text);
+	assert_int_equal(text_of_file("\n\n", 2, &text), KV_OK);
+	assert_string_equal(text, "");
 	kv_free(text);
 	assert_int_equal(text_of_file("a\r\n", 3, &text), KV_OK);
 	assert_string_equal(text, "a"); /* as Windows ends a line */

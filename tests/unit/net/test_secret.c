@@ -152,8 +152,8 @@ static void a_further_line_is_named(void **state)
 	w->secret.fits = is_one_line;
 	w->secret.expected = "a token";
 	put(w, "two\n\n", 0600);
-	assert_false(secret_renew(&w->secret));
-	assert_non_null(strstr(w->said, "ends with a blank line"));
+	assert_true(secret_renew(&w->secret));
+	assert_string_equal(w->secret.text, "two");
 	put(w, "\nthree\n", 0600);
 	assert_false(secret_renew(&w->secret));
 	assert_non_null(strstr(w->said, "has more than one line"));
