@@ -266,11 +266,28 @@ bool store_option_names_tree(const struct store_registry *r, const char *scheme,
 	return ops != NULL && names_tree(ops, option);
 }
 
-/* Are they different folders, of which one may be inside the other? */
+static bool have_nested_prefixes(const struct uri *a, const struct uri *b)
+{
+	const struct uri *outer = a->prefix_n <= b->prefix_n ? a : b;
+	const struct uri *inner = outer == a ? b : a;
+	size_t n = outer->prefix_n;
+
+	if (!slice_starts(slice_of(inner->prefix, inner->prefix_n),
+			  slice_of(outer->prefix, n))) {
+		return false;
+	}
+	return inner->prefix_n == n || inner->prefix[n] == '/';
+}
+
+/* Are they folders of which only the paths show whether one is inside the
+ * other? That includes two separate prefixes of one folder, because a prefix
+ * may be a link. */
 static bool are_two_folders(const struct store *a, const struct store *b)
 {
-	return a->ops == b->ops && a->ops->tree_path != NULL &&
-	       !store_same_place(a, b);
+	if (a->ops != b->ops || a->ops->tree_path == NULL) {
+		return false;
+	}
+	return !store_same_place(a, b) || !have_nested_prefixes(a->uri, b->uri);
 }
 
 /* Where the tree of `st` begins, in a form that can be compared with that of

@@ -121,12 +121,15 @@ bool dir_place_same_store(const struct store *a, const struct store *b)
 char *dir_place_tree(const struct uri *u)
 {
 	char folder[2 * PATH_MAX], prefix[PATH_MAX] = "";
+	char whole[3 * PATH_MAX];
 
 	if (u->path == NULL || !resolve(u->path, folder) ||
 	    (u->prefix_n > 0 &&
 	     !name_of_key(slice_of(u->prefix, u->prefix_n), prefix))) {
 		return NULL;
 	}
-	return kv_asprintf("%s%s%s", folder, prefix,
-			   u->prefix_n > 0 ? "/" : "");
+	(void)snprintf(whole, sizeof whole, "%s%s%s", folder, prefix,
+		       u->prefix_n > 0 ? "/" : "");
+	/* A source also follows a link in its prefix. */
+	return kv_strdup(resolve(whole, folder) ? folder : whole);
 }

@@ -135,6 +135,43 @@ equal "files left behind" k1 "$(ls -A own)"
 refuse "a store's file" 2 "$KVMIRROR" sync dir:own sqlite:own/copy.db
 said "own/copy.db is inside dir:own"
 
+note "a prefix that is a link does not hide an overlap"
+fill_folder linked/real 1 v
+ln -s real linked/link
+LINKED='dir:linked?prefix=/link'
+for target in dir:linked/real/out 'dir:linked?prefix=/real/out'; do
+	refuse "$target" 2 "$KVMIRROR" sync "$LINKED" "$target"
+	said "exclude /out and /out/**"
+done
+for target in dir:linked/real 'dir:linked?prefix=/real'; do
+	refuse "the same folder as $target" 2 "$KVMIRROR" sync "$LINKED" "$target"
+	said "overlap"
+done
+mkdir -p linked/outer/inner
+ln -s outer/inner linked/deep
+refuse "a source inside the target" 2 "$KVMIRROR" sync 'dir:linked?prefix=/deep' dir:linked/outer
+said "exclude /inner and /inner/**"
+refuse "a store's file behind the link" 2 "$KVMIRROR" sync "$LINKED" sqlite:linked/real/copy.db
+said "copy.db is inside"
+# configure_linked EXCLUDES
+configure_linked() {
+	printf 'state: linked.db\nroutes: [{name: app, source: "%s", target: "dir:linked/real/out", exclude: [%s]}]\n' \
+		"$LINKED" "$1" >linked.yaml
+}
+configure_linked /out,/out/**
+start_reconciled linked
+check "a second pass" "$KVMIRROR" ctl reconcile -c linked.yaml
+check "wait" "$KVMIRROR" wait -c linked.yaml
+configure_linked ''
+refuse "reload" 2 "$KVMIRROR" ctl reload -c linked.yaml
+said "overlap"
+stop_cleanly linked
+refuse "check" 2 "$KVMIRROR" check linked.yaml
+said "overlap"
+refuse "run" 2 "$KVMIRROR" run -c linked.yaml
+said "overlap"
+equal "the copy" k1 "$(ls -A linked/real/out)"
+
 note "a ConfigMap"
 fill_folder map/..2026_01 2 old
 fill_folder map/..2026_02 3 new
