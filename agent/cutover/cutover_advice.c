@@ -5,6 +5,7 @@
 #include "agent/cutover/failover/route_relation.h"
 #include "agent/cutover/keeper/keeper.h"
 #include "agent/process/agent_int.h"
+#include "agent/rules/advice/store_label.h"
 #include "agent/rules/advice/ways_out.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
@@ -18,10 +19,6 @@ struct advice {
 
 static struct advice advice_for(const struct agent_cut *cut)
 {
-	if (cut == NULL) {
-		return (struct advice){"to switch to its target", "cutover",
-				       ""};
-	}
 	if (cut->row.finished_ms != 0) {
 		return (struct advice){
 		    "remove it from the configuration, or, to make the old "
@@ -55,15 +52,40 @@ static int refuse_with_ways(const char *name, const char *problem,
 	return status;
 }
 
+/* The user may be repeating a switch back whose result was lost, and needs to
+ * know where the applications belong. Advice to switch would undo it. */
+static int refuse_with_primary(const struct agent_route *r, const char *problem,
+			       struct kv_err *err)
+{
+	char *source =
+	    store_label(agent_uri(r, AGENT_SOURCE), agent_uri(r, AGENT_TARGET));
+	const char *caveat =
+	    agent_knows_direction(r)
+		? ""
+		: ", unless the stores record a later switch: the agent has "
+		  "yet to read them";
+	int status = kv_fail(err, KV_REFUSED,
+			     "route %s %s; its source, %s, is primary%s",
+			     r->conf.name, problem, source, caveat);
+
+	kv_free(source);
+	return status;
+}
+
 int cutover_refuse(struct agent *a, const char *name, const char *problem,
 		   struct kv_err *err)
 {
 	enum wait_reason reason = cutover_wait_reason(a, name);
-	struct advice advice = advice_for(agent_find_cut(a, name));
+	const struct agent_cut *cut = agent_find_cut(a, name);
+	struct advice advice;
 
 	if (reason != WAIT_NONE) {
 		return refuse_with_ways(name, problem, reason, err);
 	}
+	if (cut == NULL) {
+		return refuse_with_primary(agent_find(a, name), problem, err);
+	}
+	advice = advice_for(cut);
 	return kv_fail(err, KV_REFUSED,
 		       "route %s %s; %s, run kvmirror %s %s%s%s", name, problem,
 		       advice.purpose, advice.command, ROUTE_WORD(name),

@@ -324,6 +324,34 @@ static void a_way_back_without_a_ledger_needs_a_key(void **state KV_UNUSED)
 	ends(p, 1, "seems to have been wiped");
 }
 
+#define SOURCE_IS_PRIMARY "; its source, east:1, is primary"
+
+static void a_repeated_switch_back_names_the_primary(void **state KV_UNUSED)
+{
+	cut_over();
+	run(host_a, "cutover app --back", 0, "");
+	pass_time(5 * SECONDS);
+	run(host_a, "cutover app --back", 1, SOURCE_IS_PRIMARY "\n");
+	run(host_a, FINISH, 1, SOURCE_IS_PRIMARY "\n");
+	kill_agent(host_a);
+	start_agent(host_a);
+	run(host_a, "wait app", 0, "");
+	run(host_a, "cutover app --back", 1, SOURCE_IS_PRIMARY "\n");
+}
+
+static void an_unread_switch_is_not_denied(void **state KV_UNUSED)
+{
+	cut_over();
+	kill_agent(host_a);
+	lose_state(host_a);
+	take_down(east);
+	take_down(west);
+	start_agent(host_a);
+	pass_time(5 * SECONDS);
+	run(host_a, "cutover app --back", 1,
+	    "unless the stores record a later switch");
+}
+
 static void a_limit_reaches_the_way_back(void **state KV_UNUSED)
 {
 	cut_over();
@@ -404,6 +432,8 @@ int main(int argc, char **argv)
 	    STORY(a_switch_back_that_cannot_be_read_still_wins),
 	    STORY(a_dry_run_finishes_nothing),
 	    STORY(no_route_is_finished_unless_all_can_be),
+	    STORY(a_repeated_switch_back_names_the_primary),
+	    STORY(an_unread_switch_is_not_denied),
 	    STORY(a_limit_reaches_the_way_back),
 	    STORY(a_cut_route_explains_only_the_past),
 	    STORY(a_swap_after_finish_can_be_undone),
