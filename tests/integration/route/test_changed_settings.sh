@@ -72,6 +72,8 @@ check "resume" kv_here ctl resume app
 await 20 named_field_is app seeded true
 await_idle app
 equal "drift" "/changed=newer /x/new=old" "$(file_keys b)"
+equal "the reason in the log" "an earlier comparison did not finish" \
+	"$(jq -r 'select(.msg == "reconcile").why' agent.log | tail -n 1)"
 
 note "a requested reconcile does, and so does a changed policy"
 check "pause" kv_here ctl pause app
