@@ -177,9 +177,12 @@ static const struct cli_command commands[] = {
 	 .help =
 	 "Waits until the target of a route has everything that its source had when the\n"
 	 "command started. If the agent is still starting, it waits for that too.\n"
-	 "ROUTE is optional if the agent runs only one route.\n",
+	 "ROUTE is optional if the agent runs only one route.\n"
+	 "\n"
+	 "It does not wait for deletes that are held for your decision: it exits with 0\n"
+	 "although those keys are still at the target. `kvmirror status` shows them.\n",
 	 .exit_codes =
-	 "  0  the route has caught up\n"
+	 "  0  the route has caught up, even if deletes are held\n"
 	 "  1  the route did not catch up within --timeout\n"
 	 "  2  invalid command line, or no such route\n"
 	 "  3  no agent answered, or the route was cut over or has failed over\n"},
