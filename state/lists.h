@@ -203,9 +203,9 @@ struct state_verify {
 	uint64_t n[STATE_DIFFERENCES];
 };
 
-/* Has the route been held, a store lost data, or a comparison been canceled,
- * since the last complete one? The first two add 1 to `tried_ms`, which keeps
- * the schedule. */
+/* Has the route been held, a store lost data, the list of differences been
+ * revised, or a comparison been canceled, since the last complete one? The
+ * first three add 1 to `tried_ms`, which keeps the schedule. */
 static inline bool state_verify_is_outdated(const struct state_verify *v)
 {
 	return v->ended_ms != 0 && v->tried_ms != v->ended_ms;

@@ -15,6 +15,7 @@
 #include "agent/cli/ctl/ctl_show.h"
 #include "agent/cli/ctl/ctl_verify.h"
 #include "agent/cli/out.h"
+#include "agent/cli/status/status_members.h"
 #include "conf/suggest.h"
 #include "state/state.h"
 #include "store/base/text/shown.h"
@@ -121,8 +122,37 @@ static int check_args(const struct cli_args *a, const struct order *order,
 	return KV_OK;
 }
 
+/* After a switch, a command is for the reverse route. */
+static const char *first_running_route(const json_t *routes)
+{
+	const json_t *route;
+	size_t i;
+
+	json_array_foreach(routes, i, route)
+	{
+		if (!is_phase(route, "CUT") &&
+		    !is_phase(route, "UNCONFIGURED")) {
+			return word(route, "name");
+		}
+	}
+	return NULL;
+}
+
+static int fail_without_route(const char *command, const json_t *routes,
+			      struct kv_err *err)
+{
+	const char *example = first_running_route(routes);
+
+	return kv_fail(err, KV_BAD_ARGUMENT,
+		       "ctl %s: the agent has %zu routes; name one%s%s "
+		       "(`kvmirror status%s` lists them)",
+		       command, json_array_size(routes),
+		       example == NULL ? "" : ", such as ",
+		       example == NULL ? "" : example, suggest_options());
+}
+
 /* The agent's only route, for a command that names none. */
-static int only_route(struct admin_client *c, const char *word, char **name,
+static int only_route(struct admin_client *c, const char *command, char **name,
 		      struct kv_err *err)
 {
 	json_t *status = NULL, *routes;
@@ -136,10 +166,7 @@ static int only_route(struct admin_client *c, const char *word, char **name,
 		*name = kv_strdup(json_string_value(
 		    json_object_get(json_array_get(routes, 0), "name")));
 	} else {
-		rv = kv_fail(err, KV_BAD_ARGUMENT,
-			     "ctl %s: the agent has %zu routes; name one "
-			     "(`kvmirror status%s` lists them)",
-			     word, json_array_size(routes), suggest_options());
+		rv = fail_without_route(command, routes, err);
 	}
 	json_decref(status);
 	return rv;

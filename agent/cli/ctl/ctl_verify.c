@@ -201,6 +201,10 @@ static int poll_route(struct verify_wait *w)
 		w->step = FINISHED;
 		return KV_OK;
 	}
+	/* The agent's refusal names the reverse route, or what else to do. */
+	if (is_phase(w->route, "CUT") && send_order(w) != KV_OK) {
+		return w->err.status;
+	}
 	obstacle = ctl_verify_obstacle(w->route);
 	if (obstacle != NULL) {
 		return kv_fail(&w->err, KV_REFUSED,

@@ -199,6 +199,51 @@ static void a_wiped_target_outdates_the_result(void **state KV_UNUSED)
 	run(host_a, "status app", 0, CURRENT);
 }
 
+static void find_difference(const char *conf)
+{
+	begin_verified(conf);
+	put(west, "/app/a", "theirs");
+	run(host_a, VERIFY, 1, ONE_DIFFERS);
+}
+
+static void a_repair_outdates_the_result(void **state KV_UNUSED)
+{
+	find_difference(APP);
+	run(host_a, "ctl reconcile app", 0, "");
+	AWAIT(has(west, "/app/a", "1"));
+	pass_time(5 * SECONDS);
+	run(host_a, "status app", 0, OUTDATED);
+	kill_agent(host_a);
+	start_agent(host_a);
+	run(host_a, "wait app", 0, "");
+	run(host_a, "status app", 0, OUTDATED);
+	run(host_a, VERIFY, 0, "");
+	run(host_a, "status app", 0, CURRENT);
+}
+
+static void half_a_comparison_outdates_the_result(void **state KV_UNUSED)
+{
+	find_difference(SLOW);
+	put(east, "/app/a", "repaired");
+	run(host_a, "ctl verify app", 0, "");
+	pass_time(15 * SECONDS);
+	run(host_a, "status app", 0, OUTDATED);
+	pass_time(60 * SECONDS);
+	run(host_a, "status app", 0, CURRENT);
+}
+
+static void a_switched_route_names_its_reverse(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	run(host_a, "ctl verify app", 3, "the reverse route app-back");
+	run(host_a, VERIFY, 3, "the reverse route app-back");
+	run(host_a, "ctl verify --wait", 2, "name one, such as app-back");
+	run(host_a, "ctl verify app-back --wait", 0, "no differences");
+	run(host_a, "cutover app --finish", 0, "");
+	run(host_a, VERIFY, 3, "remove it from the configuration");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -213,6 +258,9 @@ int main(int argc, char **argv)
 	    STORY(a_doubt_outdates_the_result),
 	    STORY(a_result_stays_outdated_after_a_takeover),
 	    STORY(held_deletes_outdate_the_result),
+	    STORY(a_repair_outdates_the_result),
+	    STORY(half_a_comparison_outdates_the_result),
+	    STORY(a_switched_route_names_its_reverse),
 	    STORY(a_wiped_target_outdates_the_result),
 	};
 
