@@ -158,11 +158,11 @@ int fake_identify(struct store *st, struct store_identify *req)
 {
 	const struct fake_store *fs = st->impl;
 
-	if (fs->w->identity[0] == '\0') {
+	if (fs->w->identity[0] != '\0') {
+		req->index = req->origin.index;
+	} else if (!fake_member_of(fs)->hides_cluster) {
 		(void)snprintf(req->cluster, sizeof req->cluster, "%s",
 			       fs->w->name);
-	} else {
-		req->index = req->origin.index;
 	}
 	store_done(&req->req);
 	return KV_OK;

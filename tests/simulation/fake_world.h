@@ -239,6 +239,7 @@ enum fake_access { FAKE_READS, FAKE_WRITES, FAKE_WATCHES };
 struct fake_member {
 	struct fake_world *stray; /* it serves that world instead; or NULL */
 	bool is_down;
+	bool hides_cluster; /* see fake_identify() */
 };
 
 /* A client that rewrites one key faster than a round trip. */

@@ -23,6 +23,7 @@ TARGET=$(store_uri f /app)
 LAST=$(etcd_endpoints e3)
 
 put_at() { ectl "$1" --user root:rootpw put "$2" "$3" >/dev/null || fail "put at $1"; }
+term_at() { ectl "$1" --user root:rootpw get /m/k1 -w json | jq .header.raft_term || fail "get at $1"; }
 # The others would stop if it could tell them that they are no members.
 force_new_cluster() {
 	etcd_stop e3
@@ -31,12 +32,14 @@ force_new_cluster() {
 	etcd_restart e3
 	etcd_healthy e1
 	etcd_healthy e2
+	# On a busy machine, the others may have held an election too.
+	while [ "$(term_at e3)" = "$(term_at e2)" ]; do etcd_restart e3; done
 }
 expect_no_diff_or_cutover() {
 	refuse "diff" 3 "$KVMIRROR" diff "$SOURCE" "$TARGET" --timeout 2
-	said "not one store"
+	said "not one store ($LAST against"
 	refuse "cutover" 1 km cutover app --dry-run
-	said "$LAST"
+	said "stray server $LAST"
 }
 
 note "an upgraded member is no stray"
@@ -52,24 +55,18 @@ await 60 km cutover app --dry-run
 await_fine
 no_alarm "an upgraded member"
 
-note "that member does not hide a copy that differs only in its leader"
-force_new_cluster
-await 30 conf_json_is 'stray_servers != []' true
+note "a stray that names no leader is found before anything is written"
+PATH=$NEW_PATH force_new_cluster
+await_stray source "$LAST"
 expect_no_diff_or_cutover
 
-note "a write shows which servers are the cluster"
-put_at e2 /m/k2 new
-await 60 store_has f /app/k2 new
-await_stray source "$LAST"
-
-note "the stray is found although no member names its leader"
+note "and also if no member names its leader"
 stop_agent
 PATH=$NEW_PATH etcd_restart e2
-PATH=$NEW_PATH etcd_restart e3
 etcd_healthy e1
-refuse "diff" 3 "$KVMIRROR" diff "$SOURCE" "$TARGET" --timeout 2
-said "not one store ($LAST against"
+put_at e2 /m/k2 new
 run_agent
+await 60 store_has f /app/k2 new
 await_stray source "$LAST"
 expect_no_diff_or_cutover
 stop_agent

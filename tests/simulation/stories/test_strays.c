@@ -532,6 +532,31 @@ a_known_stray_stays_one_while_others_are_down(void **state KV_UNUSED)
 	assert_true(has(west, "/app/wrong", NULL));
 }
 
+/* ---- a server that does not name its cluster ---- */
+
+static void hide_cluster_at_west(void)
+{
+	west->identity[0] = stray_world()->identity[0] = '\0';
+	fake_set_member(west, 0, (struct fake_member){.hides_cluster = true});
+}
+
+static void silent_server_is_no_stray(void **state KV_UNUSED)
+{
+	hide_cluster_at_west();
+	begin_mirror(MEMBERS);
+	run(host_a, "cutover app", 0, "");
+}
+
+/* The new route's tree is empty everywhere, so the first server fits both. */
+static void silent_server_hides_no_stray(void **state KV_UNUSED)
+{
+	hide_cluster_at_west();
+	begin_mirror(APP);
+	fake_set_member(west, 2, (struct fake_member){.stray = stray_world()});
+	reload(host_a, APP LISTED("new", EAST, WEST));
+	await_status(host_a, "not one store (west-c:1 against", true);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -546,6 +571,8 @@ int main(int argc, char **argv)
 	    STORY(servers_change_roles_unseen),
 	    STORY(another_list_has_no_known_strays),
 	    STORY(outdated_copy_is_not_preferred),
+	    STORY(silent_server_is_no_stray),
+	    STORY(silent_server_hides_no_stray),
 	    STORY(replacement_of_the_store_is_followed),
 	    STORY(replacement_waits_for_agreement),
 	    STORY(failover_warns),
