@@ -53,21 +53,32 @@ static int refuse_with_ways(const char *name, const char *problem,
 }
 
 /* The user may be repeating a switch back whose result was lost, and needs to
- * know where the applications belong. Advice to switch would undo it. */
+ * know where the applications belong. A cutover would undo that switch, so it
+ * is advised only for a route that is known to have had none. */
 static int refuse_with_primary(const struct agent_route *r, const char *problem,
 			       struct kv_err *err)
 {
+	const char *name = r->conf.name;
 	char *source =
 	    store_label(agent_uri(r, AGENT_SOURCE), agent_uri(r, AGENT_TARGET));
-	const char *caveat =
-	    agent_knows_direction(r)
-		? ""
-		: ", unless the stores record a later switch: the agent has "
-		  "yet to read them";
-	int status = kv_fail(err, KV_REFUSED,
-			     "route %s %s; its source, %s, is primary%s",
-			     r->conf.name, problem, source, caveat);
+	struct primary_status st;
+	char *rest;
+	int status;
 
+	if (!agent_knows_direction(r)) {
+		rest = kv_strdup(", unless the stores record a later switch "
+				 "that this agent has not read");
+	} else if (agent_primary(r, &st)) {
+		rest = kv_strdup("");
+	} else {
+		rest = kv_asprintf(
+		    "; to switch to its target, run kvmirror cutover %s%s",
+		    ROUTE_WORD(name), suggest_switch_options());
+	}
+	status = kv_fail(err, KV_REFUSED,
+			 "route %s %s; its source, %s, is primary%s", name,
+			 problem, source, rest);
+	kv_free(rest);
 	kv_free(source);
 	return status;
 }

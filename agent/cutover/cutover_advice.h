@@ -22,8 +22,8 @@ bool cutover_has_failed_over(const struct agent_route *r);
 char *cutover_rejoin_obstacle(const struct agent_route *r, bool back);
 
 /* Refuses a command that does not fit the state of route `name`: "route NAME
- * PROBLEM; ", and the command that does fit, or that its source is primary.
- * Returns KV_REFUSED. */
+ * PROBLEM; ", and the command that does fit. After a switch back, it names the
+ * primary instead. Returns KV_REFUSED. */
 int cutover_refuse(struct agent *a, const char *name, const char *problem,
 		   struct kv_err *err);
 

@@ -33,9 +33,7 @@ static void follow(const struct refused *commands, const char *advice)
 
 static void expect_advice_for_a_route_that_runs(void)
 {
-	static const struct refused too_early[] = {{"cutover app --back", 1},
-						   {"cutover app --finish", 1},
-						   {"failover app", 1},
+	static const struct refused too_early[] = {{"failover app", 1},
 						   {NULL, 0}};
 	static const struct refused wrong_side[] = {{"failover app --back", 1},
 						    {NULL, 0}};
@@ -46,11 +44,13 @@ static void expect_advice_for_a_route_that_runs(void)
 
 static void before_any_switch(void **state KV_UNUSED)
 {
-	static const struct refused rejoin[] = {{"failover app --rejoin", 1},
-						{NULL, 0}};
+	static const struct refused commands[] = {{"failover app --rejoin", 1},
+						  {"cutover app --back", 1},
+						  {"cutover app --finish", 1},
+						  {NULL, 0}};
 
 	begin_mirror(APP);
-	all_name(rejoin, "cutover app");
+	all_name(commands, "cutover app");
 	expect_advice_for_a_route_that_runs();
 }
 
@@ -60,6 +60,7 @@ static void after_a_switch_back(void **state KV_UNUSED)
 	run(host_a, "cutover app", 0, "");
 	run(host_a, "cutover app --back", 0, "");
 	mirrors_from(host_a, "app", east);
+	run(host_a, "cutover app --back", 1, "east:1, is primary\n");
 	expect_advice_for_a_route_that_runs();
 }
 

@@ -337,6 +337,11 @@ static void a_repeated_switch_back_names_the_primary(void **state KV_UNUSED)
 	start_agent(host_a);
 	run(host_a, "wait app", 0, "");
 	run(host_a, "cutover app --back", 1, SOURCE_IS_PRIMARY "\n");
+	kill_agent(host_a);
+	lose_state(host_a);
+	start_agent(host_a);
+	run(host_a, "wait app", 0, "");
+	run(host_a, "cutover app --back", 1, SOURCE_IS_PRIMARY "\n");
 }
 
 static void an_unread_switch_is_not_denied(void **state KV_UNUSED)
