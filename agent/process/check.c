@@ -6,7 +6,9 @@
 #include "agent/process/find_pairs.h"
 #include "agent/route/identity/fingerprint.h"
 #include "agent/route/route.h"
+#include "agent/rules/filter.h"
 #include "agent/write/shared.h"
+#include "store/internal/nesting.h"
 
 /* The stores of all routes, in the order of the routes. */
 struct stores_of_conf {
@@ -16,10 +18,29 @@ struct stores_of_conf {
 	struct trees trees;
 };
 
+/* A link in the source's prefix may lead to a folder that holds more than the
+ * keys, so an excluded file is allowed there. */
+static bool is_excluded_behind_link(const struct conf_route *route,
+				    const struct store *source,
+				    const char *file)
+{
+	char *key = store_key_behind_link(source, file);
+	bool is_excluded = key != NULL && !filter_pass(route, slice_str(key));
+
+	kv_free(key);
+	return is_excluded;
+}
+
+/* `reader`: the route if the folder is its source, or else NULL. */
 static int check_file_outside(const char *kind, const char *file,
-			      const struct store *folder, struct kv_err *err)
+			      const struct store *folder,
+			      const struct conf_route *reader,
+			      struct kv_err *err)
 {
 	if (file == NULL || file[0] == '\0' || !store_has_file(folder, file)) {
+		return KV_OK;
+	}
+	if (reader != NULL && is_excluded_behind_link(reader, folder, file)) {
 		return KV_OK;
 	}
 	return kv_fail(err, KV_BAD_ARGUMENT,
@@ -28,26 +49,27 @@ static int check_file_outside(const char *kind, const char *file,
 		       kind, file, store_uri(folder)->shown);
 }
 
-int check_outside_folders(const char *state, const struct store *source,
+int check_outside_folders(const char *state, const struct conf_route *route,
+			  const struct store *source,
 			  const struct store *target, struct kv_err *err)
 {
 	bool alike = strcmp(store_backend(source), store_backend(target)) == 0;
-	int rv = check_file_outside("state", state, source, err);
+	int rv = check_file_outside("state", state, source, route, err);
 
 	if (rv == KV_OK) {
-		rv = check_file_outside("state", state, target, err);
+		rv = check_file_outside("state", state, target, NULL, err);
 	}
 	/* Two folders may be inside each other, with filters. */
 	if (rv != KV_OK || alike) {
 		return rv;
 	}
-	rv =
-	    check_file_outside("store's", store_uri(target)->path, source, err);
+	rv = check_file_outside("store's", store_uri(target)->path, source,
+				route, err);
 	if (rv != KV_OK) {
 		return rv;
 	}
 	return check_file_outside("store's", store_uri(source)->path, target,
-				  err);
+				  NULL, err);
 }
 
 int check_state_outside(const struct store_registry *registry,
@@ -64,7 +86,8 @@ int check_state_outside(const struct store_registry *registry,
 			KV_OK &&
 		    store_name(registry, routes[i].target, &target, &later) ==
 			KV_OK) {
-			rv = check_outside_folders(state, source, target, err);
+			rv = check_outside_folders(state, &routes[i], source,
+						   target, err);
 		}
 		store_forget(source);
 		store_forget(target);
@@ -89,8 +112,8 @@ static int name_stores(const struct store_registry *registry,
 			rv = store_name(registry, r->target, &two[1], err);
 		}
 		if (rv == KV_OK) {
-			rv = check_outside_folders(conf->state, two[0], two[1],
-						   err);
+			rv = check_outside_folders(conf->state, r, two[0],
+						   two[1], err);
 		}
 		if (rv != KV_OK) {
 			(void)kv_wrap(err, "%s:%u: route '%s'", path, r->line,

@@ -36,7 +36,8 @@ int check_rollback_is_set(const struct store_registry *registry,
 
 /* Refuses a route whose state file (NULL: none), or whose SQLite file, is in
  * the folder at one of its ends. */
-int check_outside_folders(const char *state, const struct store *source,
+int check_outside_folders(const char *state, const struct conf_route *route,
+			  const struct store *source,
 			  const struct store *target,
 			  struct kv_err *err) KV_MUSTCHECK;
 /* The same for routes that are not open, before the state file is created. URIs

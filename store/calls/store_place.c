@@ -224,6 +224,36 @@ bool store_has_file(const struct store *st, const char *path)
 	return inside;
 }
 
+char *store_key_behind_link(const struct store *folder, const char *path)
+{
+	const struct uri *u = folder->uri;
+	struct uri top = {.path = u->path};
+	struct uri file = {.path = (char *)(uintptr_t)path};
+	char *base, *tree, *at, *unlinked, *key = NULL;
+
+	if (!store_has_file(folder, path)) {
+		return NULL;
+	}
+	base = folder->ops->tree_path(&top);
+	tree = folder->ops->tree_path(u);
+	at = folder->ops->tree_path(&file);
+	unlinked = base == NULL
+		       ? NULL
+		       : kv_asprintf("%.*s%.*s/", (int)strlen(base) - 1, base,
+				     (int)u->prefix_n, u->prefix);
+	/* All these paths end with a slash. */
+	if (unlinked != NULL && tree != NULL && at != NULL &&
+	    strcmp(unlinked, tree) != 0) {
+		key = kv_asprintf("%.*s", (int)(strlen(at) - strlen(tree)),
+				  at + strlen(tree) - 1);
+	}
+	kv_free(base);
+	kv_free(tree);
+	kv_free(at);
+	kv_free(unlinked);
+	return key;
+}
+
 bool store_has_server(const struct store *st, const char *endpoint)
 {
 	for (size_t i = 0; i < st->uri->n_endpoints; i++) {

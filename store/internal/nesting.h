@@ -8,4 +8,9 @@
  * works on objects from store_name(). */
 bool store_contains(const struct store *outer, const struct store *inner);
 
+/* The key of a file that store_has_file() finds in a folder only because the
+ * folder's prefix is a link, for kv_free. NULL for any other file. */
+char *store_key_behind_link(const struct store *folder,
+			    const char *path) KV_MUSTCHECK;
+
 #endif /* KV_NESTING_H */

@@ -153,6 +153,9 @@ refuse "a source inside the target" 2 "$KVMIRROR" sync 'dir:linked?prefix=/deep'
 said "exclude /inner and /inner/**"
 refuse "a store's file behind the link" 2 "$KVMIRROR" sync "$LINKED" sqlite:linked/real/copy.db
 said "copy.db is inside"
+check "an excluded file behind the link" "$KVMIRROR" sync "$LINKED&wait=100ms" sqlite:linked/real/copy.db --exclude '/copy.db*' --stateless
+equal "its keys" /k1 "$("$KVMIRROR" store tree sqlite:linked/real/copy.db | cut -f1)"
+rm linked/real/copy.db*
 # configure_linked EXCLUDES
 configure_linked() {
 	printf 'state: linked.db\nroutes: [{name: app, source: "%s", target: "dir:linked/real/out", exclude: [%s]}]\n' \
