@@ -158,12 +158,13 @@ struct diff_side diff_side_of(const struct store_pair *pair)
 	if (pair == NULL) {
 		return (struct diff_side){0};
 	}
-	return (struct diff_side){.present = true,
-				  .unreadable = pair->unreadable,
-				  .is_empty =
-				      !pair->unreadable && pair->value.n == 0,
-				  .index = pair->index,
-				  .hash = content_hash(content_of_pair(pair))};
+	return (struct diff_side){
+	    .present = true,
+	    .unreadable = pair->unreadable,
+	    .is_empty = !pair->unreadable && pair->value.n == 0,
+	    .is_made_parent = pair->directory && store_is_made_parent(pair),
+	    .index = pair->index,
+	    .hash = content_hash(content_of_pair(pair))};
 }
 
 struct diff_side diff_source_side(const struct named *read,

@@ -25,6 +25,7 @@ struct diff_side {
 	bool present;
 	bool unreadable; /* index and hash are unknown */
 	bool is_empty;	 /* its value has no bytes, whatever its attrs are */
+	bool is_made_parent; /* see store_is_made_parent */
 	uint64_t index;
 	struct kv_hash hash;
 };

@@ -179,7 +179,8 @@ static const char *explain(const struct known *k)
 	case STATE_ROW_STALE:
 		return explain_stale(k);
 	case STATE_ROW_LEFT:
-		return "source and target differed at a cutover, or when the "
+		return "source and target differed at a cutover, when a filter "
+		       "was widened after it, or when the "
 		       "source had only a directory; left alone until it "
 		       "changes at the source";
 	default:

@@ -2,6 +2,8 @@
  * the ledger. */
 #include "agent/upkeep/target_sample.h"
 
+#include "agent/write/containers.h"
+
 #define NEWEST 4
 #define AT_EACH_END DAMAGE_ENOUGH_MISSING
 #define KEYS_MAX (RECENT_WRITES_MAX + NEWEST + 2 * AT_EACH_END + STATE_SPACED)
@@ -86,8 +88,12 @@ static bool may_vanish(const struct route_env *env, const struct state_row *row)
 {
 	bool is_kept =
 	    env->conf->leases == CONF_LEASES_KEEP && env->leases.exists;
+	bool may_be_container =
+	    containers_predates(containers_cut_index(env), row) &&
+	    containers_was_empty(env, row, NULL);
 
-	return expects_deletes(env) || (row->leased && !is_kept);
+	return expects_deletes(env) || may_be_container ||
+	       (row->leased && !is_kept);
 }
 
 /* Does the route expect other writers, and deal with them in its own way? */

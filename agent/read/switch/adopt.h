@@ -52,9 +52,9 @@ struct adopt_replaced {
 	bool has_protected_znode; /* at the source */
 };
 
-/* A key that the old store may have removed by itself. */
+/* A key that the pass's source may have removed by itself. */
 struct adopt_vanished {
-	uint64_t missing_at; /* the old store's index as of which it was gone */
+	uint64_t missing_at; /* that store's index as of which it was gone */
 	/* It is back only as the parent of a new copy, and counts as missing.
 	 */
 	bool has_returned;
@@ -93,8 +93,8 @@ struct adopt {
 		size_t n, cap;
 	} leased;
 	struct arena arena;
-	/* On the way back: a struct adopt_vanished for each key that the old
-	 * store lacks, if its value is empty or it has returned. */
+	/* A struct adopt_vanished for each key that the source lacks, if its
+	 * value is empty or it has returned. */
 	struct key_table vanished;
 	/* The keys of replaced.deleted that have an ACL. */
 	struct key_table protected_deletes;

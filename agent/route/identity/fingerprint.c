@@ -493,6 +493,28 @@ bool fingerprint_has_filters_of(const char *saved,
 	return is_same;
 }
 
+static void add_glob(char ***globs, size_t *n, struct slice glob)
+{
+	*globs = kv_realloc(*globs, (*n + 1) * sizeof **globs);
+	(*globs)[(*n)++] =
+	    kv_asprintf("%.*s", (int)glob.n, (const char *)glob.p);
+}
+
+void fingerprint_read_filters(const char *saved, struct conf_route *conf)
+{
+	struct slice text = slice_str(saved);
+	struct field f;
+
+	PRE(conf->n_include + conf->n_exclude == 0);
+	while (take_filter(&text, &f)) {
+		if (is_named(&f, "include")) {
+			add_glob(&conf->include, &conf->n_include, f.value);
+		} else {
+			add_glob(&conf->exclude, &conf->n_exclude, f.value);
+		}
+	}
+}
+
 /* ---- for people -----------------------------------------------------------*/
 
 /* Appends a field of a store to its URI and frees the shorter one. `last` is

@@ -3,6 +3,7 @@
 # steps of the migration guide. Billing is split from the running route, and moves
 # to etcd while the shop keeps writing to ZooKeeper. Search follows. Nothing that
 # happens to billing's old znodes, or to the shop's route, may cost it a key.
+# Reports stay on ZooKeeper when the shop moves, and their exclude is then removed.
 # shellcheck source=tests/fixtures/lib.sh
 . "$(dirname "$0")/../../fixtures/lib.sh"
 # shellcheck source=tests/lib/shell/typed.bash
@@ -40,6 +41,7 @@ take_orders() {
 no_route_is_troubled() {
 	"$KVMIRROR" status -c kvmirror.yaml --json | jq -e 'all(.routes[]; .health.level == "fine")'
 }
+lists_conflict() { [[ $("$KVMIRROR" status app-back --list conflicts -c kvmirror.yaml) == *"$1"* ]]; }
 restart_with_file() {
 	check "the file" "$KVMIRROR" check kvmirror.yaml
 	interrupt_follower
@@ -54,6 +56,7 @@ HERE=$(client_port e)
 check "the znodes" zk_do z <<END
 put /app/shop/db host=db1
 put /app/search/index old
+put /app/reports/month May
 put /app/billing v1
 $(printf 'put /app/billing/k%s old\n' {1..25})
 END
@@ -111,11 +114,25 @@ check "the other deletes" zk_do z <<<"delall /app/billing"
 note "the shop moves"
 touch closed
 proc_wait shop || fail "the shop ended with $?"
+sed -i 's|exclude: \[|&"/reports/**", |' kvmirror.yaml
+check "reload" "$KVMIRROR" ctl reload -c kvmirror.yaml
 switch_quickly app
 check "the shop has all its keys" application_is_mirrored shop
 check "a change" etcdctl put /app/shop/db host=db2
 restart_with_file
 await 30 application_is_mirrored shop
+
+note "the reports have stayed, and keep their value when the exclude is removed"
+check "a change" zk_do z <<<"put /app/reports/month June"
+sed -i 's|"/reports/\*\*", ||' kvmirror.yaml
+check "reload" "$KVMIRROR" ctl reload -c kvmirror.yaml
+await 30 lists_conflict $'/reports/month\ttarget wins'
+equal "the reports in ZooKeeper" "/month June" "$(application_in_zk reports)"
+play deploy/docs/reference/cutover.md "Wider filters after a switch" 1 console
+equal "the reports after the sync" "/month May" "$(application_in_zk reports)"
+await 30 no_route_is_troubled
+
+note "the migration ends"
 play "$PAGE" "5. Switch back or finish" 2 console
 equal "billing in etcd" "$billing" "$(application_in_etcd billing)"
 equal "search in etcd" "/index new" "$(application_in_etcd search)"

@@ -106,14 +106,18 @@ for how in reload restart; do
 	put_in_file b /x/both newer
 	put_in_file b /x/new newer
 	change_setting "$how" 'exclude: ["/dropped"]' app-back
-	equal "$how: the reverse route" \
-		"/dropped=old /kept=old /x/both=newer /x/new=newer /x/old=old" "$(file_keys a)"
+	equal "$how: the reverse route keeps the old store's value" \
+		"/dropped=old /kept=old /x/both=old /x/new=newer /x/old=old" "$(file_keys a)"
+	verify_route app-back
+	status_says app-back "2 left unequal at the cutover, no other differences"
+	put_in_file b /x/both newest
+	await 20 file_keys_are a "/dropped=old /kept=old /x/both=newest /x/new=newer /x/old=old"
 	verify_route app-back
 	status_says app-back "1 left unequal at the cutover, no other differences"
 	put_in_file b /dropped newer
 	switch_app --back
 	await 20 file_keys_are b \
-		"/dropped=newer /foreign=theirs /kept=old /x/both=newer /x/new=newer /x/old=old"
+		"/dropped=newer /foreign=theirs /kept=old /x/both=newest /x/new=newer /x/old=old"
 	await_idle app
 	verify_route app
 	status_says app "compared as of [^ ]*, no differences$"

@@ -7,7 +7,8 @@ for module in "ways", "rules", "containers":
 # Each way, each shape and each rule occurs. The slowest rows come first.
 SAMPLE = """
     primary_is_down unknown_scheme silent_source_returns silent_source_failover returning_container emptied_above_foreign_child
-    container_returns_during_look
+    container_returns_during_look second_cutover_by_other_agent second_cutover_after_restart-open second_cutover_after_another_job-protected
+    deleted_value_blocks_second_cutover-protected empty_znode_is_drift_before_any_switch
     container_stays_away-protected container_returns-protected container_returns_just_before_switch-open container_is_written-null
     container_is_no_difference-protected verify_finds_what_no_server_removes-open
     value_is_deleted-protected reverse-leaves_source reverse-include rejoin-exclude refill-nonempty_both pair-leaves_both ha-same_prefix

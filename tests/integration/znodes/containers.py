@@ -1,4 +1,4 @@
-"""After a cutover, the old ZooKeeper removes an empty container, which the application still uses at the new one."""
+"""After a switch, the ZooKeeper that the application has left removes an empty container, which it still uses at the other one."""
 from case import await_that, row, rows
 from relay import Relay
 from znodes import OPEN, own_acl
@@ -138,7 +138,7 @@ def container_is_no_difference(case, acls):
 
 @rows(**ACLS)
 def verify_finds_what_no_server_removes(case, acls):
-    """A znode with a value, an empty one that the reverse route has created, and any znode of a forward route."""
+    """A znode with a value, and an empty one that the route has created, in either direction."""
     drain_after_cutover(case, acls)
     case.new.create("/later", b"")
     case.await_znode(case.old, "/later")
@@ -147,5 +147,111 @@ def verify_finds_what_no_server_removes(case, acls):
     expect_missing(case, "app-back", [KEY, "/later"])
     case.reconcile("app-back")
     case.cutover("--back")
-    case.new.delete(QUEUE)
-    expect_missing(case, "app", [QUEUE])
+    case.old.create("/last", b"")
+    case.await_znode(case.new, "/last")
+    case.new.delete("/last")
+    case.new.delete(KEY)
+    expect_missing(case, "app", [KEY, "/last"])
+
+
+# ---- after a switch back ----
+
+def drain_after_switch_back(case, acls, **top_level):
+    case.settings["conflict"] = "stop"
+    case.old.options["acls"] = case.new.options["acls"] = acls
+    case.old.create("")
+    case.old.create(KEY, b"value")
+    case.start(**top_level)
+    case.cutover()
+    case.new.create_container(QUEUE)
+    case.new.create(JOB, b"job")
+    case.cutover("--back")
+    case.old.delete(JOB)
+    await_that("the server removes the container", lambda: not case.new.has(QUEUE))
+
+
+def add_job_at_old_store(case):
+    case.old.create(NEXT_JOB, b"job")
+    case.await_znode(case.new, NEXT_JOB)
+
+
+def switch_again(case, acls):
+    case.expect_fine()
+    case.cutover()
+    case.expect(case.new.value(QUEUE) == b"", f"the container has become {case.new.value(QUEUE)}")
+    case.expect_acl(case.new, QUEUE, own_acl(QUEUE) if acls == "copy" else OPEN)
+
+
+@rows(**ACLS)
+def second_cutover_after_restart(case, acls):
+    drain_after_switch_back(case, acls)
+    case.agent.stop()
+    case.agent.start()
+    case.wait()
+    switch_again(case, acls)
+
+
+@rows(**ACLS)
+def second_cutover_after_return(case, acls):
+    drain_after_switch_back(case, acls)
+    add_job_at_old_store(case)
+    switch_again(case, acls)
+
+
+@rows(**ACLS)
+def second_cutover_after_another_job(case, acls):
+    drain_after_switch_back(case, acls)
+    add_job_at_old_store(case)
+    case.old.delete(NEXT_JOB)
+    await_that("the job is gone", lambda: not case.new.has(NEXT_JOB))
+    switch_again(case, acls)
+
+
+@row
+def second_cutover_by_other_agent(case):
+    """It has no state file, and learns of the switch back from the mark."""
+    drain_after_switch_back(case, "copy", ha={"ttl": "10s"})
+    case.agent.stop()
+    case.start(ha={"ttl": "10s"})
+    switch_again(case, "copy")
+
+
+@rows(**ACLS)
+def container_is_no_conflict(case, acls):
+    drain_after_switch_back(case, acls)
+    case.reconcile()
+    case.expect(case.new.has(QUEUE), "the reconcile has not created the container")
+    case.expect_fine()
+
+
+@rows(**ACLS)
+def returned_container_is_deleted(case, acls):
+    drain_after_switch_back(case, acls)
+    add_job_at_old_store(case)
+    case.old.delete(QUEUE)
+    await_that("the container is deleted", lambda: not case.new.has(QUEUE))
+    case.expect_fine()
+
+
+def expect_drift(case, key):
+    case.new.delete(key)
+    expect_missing(case, "app", [key])
+    case.expect(key in case.command("cutover", "app", "--dry-run", codes=(1,)), f"the cutover does not name {key}")
+    case.command("ctl", "reconcile", "app")
+    await_that("the delete is a conflict", lambda: case.status()["conflicts"] == 1)
+
+
+@rows(**ACLS)
+def deleted_value_blocks_second_cutover(case, acls):
+    drain_after_switch_back(case, acls)
+    expect_drift(case, KEY)
+
+
+@row
+def empty_znode_is_drift_before_any_switch(case):
+    case.settings["conflict"] = "stop"
+    case.old.create("")
+    case.old.create(KEY, b"value")
+    case.old.create(QUEUE, b"")
+    case.start()
+    expect_drift(case, QUEUE)

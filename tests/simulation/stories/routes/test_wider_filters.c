@@ -1,0 +1,161 @@
+/* test_wider_filters.c: a tree is excluded at the switch, and its application
+ * stays on the old store. Then a file without that exclude comes back. */
+#include "../story_team.h"
+
+#define EXCLUDE "exclude: ['/in/**']"
+#define LIVE "/app/in/live"
+#define MANY 3000
+
+/* west keeps the copies that were made before the exclude. */
+static void switch_without_tree(const char *whole, const char *narrow)
+{
+	put(east, LIVE, "outdated");
+	put(east, "/app/in/deleted", "outdated");
+	begin_mirror(whole);
+	reload(host_a, narrow);
+	run(host_a, "wait app", 0, "");
+	run(host_a, "cutover app", 0, "");
+	put(east, LIVE, "live");
+	erase(east, "/app/in/deleted");
+}
+
+static void expect_kept(struct machine *m)
+{
+	AWAIT(has(east, "/app/in/deleted", "outdated"));
+	mirrors_from(m, "app", west);
+	run(m, "wait app-back", 0, "");
+	assert_true(has(east, LIVE, "live"));
+	run(m, "status app-back --list conflicts", 0, "/in/live");
+}
+
+static void the_value_stays_until_it_changes(void **state KV_UNUSED)
+{
+	switch_without_tree(APP, APP_WITH(EXCLUDE));
+	reload(host_a, APP);
+	expect_kept(host_a);
+	run(host_a, "ctl reconcile app-back", 0, "");
+	stop_agent(host_a);
+	start_with(host_a, APP);
+	expect_kept(host_a);
+	run(host_a, "cutover app --back", 1, "/in/live");
+	put(west, LIVE, "moved");
+	AWAIT(has(east, LIVE, "moved"));
+}
+
+static void an_include_is_removed(void **state KV_UNUSED)
+{
+	switch_without_tree(APP, APP_WITH("include: ['/*']"));
+	reload(host_a, APP);
+	expect_kept(host_a);
+}
+
+static void the_file_has_other_policies_too(void **state KV_UNUSED)
+{
+	switch_without_tree(APP, APP_WITH("drift: keep, " EXCLUDE));
+	reload(host_a, APP);
+	expect_kept(host_a);
+}
+
+static void a_scheduled_job_gets_the_file(void **state KV_UNUSED)
+{
+	switch_without_tree(APP, APP_WITH(EXCLUDE));
+	stop_agent(host_a);
+	machine_write_conf(host_a, APP);
+	ends(site_spawn(host_a, "sync -c %s", host_a->conf_path), 1,
+	     "/in/live");
+	assert_true(has(east, "/app/in/deleted", "outdated"));
+	assert_true(has(east, LIVE, "live"));
+}
+
+static void a_standby_has_the_file(void **state KV_UNUSED)
+{
+	switch_without_tree(HA APP, HA APP_WITH(EXCLUDE));
+	start_with(host_b, HA APP);
+	kill_agent(host_a);
+	expect_kept(host_b);
+}
+
+/* The comparison has many keys to create before it reaches the live one. */
+static void begin_slow_comparison(const char *whole, const char *narrow)
+{
+	switch_without_tree(whole, narrow);
+	put_many(west, "/app/in/b", MANY);
+	pass_time(30 * SECONDS);
+	reload(host_a, whole);
+	AWAIT(count_keys(east, "/app/in/b", "") > 0);
+}
+
+static void the_comparison_is_interrupted(void **state KV_UNUSED)
+{
+	begin_slow_comparison(APP, APP_WITH(EXCLUDE));
+	kill_agent(host_a);
+	assert_true(has(east, "/app/in/deleted", NULL));
+	start_with(host_a, APP);
+	expect_kept(host_a);
+}
+
+/* No key proves the primary's history, so the route gives up its position. */
+static void a_doubting_comparison_is_interrupted(void **state KV_UNUSED)
+{
+	switch_without_tree(APP, APP_WITH(EXCLUDE));
+	stop_agent(host_a);
+	put_many(west, "/app/in/b", MANY);
+	erase(west, "/app/a");
+	erase(west, "/app/b");
+	erase(west, "/app/c");
+	fake_compact(west, west->index);
+	machine_write_conf(host_a, APP);
+	start_agent(host_a);
+	AWAIT(count_keys(east, "/app/in/b", "") > MANY / 3);
+	kill_agent(host_a);
+	assert_true(has(east, "/app/in/deleted", NULL));
+	start_with(host_a, APP);
+	expect_kept(host_a);
+}
+
+static void another_agent_ends_the_comparison(void **state KV_UNUSED)
+{
+	begin_slow_comparison(HA APP, HA APP_WITH(EXCLUDE));
+	kill_agent(host_a);
+	assert_true(has(east, "/app/in/deleted", NULL));
+	start_with(host_b, HA APP);
+	expect_kept(host_b);
+}
+
+static void a_change_during_the_comparison_is_copied(void **state KV_UNUSED)
+{
+	begin_slow_comparison(APP, APP_WITH(EXCLUDE));
+	put(west, LIVE, "moved");
+	AWAIT(has(east, LIVE, "moved"));
+}
+
+/* Clients of both stores create a key that the filters have always passed. */
+static void other_keys_are_overwritten(void **state KV_UNUSED)
+{
+	switch_without_tree(APP, APP_WITH(EXCLUDE));
+	stop_agent(host_a);
+	put(east, "/app/both", "overlooked");
+	put(west, "/app/both", "primary");
+	start_with(host_a, APP);
+	expect_kept(host_a);
+	assert_true(has(east, "/app/both", "primary"));
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest tests[] = {
+	    STORY(the_value_stays_until_it_changes),
+	    STORY(an_include_is_removed),
+	    STORY(the_file_has_other_policies_too),
+	    STORY(a_scheduled_job_gets_the_file),
+	    STORY(a_standby_has_the_file),
+	    STORY(the_comparison_is_interrupted),
+	    STORY(a_doubting_comparison_is_interrupted),
+	    STORY(another_agent_ends_the_comparison),
+	    STORY(a_change_during_the_comparison_is_copied),
+	    STORY(other_keys_are_overwritten),
+	};
+
+	story_take_arguments(argc, argv);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
