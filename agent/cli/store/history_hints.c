@@ -17,6 +17,11 @@ static void suggest(const char *text, char *command)
 /* A recursive delete also takes the key above the others. */
 #define TREE_FILTERS "--include '/TREE/**' --include /TREE"
 
+/* A history knows only the store that it came from. A restore into the old
+ * store would never reach the applications. */
+#define USE_PRIMARY \
+	"a cutover or failover, use the primary's URI as the command's target"
+
 /* Frees the line. */
 static void print_indented(char *line)
 {
@@ -90,8 +95,14 @@ void print_restore_hint(const struct history_advice *advice)
 	    "MOMENT is %s.\n"
 	    "/TREE is the lost tree; for all keys, leave out both --include.\n"
 	    "Add --exclude for a queue inside the tree, or its finished jobs "
-	    "come back.\n",
+	    "come back.\n"
+	    "After " USE_PRIMARY ".\n",
 	    moment);
+}
+
+void print_primary_hint(void)
+{
+	(void)fputs("kvmirror: store history: after " USE_PRIMARY "\n", stderr);
 }
 
 /* The URI with all its other options, but for another tree. A new string. */

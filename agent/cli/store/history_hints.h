@@ -8,6 +8,8 @@
 /* The template that undoes deletes. The user names the tree and the moment,
  * because a history does not show which deletes were a mistake. */
 void print_restore_hint(const struct history_advice *advice);
+/* For a list that has ready commands and no template: which store they need. */
+void print_primary_hint(void);
 /* How to list names without a leading slash. `key` may be NULL. `exist`: the
  * store has some, or all its keys were meant. Prints nothing if the URI has a
  * raw_prefix. */

@@ -8,6 +8,9 @@
  *
  * Only a revision of etcd shows which deletes belong together. Any other run of
  * deletes just shortens the list, and has no moment or restore command.
+ *
+ * The key at the URI's prefix, STORE_PREFIX_KEY, matches no pattern. It
+ * therefore joins no run, and each of its changes has a line.
  */
 #ifndef KV_HISTORY_LINES_H
 #define KV_HISTORY_LINES_H
@@ -42,6 +45,8 @@ struct history_lines {
 	/* The first is for puts. With times, the second is for deletes.
 	 * Without, each top segment has its own runs of deletes. */
 	struct history_run runs[HISTORY_RUNS];
+	/* The last change of STORE_PREFIX_KEY, or all zeros. */
+	struct store_event top_change;
 };
 
 void history_lines_init(struct history_lines *h, struct out *out,

@@ -67,6 +67,7 @@ static void print_command(struct history_undo *u, const struct undo_place *p)
 	out_text(u->out, "  ");
 	out_value(u->out, slice_str(command));
 	out_text(u->out, "\n");
+	u->has_command = true;
 	kv_free(command);
 	kv_free(filters);
 }

@@ -15,7 +15,8 @@ struct history_undo {
 	struct history_names names;
 	size_t max_lines; /* only the last ones are printed; 0: all */
 	/* Results */
-	bool lacks_command; /* for some delete */
+	bool has_command;   /* for some delete */
+	bool lacks_command; /* likewise */
 	bool is_shortened;
 	uint64_t hidden_delete; /* the last large one that was cut off, or 0 */
 	uint64_t hidden_run;	/* likewise, of separate deletes */
