@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "agent/process/agent_int.h"
+#include "agent/route/login_hint.h"
 
 #include "agent/context/env.h"
 #include "agent/process/ha/fitness.h"
@@ -87,6 +88,7 @@ static void add_lead(const struct agent_route *r, uint64_t wall,
 		    out->phase >= ROUTE_DRAINING) {
 			return;
 		}
+		login_hint_add_restart(&lead.error, r->conf.target);
 		blame_store(&lead.error, COUNT_TARGET);
 		if (out->phase == ROUTE_INIT) {
 			out->lag_ms = wall - since;

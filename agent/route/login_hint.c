@@ -1,5 +1,5 @@
-/* login_hint.c: hints for users who expect kvmirror to
- * read the environment variables of `consul` or `etcdctl`. */
+/* login_hint.c: hints for users who expect kvmirror to read the environment
+ * variables of `consul` or `etcdctl`, or to see a secret that has changed. */
 #include "agent/route/login_hint.h"
 
 #include <stdlib.h>
@@ -93,6 +93,15 @@ void login_hint_warn(const char *uri)
 	uri_free(u);
 }
 
+static void append_hint(struct kv_err *err, const char *hint)
+{
+	size_t n = strlen(err->text);
+	bool is_question = n > 0 && err->text[n - 1] == '?';
+
+	err->tags |= KV_TAG_LOGIN_HINT;
+	kv_append(err, "%s %s", is_question ? "" : ";", hint);
+}
+
 void login_hint_add(struct kv_err *err, const char *uri)
 {
 	bool is_tls = kv_err_has(err, KV_TAG_CERTIFICATE);
@@ -105,21 +114,70 @@ void login_hint_add(struct kv_err *err, const char *uri)
 	}
 	if (uri_parse(uri, &u, NULL) == KV_OK &&
 	    find_hint(u, is_tls ? FOR_TLS : FOR_LOGIN, &hint)) {
-		size_t n = strlen(err->text);
-		bool is_question = n > 0 && err->text[n - 1] == '?';
-
-		err->tags |= KV_TAG_LOGIN_HINT;
-		kv_append(err, "%s %s", is_question ? "" : ";", hint.text);
+		append_hint(err, hint.text);
 	}
 	uri_free(u);
+}
+
+const char *login_hint_side(const struct kv_err *err, const char *source,
+			    const char *target)
+{
+	if (kv_err_has(err, KV_TAG_SOURCE)) {
+		return source;
+	}
+	return kv_err_has(err, KV_TAG_TARGET) ? target : NULL;
 }
 
 void login_hint_add_side(struct kv_err *err, const char *source,
 			 const char *target)
 {
-	if (kv_err_has(err, KV_TAG_SOURCE)) {
-		login_hint_add(err, source);
-	} else if (kv_err_has(err, KV_TAG_TARGET)) {
-		login_hint_add(err, target);
+	login_hint_add(err, login_hint_side(err, source, target));
+}
+
+/* ---- secrets that a running process cannot see change ---- */
+
+/* A process gets its environment when it starts, and systemd copies a service's
+ * credentials only then. A reload renews neither. */
+static bool is_fixed_at_start(const char *value)
+{
+	return slice_starts(slice_str(value), slice_str("env:")) ||
+	       slice_starts(slice_str(value), slice_str("cred:"));
+}
+
+/* ZooKeeper accepts any digest, so a wrong one shows only as denied keys. */
+static bool may_be_outdated(const struct kv_err *err, const char *option)
+{
+	if (strcmp(option, "digest") == 0) {
+		return true;
 	}
+	return !kv_err_has(err, KV_TAG_RIGHTS) &&
+	       (strcmp(option, "password") == 0 ||
+		strcmp(option, "token") == 0);
+}
+
+void login_hint_add_restart(struct kv_err *err, const char *uri)
+{
+	struct uri *u = NULL;
+
+	if (err->status != KV_DENIED || uri == NULL ||
+	    kv_err_has(err, KV_TAG_CERTIFICATE | KV_TAG_LOGIN_HINT) ||
+	    uri_parse(uri, &u, NULL) != KV_OK) {
+		return;
+	}
+	for (size_t i = 0; i < u->n_options; i++) {
+		const char *value = u->options[i].value;
+
+		if (may_be_outdated(err, u->options[i].name) &&
+		    is_fixed_at_start(value)) {
+			char *hint = kv_asprintf(
+			    "if %s has changed, restart kvmirror, because a "
+			    "reload does not renew it",
+			    value);
+
+			append_hint(err, hint);
+			kv_free(hint);
+			break;
+		}
+	}
+	uri_free(u);
 }

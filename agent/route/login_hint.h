@@ -1,5 +1,5 @@
-/* login_hint.h: hints for users who expect kvmirror to read
- * the environment variables of `consul` or `etcdctl`. */
+/* login_hint.h: hints for users who expect kvmirror to read the environment
+ * variables of `consul` or `etcdctl`, or to see a secret that has changed. */
 #ifndef KV_LOGIN_HINT_H
 #define KV_LOGIN_HINT_H
 
@@ -15,5 +15,12 @@ void login_hint_add(struct kv_err *err, const char *uri);
 /* The same with the URI of the side that the error comes from. */
 void login_hint_add_side(struct kv_err *err, const char *source,
 			 const char *target);
+/* That URI, or NULL if the error comes from neither side. */
+const char *login_hint_side(const struct kv_err *err, const char *source,
+			    const char *target);
+/* For a process that keeps running. If a login was refused, and `uri` takes its
+ * secret from env: or cred:, adds that a new secret needs a restart. `uri` may
+ * be NULL. */
+void login_hint_add_restart(struct kv_err *err, const char *uri);
 
 #endif /* KV_LOGIN_HINT_H */

@@ -248,6 +248,17 @@ static bool drains_despite(const struct route *r, const struct kv_err *err)
 	       counter_watch_has_work(&r->counter_watch);
 }
 
+static void add_login_hints(const struct route *r, struct kv_err *err)
+{
+	const char *uri =
+	    login_hint_side(err, r->p.conf->source, r->p.conf->target);
+
+	login_hint_add(err, uri);
+	if (r->p.follow) {
+		login_hint_add_restart(err, uri);
+	}
+}
+
 void route_trouble(struct route *r, const struct kv_err *err)
 {
 	struct kv_err hinted = *err;
@@ -261,7 +272,7 @@ void route_trouble(struct route *r, const struct kv_err *err)
 		restart_after_rollback(r, err);
 		return;
 	}
-	login_hint_add_side(&hinted, r->p.conf->source, r->p.conf->target);
+	add_login_hints(r, &hinted);
 	if (r->u.draining) {
 		if (r->life.canceled) {
 			r->trouble.error = hinted; /* for the last status */

@@ -10,6 +10,7 @@
 #include "agent/process/ha/fitness.h"
 #include "agent/process/ha/leader_progress.h"
 #include "agent/route/identity/fingerprint.h"
+#include "agent/route/login_hint.h"
 #include "state/record/records.h"
 #include "store/base/log.h"
 
@@ -132,6 +133,7 @@ static void changed_cb(void *ctx)
 		return;
 	}
 	if (s.error.status != KV_OK) {
+		login_hint_add_restart(&s.error, r->conf.target);
 		LOG_TOPIC(TOPIC_RETRY, LOG_LEVEL_WARN, "trouble",
 			  LOG_S("route", r->conf.name), LOG_S("side", "target"),
 			  LOG_S("error", kv_status_text(s.error.status)),

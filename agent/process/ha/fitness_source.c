@@ -85,6 +85,7 @@ static void note(struct fitness_tree *t, struct finding *f,
 
 	if (err.status != KV_OK) {
 		login_hint_add(&err, store_uri(t->store)->text);
+		login_hint_add_restart(&err, store_uri(t->store)->text);
 		blame_store(&err, COUNT_SOURCE);
 	}
 	if (!finding_set(f, &err, t->login->sched)) {
