@@ -124,6 +124,35 @@ for key in name source target; do
 	refuse "a route without a $key" 1 helm template kv "$CHART" -f "$T/typo.values"
 	grep -q "missing property '$key'" "$T/check.out" || fail "no word of the $key"
 done
+# with_state STATE [VALUES]
+with_state() {
+	echo "config: {state: $1}" >"$T/state.values"
+	helm template kv "$CHART" -f "$T/small.values" -f "$T/state.values" --set "${2:-replicas=1}"
+}
+while read -r state values; do
+	refuse "state: $state $values" 1 with_state "$state" "$values"
+	said "remove config.state"
+done <<-'END'
+	app.db
+	./app.db replicas=2,config.ha=true
+	'app-${SITE}.db' checkHook=false
+	database/app.db extraVolumeMounts[0].mountPath=/data
+END
+# Pods can run with each of these.
+while read -r state values; do
+	check "state: $state $values" with_state "$state" "$values"
+done <<-'END'
+	null
+	/injected/app.db
+	'${DIR}/app.db'
+	'~/app.db'
+	./var/lib/kvmirror/app.db
+	data/app.db extraVolumeMounts[0].mountPath=/data/
+	app.db securityContext.readOnlyRootFilesystem=false
+	app.db extraArgs={--state,/var/lib/kvmirror/app.db}
+	app.db existingConfigMap=own
+	app.db replicas=0
+END
 refuse "two replicas without ha" 1 helm template kv "$CHART" -f "$T/small.values" --set replicas=2
 for ha in '{}' '{"priority":2}'; do
 	echo "{replicas: 2, config: {ha: $ha}}" >"$T/ha.values"

@@ -244,3 +244,45 @@ chart cannot see when it was added to an existingConfigMap.
 {{- fail "the configuration in use has no `ha`: first add it, such as {ttl: 15s}, and then raise replicas" }}
 {{- end }}
 {{- end -}}
+
+{{/*
+Not empty if the chart can see that no pod could create the file `config.state`. That is so
+for a relative path that leads to no volume, because the image's working directory is `/`,
+which is read-only. An absolute path may be on a volume that the chart does not know, and a
+variable may lead anywhere.
+*/}}
+{{- define "kvmirror.stateIsReadOnly" -}}
+{{- $state := toString (default "/" .Values.config.state) }}
+{{- $isAbsolute := regexMatch `^(/|~/|\$\{)` $state }}
+{{- $hasVariableFolder := contains "${" (dir $state) }}
+{{- $isRootWritable := eq (toString (.Values.securityContext).readOnlyRootFilesystem) "false" }}
+{{- $volumes := list "/var/lib/kvmirror" "/dev/shm" }}
+{{- range .Values.extraVolumeMounts }}
+{{- $volumes = append $volumes (toString .mountPath) }}
+{{- end }}
+{{- $isOnVolume := false }}
+{{- range $volumes }}
+{{- if hasPrefix (printf "%s/" (clean (printf "/%s" .))) (printf "%s/" (clean (printf "/%s" $state))) }}
+{{- $isOnVolume = true }}
+{{- end }}
+{{- end }}
+{{- if not (or $isAbsolute $hasVariableFolder $isRootWritable $isOnVolume) }}true{{ end }}
+{{- end -}}
+
+{{/*
+`kvmirror check` accepts such a path, so the next pod would crash. The path does not matter
+if `--state` replaces it, or if no pod runs. And if pods are running with it already, their
+image may have a working directory of its own.
+*/}}
+{{- define "kvmirror.requireWritableState" -}}
+{{- $isReplaced := regexMatch `"--st(a|at|ate)?["=]` (toJson .Values.extraArgs) }}
+{{- if and (include "kvmirror.stateIsReadOnly" .) (not $isReplaced) (not (include "kvmirror.stopped" .)) }}
+{{- $name := include "kvmirror.fullname" . }}
+{{- $ready := dig "status" "readyReplicas" 0 (lookup "apps/v1" "Deployment" .Release.Namespace $name) }}
+{{- $inUse := dig "data" "kvmirror.yaml" "" (lookup "v1" "ConfigMap" .Release.Namespace $name) | fromYaml }}
+{{- $state := toString .Values.config.state }}
+{{- if not (and $ready (eq (toString $inUse.state) $state)) }}
+{{- fail (printf "config.state is %s, but a pod cannot write to its working directory: remove config.state, or name a file in /var/lib/kvmirror" $state) }}
+{{- end }}
+{{- end }}
+{{- end -}}

@@ -2,6 +2,7 @@
 {{- if not .Values.config.routes }}
 {{- fail "config.routes is empty: define at least one route, or set existingConfigMap" }}
 {{- end }}
+{{- include "kvmirror.requireWritableState" . }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
