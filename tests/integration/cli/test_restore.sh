@@ -129,6 +129,19 @@ for writes in '/k/1 /k/2 /q/1' '/k/1 /k/2,/q/1' '/q/1 /k/1 /q/2 /k/2' '/a/1,/k/1
 	equal "keys after $writes" 12 "$(sqlite3 back.db "SELECT count(*) FROM kv WHERE key GLOB '/k/*'")"
 done
 
+note "a summary's moment precedes only a recent delete of the key at the prefix"
+check "put" "$KVMIRROR" store put 'sqlite:own.db?history=1h' /t 1
+fill_series own.db /t/ 12
+expect_sql own.db "DELETE FROM kv WHERE key = '/t'"
+expect_sql own.db "DELETE FROM kv"
+for row in 15000=r14 15001=r15; do
+	expect_sql own.db "UPDATE kv_times SET ms = $((EPOCHSECONDS - 60))000 + ${row%=*} * (first > 15)"
+	equal "the deletes, ${row%=*} ms apart" "r15 delete ."$'\n'"r16-r27 delete /** 12 keys; before: at=${row#*=}" \
+		"$(history_lines 'sqlite:own.db?prefix=/t' | grep delete)"
+done
+equal "JSON" '[2,"put"] [15,"delete"]' "$("$KVMIRROR" store history 'sqlite:own.db?prefix=/t' --json |
+	jq -c 'select(.key == ".") | [.revision, .action]' | paste -sd ' ')"
+
 note "a file without a prefix cannot take the prefix's value"
 agent_start top sync 'sqlite:tree.db?prefix=/s' sqlite:top.db --prefix-value copy --follow --state top.state
 check "wait" "$KVMIRROR" wait sync --state top.state --timeout 60s

@@ -75,6 +75,71 @@ busy_tree_comes_back() {
 	equal "the queue beside it" "$jobs" "$(client_sees /jobs)"
 }
 
+# fill_top_tree TREE N: N keys below a key that has a value itself.
+fill_top_tree() {
+	rm -f fill.db*
+	put_key sqlite:fill.db "$1" own
+	check "the keys" sqlite3 fill.db "INSERT INTO kv(key, value) SELECT '$1/' || value, 'v' FROM generate_series(1, $2)"
+	check "the tree" "$KVMIRROR" sync sqlite:fill.db "$(drilled_uri)" --stateless
+}
+
+drilled_uri() {
+	case $KIND in
+	zk) zk_uri z '/app?digest=env:ZK' ;;
+	*) echo "$KIND://$SERVER/app" ;;
+	esac
+}
+
+# delete_recursively NAME: all keys that begin so. ZooKeeper's go deepest first.
+delete_recursively() {
+	case $KIND in
+	etcd) check "the delete" ectl e del --prefix "/app$1" ;;
+	consul) client_does del "$1?recurse" ;;
+	zk) zk_script "delall /app$1" ;;
+	esac
+}
+
+# top_comes_back KEYS COMMANDS
+top_comes_back() {
+	local tree=/top$1-$2 listed="$KIND.db?prefix=/top$1-$2" whole start moment
+
+	note "$KIND: $1 keys and the key above them are deleted with $2 command(s)"
+	[ "$KIND" != zk ] || listed=${listed/=/=/app}
+	fill_top_tree "$tree" "$1"
+	backed_up
+	whole=$(client_sees "$tree") start=$(newest "$KIND.db")
+	if (($2 == 1)); then
+		delete_recursively "$tree"
+	else
+		client_does del "$tree"
+		backed_up
+		delete_recursively "$tree/"
+	fi
+	backed_up
+	check "history" "$KVMIRROR" store history "sqlite:$listed"
+	equal "lines for the top's delete" 1 "$(grep -c $'\tdelete\t\\.$' "$T/check.out")"
+	if (($1 < 10)); then
+		moment=r$(awk -F '\t' '$3 == "delete" { print substr($2, 2) - 1; exit }' "$T/check.out")
+	else
+		moment=$(sed -n "s|.*\tdelete\t/\*\*\t$1 keys; before: at=||p" "$T/check.out")
+	fi
+	equal "the moment" "$start" "$moment"
+	said "use the primary's URI"
+	paste_template "$tree" "$moment"
+	equal "the tree" "$whole" "$(client_sees "$tree")"
+	check "its own key" key_is "$(drilled_uri)" "$tree" own
+}
+
+tops_come_back() {
+	local keys
+
+	for keys in 4 40; do
+		top_comes_back "$keys" 1
+		# ZooKeeper refuses to delete a znode before its children.
+		[ "$KIND" = zk ] || top_comes_back "$keys" 2
+	done
+}
+
 advised_listing() { "$KVMIRROR" status --state backup.state | grep -o 'store history .*'; }
 
 held_deletes_come_back() {
@@ -129,11 +194,13 @@ directories_come_back() {
 etcd_start e
 KIND=etcd SERVER=$(etcd_endpoints e)
 busy_tree_comes_back
+tops_come_back
 stop_backup
 
 consul_start c
 KIND=consul SERVER=$(consul_host c)
 busy_tree_comes_back
+tops_come_back
 held_deletes_come_back
 stop_backup
 
@@ -142,6 +209,7 @@ ZK_LOGIN[z]=$ZK
 KIND=zk SERVER=$(zk_endpoints z)
 client_does put '' top
 busy_tree_comes_back
+tops_come_back
 directories_come_back
 stop_backup
 

@@ -71,6 +71,15 @@ play "$PAGE" "From a history" 2 console
 expect_restored 20 third
 type_quoted "$PAGE" 'status .* held'
 
+note "a bad change is rolled back"
+wait_for_route backup
+check "a wrong value" ectl src put /app/item/1 wrong
+check "a wrong key" ectl src put /app/item/new wrong
+check "a later write" ectl src put /app/db later
+wait_for_route backup
+play "$PAGE" "Roll back a bad change" 1 console
+expect_restored 20 later
+
 note "from saved values"
 make_mistake_during_outage fourth
 play "$PAGE" "If the copies are gone" 1 console

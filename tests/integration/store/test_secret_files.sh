@@ -5,6 +5,7 @@
 need_etcd
 need_zk
 need_consul
+need jq
 
 cd "$T" || exit 1
 umask 077
@@ -48,6 +49,30 @@ replace pw final
 await 60 key_is "$E" /a 4
 grep -E 'mpw|second|npw|final' etcd.log && fail "a password is in the log"
 proc_stop etcd || fail "etcd: SIGTERM ended with $?"
+refuse "a file needs no restart" 1 grep "restart kvmirror" etcd.log
+
+# These secrets are fixed when the process starts. With `ha`, the lock is refused.
+replace old npw
+check "the right to lock" ectl e role grant-permission m readwrite /.kvmirror/ --prefix=true
+asks_for_restart() {
+	"$KVMIRROR_RELEASE" status -c fixed.yaml "$1" --json |
+		jq -r '.routes[0].error' | grep "if $2 has changed, restart kvmirror"
+}
+for ha in no yes; do
+	cat >fixed.yaml <<-END
+		state: fixed-$ha.state
+		ha: $ha
+		routes:
+		  - {name: out, source: "$(etcd_uri e /m/a)?user=n&password=env:OLD", target: "${E/\?//b?}"}
+		  - {name: in, source: "${E/\?//c?}", target: "$(etcd_uri e /m/d)?user=n&password=cred:old"}
+	END
+	OLD=npw CREDENTIALS_DIRECTORY=$T agent_start fixed run -c fixed.yaml
+	await 30 asks_for_restart out env:OLD
+	await 30 asks_for_restart in cred:old
+	proc_stop fixed || fail "SIGTERM ended with $?"
+done
+refuse "a single call" 3 env OLD=npw "$KVMIRROR" sync "$(etcd_uri e /m)?user=n&password=env:OLD" sqlite:once.db --stateless
+not_said restart
 etcd_stop e
 
 # ---- ZooKeeper: a digest, at the source and at the target --------------------

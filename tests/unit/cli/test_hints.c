@@ -131,6 +131,31 @@ static void unread_variables(void **state KV_UNUSED)
 	expect_hint(KV_DENIED, 0, "zk://a", "no");
 }
 
+static void expect_restart(unsigned tags, const char *uri, const char *secret)
+{
+	struct kv_err err;
+	char *hint = kv_asprintf("no; if %s has changed, restart kvmirror, "
+				 "because a reload does not renew it",
+				 secret == NULL ? "" : secret);
+
+	(void)kv_fail_tagged(&err, KV_DENIED, tags, "no");
+	login_hint_add_restart(&err, uri);
+	login_hint_add_restart(&err, uri);
+	assert_string_equal(err.text, secret == NULL ? "no" : hint);
+	kv_free(hint);
+}
+
+static void secrets_that_need_a_restart(void **state KV_UNUSED)
+{
+	expect_restart(0, "etcd://a?user=a&password=cred:p", "cred:p");
+	expect_restart(0, "consul://a?token=env:T", "env:T");
+	expect_restart(KV_TAG_RIGHTS, "zk://a?digest=cred:d", "cred:d");
+	expect_restart(0, "etcds://a?ca=env:CA&user=a&password=file:p", NULL);
+	expect_restart(KV_TAG_RIGHTS, "consul://a?token=env:T", NULL);
+	expect_restart(KV_TAG_CERTIFICATE, "consuls://a?token=env:T", NULL);
+	expect_restart(0, NULL, NULL);
+}
+
 static void expect_routes(const char *wanted, size_t n, const char *text)
 {
 	static const char *const names[] = {"main", "b", "c", "d", "e", "shop"};
@@ -160,6 +185,7 @@ int main(void)
 	    cmocka_unit_test(wrong_uris),
 	    cmocka_unit_test(renamed_keys),
 	    cmocka_unit_test(unread_variables),
+	    cmocka_unit_test(secrets_that_need_a_restart),
 	    cmocka_unit_test(unknown_routes),
 	};
 	int failed = 0;
