@@ -360,8 +360,9 @@ void route_keep_doubt(struct route *r, bool keeps);
 void route_recount_doubt(struct route *r);
 /* Did it switch to a target that has since been replaced? See marks.former. */
 bool route_has_former_target(const struct route *r);
-/* Not if no switch can concern its source, as with a folder. */
-bool route_reads_source_marks(const struct route *r);
+/* What it has read of its source's marks. NULL if no switch can concern that
+ * source, as with a folder. */
+const struct marks *route_source_marks(const struct route *r);
 
 /* ---- what a person asks for, see route_steer.c ---- */
 

@@ -10,6 +10,7 @@
 #define KV_WRITE_HISTORY_H
 
 #include "agent/context/env.h"
+#include "agent/rules/switch/fill.h"
 
 /* The checkpoint was loaded. Another process may have saved it. */
 void history_loaded(struct route_env *env);
@@ -69,5 +70,8 @@ void history_to_checkpoint(enum history source, enum history target,
 /* Does the checkpoint already say so? */
 bool history_is_saved(const struct env_history *h,
 		      const struct state_checkpoint *cp);
+
+/* What the marks of a source say that the route is following. */
+void history_note_fill(struct route_env *env, const struct fill *fill);
 
 #endif /* KV_WRITE_HISTORY_H */

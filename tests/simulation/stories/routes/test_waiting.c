@@ -154,9 +154,7 @@ static void count_start(void *ctx, const char *line, size_t n)
 	trace_log(ctx, line, n);
 }
 
-/* A route that started over would depend on the source's history, and the fuse
- * might hold the deletes. Later writes of the same keys are no sign either. */
-static void keep_deletes_across_a_restart(const char *conf)
+static void delete_while_target_is_down(const char *conf)
 {
 	put_many(east, "/app/k", DELETES);
 	put_many(east, "/app/staying", 2 * DELETES);
@@ -170,6 +168,13 @@ static void keep_deletes_across_a_restart(const char *conf)
 	}
 	put(east, "/app/a", "2");
 	pass_time(10 * SECONDS);
+}
+
+/* A route that started over would depend on the source's history, and the fuse
+ * might hold the deletes. Later writes of the same keys are no sign either. */
+static void keep_deletes_across_a_restart(const char *conf)
+{
+	delete_while_target_is_down(conf);
 	starts = 0;
 	log_set_level(LOG_LEVEL_DEBUG);
 	log_set_sink(count_start, NULL);
@@ -193,6 +198,26 @@ static void so_does_one_of_consul(void **state KV_UNUSED)
 	keep_deletes_across_a_restart(APP_WITH("max_delete: 200"));
 }
 
+static void and_one_of_zookeeper(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	east->kind.caps.resumable = east->kind.runs = true;
+	keep_deletes_across_a_restart(APP_WITH("max_delete: 200"));
+}
+
+/* The route must then compare both stores, but it loses no delete. */
+static void a_compaction_loses_no_waiting_delete(void **state KV_UNUSED)
+{
+	delete_while_target_is_down(APP_WITH("max_delete: 200"));
+	fake_cut(east);
+	pass_old_index();
+	fake_compact(east, east->index);
+	repair(west);
+	AWAIT(count_keys(west, "/app/k", "") == 0);
+	run(host_a, "wait app", 0, "");
+	run(host_a, "status --json", 0, "\"fine\"");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -206,6 +231,8 @@ int main(int argc, char **argv)
 	    STORY(a_compacted_restore_is_compared),
 	    STORY(a_restart_keeps_waiting_deletes),
 	    STORY(so_does_one_of_consul),
+	    STORY(and_one_of_zookeeper),
+	    STORY(a_compaction_loses_no_waiting_delete),
 	};
 
 	story_take_arguments(argc, argv);
