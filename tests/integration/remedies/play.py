@@ -18,7 +18,7 @@ from old_state import forget_old_identity
 from on_call import Advice, is_waiting, saved_values
 from servers import Backup, Server, Tree
 from stores import changed
-from table import LOSSES, SAMPLE, STORES, Row, all_rows, values_missing_from_sample
+from table import LOSSES, RARE_LOSSES, SAMPLE, STORES, Row, all_rows, values_missing_from_sample
 
 ROWS_AT_ONCE = 10
 KEYS = 24
@@ -412,7 +412,7 @@ class Play(Stage):
 
     def lose_primary(self):
         server, twist = self.primary.server, self.row.twist
-        if twist in ("restored", "new_restored"):
+        if twist in ("restored", "new_restored", "restored_renewed"):
             server.do("save")
         self.work()
         self.expect_mirror()
@@ -423,11 +423,28 @@ class Play(Stage):
                 self.primary = self.source = self.own_tree(server.kind)
             if twist == "wiped":
                 server.do("rebuild")
+            elif twist == "restored_renewed":
+                server.do("restore_renewed")
             elif twist != "new_empty":
                 self.primary.server.do("restore", server.files)
         if twist == "wiped" and self.row.switch not in ("rehearsal", "none"):
             self.await_mark()
         self.recover_from_loss()
+
+    def import_old_export(self):
+        """The second route loses its ledger, so it cannot refill. But it must not take the old mark for a new switch."""
+        export = {tree: self.primary.client.read(tree) for tree in (self.row.name, ".kvmirror/primary")}
+        self.work()
+        self.expect_mirror()
+        self.await_route("second")
+        self.primary.server.do("die")
+        with self.change_of_source():
+            self.source = self.own_tree("consul")
+            self.source.client.write("other", {f"key{number}": "busy" for number in range(500)})
+            for tree, keys in export.items():
+                self.source.client.write(tree, keys)
+        advice = self.await_advice()
+        advice.expect(advice.names == ["repair", "release"], "the repair must be first")
 
     def play(self):
         self.configure()
@@ -443,7 +460,9 @@ class Play(Stage):
             self.lose_b_before_move()
         else:
             getattr(self, f"play_{self.row.switch}")()
-        if self.row.twist in LOSSES:
+        if self.row.twist == "imported":
+            self.import_old_export()
+        elif self.row.twist in LOSSES + RARE_LOSSES:
             self.lose_primary()
         for agent in self.agents:
             agent.stop()

@@ -30,6 +30,12 @@ server_restore() {
 	restore_snapshot s1
 }
 
+# Restores an etcd with another cluster ID.
+server_restore_renewed() {
+	ETCD_TOKEN[s1]+=-new
+	restore_snapshot s1
+}
+
 case $1 in
 etcd) etcd_cluster_plan s1 s1 ;;
 alike)

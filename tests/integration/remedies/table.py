@@ -33,6 +33,9 @@ MOVES = ("reload", "restart", "held")
 # What happens to the primary once the second route follows it. A snapshot is taken after the switch, but an early one
 # before it. A "new" server has another address.
 LOSSES = ("wiped", "restored", "restored_early", "new_empty", "new_restored")
+# Losses at B that only one kind of store can have: an "alike" etcd is restored with another cluster ID, and an export of a
+# Consul, with its mark, is imported into another that has higher indexes. Each has one row, in the sample.
+RARE_LOSSES = ("restored_renewed", "imported")
 # What happens before the second route follows the primary, with the switch and the old store.
 EARLIER_TWISTS = {
     "ahead": [("failover", "dead"), ("failover", "rebuilt")],     # it has writes that never reached B
@@ -83,7 +86,7 @@ class Row(typing.NamedTuple):
         """Is that server ever killed or restored, or must its index be low?"""
         if self.twist in LOSSES and site == ("A" if self.ends_at_a else "B"):
             return True
-        if site == "B" and self.twist in EARLIER_TWISTS:
+        if site == "B" and self.twist in (*EARLIER_TWISTS, *RARE_LOSSES):
             return True
         if self.switch in ("back", "failback"):
             return site == "B" and (self.switch == "failback" or self.old != "back")
@@ -126,7 +129,9 @@ SAMPLE = [Row(*name.split("-")) for name in """
     failover-dead-etcd-backup-hold-same-reload-wiped
     failover-dead-etcd-backup-hold-same-reload-ahead
     failover-dead-etcd-backup-hold-other-restart-wiped_first
+    failover-dead-alike-backup-hold-same-reload-restored_renewed
     failover-dead-consul-backup-hold-same-held
+    failover-dead-consul-backup-hold-same-reload-imported
     failover-back-zk_etcd-standby-strict-same-reload
     failover-rebuilt-alike-standby-strict-other-restart
     cutover-dead-etcd-standby-hold-ha-held-restored
@@ -159,5 +164,5 @@ def all_rows():
 
 def values_missing_from_sample():
     dimensions = {"switch": SWITCHES, "old": itertools.chain(*SWITCHES.values()), "stores": STORES, "kind": KINDS,
-                  "rollback": ROLLBACKS, "agent": AGENTS, "move": MOVES, "twist": [*LOSSES, *EARLIER_TWISTS]}
+                  "rollback": ROLLBACKS, "agent": AGENTS, "move": MOVES, "twist": [*LOSSES, *RARE_LOSSES, *EARLIER_TWISTS]}
     return [value for field, values in dimensions.items() for value in set(values) - {getattr(row, field) for row in SAMPLE}]
