@@ -713,6 +713,31 @@ static void no_way_is_offered_before_the_marks_are_read(void **state KV_UNUSED)
 	run(host_a, "status app --json", 0, "\"source_rejoined\"");
 }
 
+/* The release allows only the deletes that the route has counted. */
+static void later_deletes_keep_the_release_first(void **state KV_UNUSED)
+{
+	json_t *route, *ways;
+
+	fill_by_switch();
+	pass_time(600 * SECONDS);
+	route = find_waiting_route();
+	ways = json_object_get(json_object_get(route, "advice"), "ways");
+	put(east, "/app/new", "1");
+	erase(east, KEY);
+	paste(json_text_of(
+	    json_array_get(json_object_get(json_array_get(ways, 0), "steps"),
+			   3),
+	    "command"));
+	json_decref(route);
+	pass_time(60 * SECONDS);
+	route = find_waiting_route();
+	expect_reason(route, WAIT_DELETES_HELD);
+	ways = json_object_get(json_object_get(route, "advice"), "ways");
+	assert_string_equal(json_text_of(json_array_get(ways, 0), "name"),
+			    "release");
+	json_decref(route);
+}
+
 static void an_old_switch_is_only_asked_about(void **state KV_UNUSED)
 {
 	restore_long_after_switch();
@@ -778,6 +803,7 @@ int main(int argc, char **argv)
 	    STORY(the_ways_admit_earlier_deletes),
 	    STORY(a_refill_warns_that_it_undoes_a_switch),
 	    STORY(no_way_is_offered_before_the_marks_are_read),
+	    STORY(later_deletes_keep_the_release_first),
 	    STORY(an_old_switch_is_only_asked_about),
 	    STORY(a_pair_is_not_in_sync_with_a_wiped_store),
 	    STORY(skipping_a_step_keeps_the_chosen_values),
