@@ -1,13 +1,21 @@
 /* fill.c: decides whether a switch explains a source's other data. */
 #include "agent/rules/switch/fill.h"
 
+static int weight_of(const struct fill *fill)
+{
+	if (!fill->there) {
+		return 0;
+	}
+	if (!fill->has_data) {
+		return 1;
+	}
+	return fill->is_partial ? 2 : 3;
+}
+
 struct fill fill_better(const struct fill *a, const struct fill *b)
 {
-	if (a->there != b->there) {
-		return a->there ? *a : *b;
-	}
-	if (a->is_complete != b->is_complete) {
-		return a->is_complete ? *a : *b;
+	if (weight_of(a) != weight_of(b)) {
+		return weight_of(a) > weight_of(b) ? *a : *b;
 	}
 	return a->time_ms > b->time_ms ? *a : *b;
 }
@@ -17,13 +25,29 @@ static bool is_same_store(const char *a, const char *b)
 	return a[0] != '\0' && identity_judge_across_uris(a, b) == HISTORY_SAME;
 }
 
-/* Was the copy made from the store that the source has its data from? Two
- * Consuls, or clusters that were set up alike, cannot be told apart. */
+/* Was the copy made from the store that the source has its data from? */
 static bool is_copy_of_predecessor(const struct fill *fill,
 				   const struct fill_reader *reader)
 {
-	return is_same_store(fill->from, reader->ledger) &&
-	       !is_same_store(fill->from, reader->source);
+	const struct former_store *from = &fill->from;
+	const struct former_store *ledger = &reader->ledger;
+	bool has_same_identity =
+	    is_same_store(from->identity, ledger->identity);
+	/* In ZooKeeper, each prefix has its own identity. */
+	bool can_compare_identities = !fill->is_partial &&
+				      from->identity[0] != '\0' &&
+				      ledger->identity[0] != '\0';
+
+	if (has_same_identity &&
+	    !is_same_store(from->identity, reader->source)) {
+		return true;
+	}
+	if (can_compare_identities && !has_same_identity) {
+		return false;
+	}
+	/* Only the address tells two Consuls apart, or clusters that were set
+	 * up alike. */
+	return from->address != 0 && from->address == ledger->address;
 }
 
 enum fill_verdict fill_judge(const struct fill *fill,
@@ -32,12 +56,15 @@ enum fill_verdict fill_judge(const struct fill *fill,
 	if (!fill->there) {
 		return FILL_NO;
 	}
-	if (!fill->is_complete) {
+	if (!fill->has_data || reader->misses_all_keys) {
 		return FILL_MAYBE;
 	}
-	if (fill->time_ms > reader->copied_ms ||
-	    is_copy_of_predecessor(fill, reader)) {
+	if (is_copy_of_predecessor(fill, reader)) {
 		return FILL_YES;
 	}
-	return FILL_MAYBE;
+	/* The source may have lost the trees that have not switched. */
+	if (fill->is_partial) {
+		return FILL_MAYBE;
+	}
+	return fill->time_ms > reader->copied_ms ? FILL_YES : FILL_MAYBE;
 }

@@ -14,10 +14,11 @@
 /* What a mark or notice of another route says about the route's source. */
 struct fill {
 	bool there;
-	/* It shows that all of the source has got the primary's data. */
-	bool is_complete;
-	uint64_t time_ms;	       /* of the switch */
-	char from[STORE_IDENTITY_MAX]; /* the switch's other store, or "" */
+	bool has_data;	  /* the source has got the primary's data */
+	bool is_partial;  /* only a subtree of the source has */
+	bool is_mirror;	  /* a command has made it the mirror of the primary */
+	uint64_t time_ms; /* of the switch */
+	struct former_store from; /* the switch's other store */
 };
 
 /* Returns the one that says more. */
@@ -25,9 +26,10 @@ struct fill fill_better(const struct fill *a, const struct fill *b);
 
 /* What the route knows of its own copy. */
 struct fill_reader {
-	uint64_t copied_ms; /* the copy is the source of that time */
-	const char *ledger; /* identity of the store that it was made from */
-	const char *source; /* present identity of the source */
+	uint64_t copied_ms;	    /* the copy is the source of that time */
+	struct former_store ledger; /* the store that it was made from */
+	const char *source;	    /* the present identity of the source */
+	bool misses_all_keys;	    /* the source has none of the copy's */
 };
 
 /* Has a switch filled the source since the route last read that store? */

@@ -174,7 +174,7 @@ static void fill_by_switch(void)
 static void fill_by_switch_while_deletes_are_held(void)
 {
 	begin_mirror(APP);
-	switch_into_source(APP FEEDER, "/in/d");
+	switch_into_source(APP FEEDER, "/in/b");
 }
 
 static void fill_by_switch_in_team(void)
@@ -718,11 +718,11 @@ static void later_deletes_keep_the_release_first(void **state KV_UNUSED)
 {
 	json_t *route, *ways;
 
+	put(west, "/in/b", "1");
 	fill_by_switch();
 	pass_time(600 * SECONDS);
 	route = find_waiting_route();
 	ways = json_object_get(json_object_get(route, "advice"), "ways");
-	put(east, "/app/new", "1");
 	erase(east, KEY);
 	paste(json_text_of(
 	    json_array_get(json_object_get(json_array_get(ways, 0), "steps"),
@@ -736,6 +736,14 @@ static void later_deletes_keep_the_release_first(void **state KV_UNUSED)
 	assert_string_equal(json_text_of(json_array_get(ways, 0), "name"),
 			    "release");
 	json_decref(route);
+}
+
+static void a_switch_does_not_explain_an_empty_source(void **state KV_UNUSED)
+{
+	fill_by_switch();
+	erase(east, KEY);
+	pass_time(600 * SECONDS);
+	run(host_a, "status app --json", 0, "\"source_went_back\"");
 }
 
 static void an_old_switch_is_only_asked_about(void **state KV_UNUSED)
@@ -804,6 +812,7 @@ int main(int argc, char **argv)
 	    STORY(a_refill_warns_that_it_undoes_a_switch),
 	    STORY(no_way_is_offered_before_the_marks_are_read),
 	    STORY(later_deletes_keep_the_release_first),
+	    STORY(a_switch_does_not_explain_an_empty_source),
 	    STORY(an_old_switch_is_only_asked_about),
 	    STORY(a_pair_is_not_in_sync_with_a_wiped_store),
 	    STORY(skipping_a_step_keeps_the_chosen_values),

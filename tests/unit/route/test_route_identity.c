@@ -27,10 +27,26 @@ static void a_replaced_identity_is_remembered(void **state)
 	identity_set_history(saved, HISTORY_DOUBTED);
 	assert_string_equal(saved, "?x");
 	assert_int_equal(identity_judge(saved, "x"), HISTORY_REPLACED);
-	assert_string_equal(identity_of_ledger(saved), "x");
-	assert_string_equal(identity_of_ledger("x"), "x");
-	assert_string_equal(identity_of_ledger("?"), "");
-	assert_string_equal(identity_of_ledger("??"), "");
+	assert_string_equal(identity_of_ledger(saved).identity, "x");
+	assert_string_equal(identity_of_ledger("x").identity, "x");
+	assert_string_equal(identity_of_ledger("?").identity, "");
+	assert_string_equal(identity_of_ledger("??").identity, "");
+}
+
+static void so_is_a_former_address(void **state)
+{
+	struct former_store former = {
+	    "consul", identity_address("consul://localhost:1,b:2/app")};
+	char saved[STORE_IDENTITY_MAX];
+
+	(void)state;
+	identity_set_replaced(saved, &former);
+	assert_int_equal(identity_history(saved), HISTORY_REPLACED);
+	assert_string_equal(identity_of_ledger(saved).identity, "consul");
+	assert_int_equal(identity_of_ledger(saved).address,
+			 identity_address("consuls://127.0.0.1:1?dc=x"));
+	assert_int_not_equal(former.address, identity_address("consul://b:2"));
+	assert_int_equal(identity_address("sqlite:file"), 0);
 }
 
 static void it_is_learned_once(void **state)
@@ -205,6 +221,7 @@ int main(void)
 	    cmocka_unit_test(the_table),
 	    cmocka_unit_test(it_is_learned_once),
 	    cmocka_unit_test(a_replaced_identity_is_remembered),
+	    cmocka_unit_test(so_is_a_former_address),
 	    cmocka_unit_test(both_start_as_nothing),
 	    cmocka_unit_test(known_after_a_cut),
 	    cmocka_unit_test(told_by_a_hidden_key),

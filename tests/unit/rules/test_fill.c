@@ -3,45 +3,72 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <stdio.h>
 
 #include <cmocka.h>
 
 #include "agent/rules/switch/fill.h"
 
 #define SWITCH_MS 1000
+#define BEFORE (SWITCH_MS - 1)
+#define AFTER (SWITCH_MS + 1)
 
-static void the_time_or_the_identity_decides(void **state KV_UNUSED)
+/* The addresses of the old store and of the new one. */
+enum { UNKNOWN, OLD, NEW };
+
+static const struct row {
+	const char *from; /* the identity that the mark names */
+	uint64_t copied_ms;
+	struct former_store ledger;
+	const char *source;
+	enum fill_verdict of_whole, of_subtree;
+} rows[] = {
+    /* The time decides, but not for the trees that have not switched. */
+    {"old", BEFORE, {"", UNKNOWN}, "new", FILL_YES, FILL_MAYBE},
+    {"consul", BEFORE, {"consul", UNKNOWN}, "consul", FILL_YES, FILL_MAYBE},
+    /* The identity or the address does. */
+    {"old", AFTER, {"old", UNKNOWN}, "new", FILL_YES, FILL_YES},
+    {"alike", AFTER, {"alike", OLD}, "alike", FILL_YES, FILL_YES},
+    {"consul", AFTER, {"consul dc1", OLD}, "consul", FILL_YES, FILL_YES},
+    /* Only a subtree can have another identity in the same store. */
+    {"old", AFTER, {"other", OLD}, "new", FILL_MAYBE, FILL_YES},
+    /* The route has read the primary, which was restored later. */
+    {"old", AFTER, {"new", UNKNOWN}, "new", FILL_MAYBE, FILL_MAYBE},
+    {"old", AFTER, {"new", NEW}, "restored", FILL_MAYBE, FILL_MAYBE},
+    {"alike", AFTER, {"alike", UNKNOWN}, "alike", FILL_MAYBE, FILL_MAYBE},
+    {"consul", AFTER, {"consul", NEW}, "consul", FILL_MAYBE, FILL_MAYBE},
+    /* Version 1.0 has saved nothing of the ledger's store. */
+    {"old", AFTER, {"", UNKNOWN}, "new", FILL_MAYBE, FILL_MAYBE},
+    {"", AFTER, {"", UNKNOWN}, "new", FILL_MAYBE, FILL_MAYBE}};
+
+static void check_row(const struct row *row)
 {
-	static const struct {
-		const char *from;
-		struct fill_reader reader;
-		enum fill_verdict verdict;
-	} rows[] = {
-	    {"old", {SWITCH_MS - 1, "", "new"}, FILL_YES},
-	    {"", {SWITCH_MS - 1, "consul", "consul"}, FILL_YES},
-	    {"old", {SWITCH_MS + 1, "old", "new"}, FILL_YES},
-	    /* The route has read the primary, which was restored later. */
-	    {"old", {SWITCH_MS + 1, "new", "new"}, FILL_MAYBE},
-	    {"old", {SWITCH_MS + 1, "new", "restored"}, FILL_MAYBE},
-	    /* The identities say nothing. */
-	    {"alike", {SWITCH_MS + 1, "alike", "alike"}, FILL_MAYBE},
-	    {"", {SWITCH_MS + 1, "consul", "consul"}, FILL_MAYBE},
-	    {"", {SWITCH_MS + 1, "", "new"}, FILL_MAYBE},
-	    {"old", {SWITCH_MS + 1, "", "new"}, FILL_MAYBE}};
+	struct fill fill = {.there = true,
+			    .has_data = true,
+			    .time_ms = SWITCH_MS,
+			    .from.address = OLD};
+	struct fill_reader reader = {.copied_ms = row->copied_ms,
+				     .ledger = row->ledger,
+				     .source = row->source};
 
+	(void)identity_learn(fill.from.identity, row->from);
+	assert_int_equal(fill_judge(&fill, &reader), row->of_whole);
+	fill.is_partial = true;
+	assert_int_equal(fill_judge(&fill, &reader), row->of_subtree);
+
+	fill.is_partial = false;
+	reader.misses_all_keys = true;
+	assert_int_equal(fill_judge(&fill, &reader), FILL_MAYBE);
+	reader.misses_all_keys = false;
+	fill.has_data = false;
+	assert_int_equal(fill_judge(&fill, &reader), FILL_MAYBE);
+	fill.there = false;
+	assert_int_equal(fill_judge(&fill, &reader), FILL_NO);
+}
+
+static void the_time_or_the_store_decides(void **state KV_UNUSED)
+{
 	for (size_t i = 0; i < KV_COUNT(rows); i++) {
-		struct fill fill = {
-		    .there = true, .is_complete = true, .time_ms = SWITCH_MS};
-
-		(void)snprintf(fill.from, sizeof fill.from, "%s", rows[i].from);
-		assert_int_equal(fill_judge(&fill, &rows[i].reader),
-				 rows[i].verdict);
-		fill.is_complete = false;
-		assert_int_equal(fill_judge(&fill, &rows[i].reader),
-				 FILL_MAYBE);
-		fill.there = false;
-		assert_int_equal(fill_judge(&fill, &rows[i].reader), FILL_NO);
+		check_row(&rows[i]);
 	}
 }
 
@@ -53,12 +80,15 @@ static void expect_better(const struct fill *better, const struct fill *worse)
 
 static void a_complete_fill_counts_before_a_later_one(void **state KV_UNUSED)
 {
-	struct fill none = {.time_ms = 4};
-	struct fill part = {.there = true, .time_ms = 3};
-	struct fill late = {.there = true, .is_complete = true, .time_ms = 2};
-	struct fill early = {.there = true, .is_complete = true, .time_ms = 1};
+	struct fill none = {.time_ms = 5};
+	struct fill put_back = {.there = true, .time_ms = 4};
+	struct fill part = {
+	    .there = true, .has_data = true, .is_partial = true, .time_ms = 3};
+	struct fill late = {.there = true, .has_data = true, .time_ms = 2};
+	struct fill early = {.there = true, .has_data = true, .time_ms = 1};
 
-	expect_better(&part, &none);
+	expect_better(&put_back, &none);
+	expect_better(&part, &put_back);
 	expect_better(&early, &part);
 	expect_better(&late, &early);
 }
@@ -66,7 +96,7 @@ static void a_complete_fill_counts_before_a_later_one(void **state KV_UNUSED)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(the_time_or_the_identity_decides),
+	    cmocka_unit_test(the_time_or_the_store_decides),
 	    cmocka_unit_test(a_complete_fill_counts_before_a_later_one)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
