@@ -275,6 +275,18 @@ char *history_names_select(struct history_names *names, uint64_t revision,
 	return shortest_options(&r, begin);
 }
 
+uint64_t history_names_deleted_in(const struct history_names *names,
+				  struct slice key)
+{
+	size_t i = count_up_to(names, key, false);
+
+	PRE(names->is_sorted);
+	if (i == names->n || !slice_eq(names->all[i].key, key)) {
+		return 0;
+	}
+	return names->all[i].put == 0 ? names->all[i].deleted : 0;
+}
+
 void history_names_free(struct history_names *names)
 {
 	slice_map_clear(&names->positions);

@@ -28,6 +28,10 @@ uint64_t history_names_last_put(const struct history_names *names,
 char *history_names_select(struct history_names *names, uint64_t revision,
 			   struct slice begin,
 			   const char **why_not) KV_MUSTCHECK;
+/* The revision of the key's delete, if nothing has written it since; or 0.
+ * Call it after history_names_select(). */
+uint64_t history_names_deleted_in(const struct history_names *names,
+				  struct slice key);
 void history_names_free(struct history_names *names);
 
 #endif /* KV_HISTORY_NAMES_H */

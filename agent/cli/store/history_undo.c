@@ -2,7 +2,10 @@
 #include "agent/cli/store/history_undo.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
+
+#include "agent/context/text/command_text.h"
 
 /* Where the line of a large delete ends in the held text. */
 struct undo_place {
@@ -51,6 +54,41 @@ void history_undo_add_run(struct history_undo *u, uint64_t revision)
 	}
 }
 
+/* Deleting a tree often takes two commands: one for its own key, and one for
+ * the keys below. Only the user knows whether both were the mistake. */
+static void note_own_key(struct history_undo *u, const struct undo_place *p)
+{
+	struct slice key = p->begin;
+	char *pattern, *word, *filters, *command;
+	uint64_t revision;
+
+	while (key.n > 0 && key.p[key.n - 1] != '/') {
+		key.n--;
+	}
+	if (key.n < 2) {
+		return;
+	}
+	key.n--;
+	revision = history_names_deleted_in(&u->names, key);
+	if (revision == 0 || revision == p->revision) {
+		return;
+	}
+	pattern = history_key_pattern(key);
+	word = command_word(pattern);
+	filters = kv_asprintf("--include %s", word);
+	command = history_advice_for_etcd(u->advice, revision - 1, filters);
+	out_text(u->out,
+		 "  # The tree's own key was deleted in r%" PRIu64
+		 ". To restore it too: ",
+		 revision);
+	out_value(u->out, slice_str(command));
+	out_text(u->out, "\n");
+	kv_free(pattern);
+	kv_free(word);
+	kv_free(filters);
+	kv_free(command);
+}
+
 static void print_command(struct history_undo *u, const struct undo_place *p)
 {
 	const char *why_not = NULL;
@@ -68,6 +106,7 @@ static void print_command(struct history_undo *u, const struct undo_place *p)
 	out_value(u->out, slice_str(command));
 	out_text(u->out, "\n");
 	u->has_command = true;
+	note_own_key(u, p);
 	kv_free(command);
 	kv_free(filters);
 }

@@ -7,8 +7,9 @@
 #include "agent/rules/advice/wait_reason.h"
 #include "state/state.h"
 
-#define EARLIER_DELETES_WARNING                                            \
-	"Keys that went missing before the hold began are gone from both " \
+#define EARLIER_DELETES_WARNING                                               \
+	"Keys that went missing before or after the held ones are gone from " \
+	"both "                                                               \
 	"stores. Restore those that you need from a backup."
 
 #define WAYS_MAX 9

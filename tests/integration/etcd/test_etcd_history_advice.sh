@@ -57,6 +57,20 @@ a_wrong_uri_gets_the_right_one() {
 	out_has "the delete" "delete	/bare/db"
 }
 
+the_trees_own_key_gets_a_command() {
+	local uri words
+
+	uri=$(etcd_uri e /two)
+	check "put" ectl e put /two/item settings
+	put_many e /two/item 20
+	check "the first delete" ectl e del /two/item
+	check "the second delete" ectl e del --prefix /two/item/
+	run_expecting "list" 0 store history "$uri"
+	words=$(sed -n 's/^  # .* To restore it too: kvmirror //p' out)
+	eval "run_expecting 'the second command' 0 $words"
+	equal "the own key" settings "$(ectl e get /two/item --print-value-only)"
+}
+
 a_folder_as_key_gets_its_uri() {
 	local key
 
@@ -212,6 +226,7 @@ a_terminal_shows_the_end() {
 etcd_start e
 a_wrong_uri_gets_the_right_one
 a_folder_as_key_gets_its_uri
+the_trees_own_key_gets_a_command
 a_wrong_file_gets_advice
 a_run_is_found_in_a_busy_folder
 status_names_the_history

@@ -689,6 +689,24 @@ static void the_ways_admit_earlier_deletes(void **state KV_UNUSED)
 	run(host_a, "refill app", 0, "are gone from both stores");
 }
 
+static void and_deletes_during_the_hold(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	put_many(east, "/app/k", 60);
+	begin_mirror(APP);
+	for (unsigned i = 0; i < 60; i++) {
+		char key[32];
+
+		(void)snprintf(key, sizeof key, "/app/k%05u", i);
+		erase(east, key);
+	}
+	pass_time(60 * SECONDS);
+	erase(east, KEY);
+	run(host_a, "wait app", 0, "");
+	assert_true(has(west, KEY, NULL));
+	run(host_a, "refill app --dry-run", 0, "are gone from both stores");
+}
+
 static void a_refill_warns_that_it_undoes_a_switch(void **state KV_UNUSED)
 {
 	fill_by_switch();
@@ -809,6 +827,7 @@ int main(int argc, char **argv)
 	    STORY(a_wiped_primary_is_found_without_an_agent),
 	    STORY(an_older_mark_does_not_hide_a_restore),
 	    STORY(the_ways_admit_earlier_deletes),
+	    STORY(and_deletes_during_the_hold),
 	    STORY(a_refill_warns_that_it_undoes_a_switch),
 	    STORY(no_way_is_offered_before_the_marks_are_read),
 	    STORY(later_deletes_keep_the_release_first),
