@@ -33,8 +33,7 @@ static bool is_copy_of_predecessor(const struct fill *fill,
 	const struct former_store *ledger = &reader->ledger;
 	bool has_same_identity =
 	    is_same_store(from->identity, ledger->identity);
-	/* In ZooKeeper, each prefix has its own identity. */
-	bool can_compare_identities = !fill->is_partial &&
+	bool can_compare_identities = !fill->has_prefix_identity &&
 				      from->identity[0] != '\0' &&
 				      ledger->identity[0] != '\0';
 
@@ -56,7 +55,7 @@ enum fill_verdict fill_judge(const struct fill *fill,
 	if (!fill->there) {
 		return FILL_NO;
 	}
-	if (!fill->has_data || reader->misses_all_keys) {
+	if (!fill->has_data || reader->is_source_empty) {
 		return FILL_MAYBE;
 	}
 	if (is_copy_of_predecessor(fill, reader)) {

@@ -14,11 +14,12 @@
 /* What a mark or notice of another route says about the route's source. */
 struct fill {
 	bool there;
-	bool has_data;	  /* the source has got the primary's data */
-	bool is_partial;  /* only a subtree of the source has */
-	bool is_mirror;	  /* a command has made it the mirror of the primary */
-	uint64_t time_ms; /* of the switch */
+	bool has_data;		  /* the source has got the primary's data */
+	bool is_partial;	  /* only a subtree of the source has */
+	bool is_mirror;		  /* the way back keeps it up to date */
+	uint64_t time_ms;	  /* of the switch */
 	struct former_store from; /* the switch's other store */
+	bool has_prefix_identity; /* each prefix of that store has its own */
 };
 
 /* Returns the one that says more. */
@@ -29,7 +30,7 @@ struct fill_reader {
 	uint64_t copied_ms;	    /* the copy is the source of that time */
 	struct former_store ledger; /* the store that it was made from */
 	const char *source;	    /* the present identity of the source */
-	bool misses_all_keys;	    /* the source has none of the copy's */
+	bool is_source_empty;	    /* although the copy has keys */
 };
 
 /* Has a switch filled the source since the route last read that store? */

@@ -209,21 +209,13 @@ class Play(Stage):
         self.write({"latest": str(next(self.rounds))})
         await_no_fault(check)
 
-    def release_after_switch(self, has_read_old_store, may_follow=False, was_waiting=False):
+    def release_after_switch(self, may_follow=False, was_waiting=False):
         """`was_waiting`: since before the switch, so its advice changes only when it next reads the marks."""
         row = self.row
-        is_undecided = row.is_undecided(has_read_old_store) or row.twist == "state_1.0"
-
-        def is_final(advice):
-            if not was_waiting or advice.reason == "source_rejoined":
-                return True
-            asking = advice.ways_that_ask_about_switch()
-            return is_undecided and bool(asking) and (row.switch == "rejoin" or asking[0] == advice.ways[0])
-
-        advice = self.await_advice(may_follow or row.may_lose_ledger, is_final)
+        advice = self.await_advice(may_follow or row.may_lose_ledger, lambda advice: not was_waiting or advice.names[0] == "release")
         if advice and self.restart_if_due(advice):
             advice = self.await_advice()
-        if advice and is_undecided and advice.reason != "source_rejoined":
+        if advice and row.twist == "state_1.0" and advice.reason != "source_rejoined":
             advice.expect(advice.knows_of_switch(), "a release must ask about the switch")
             advice.paste(advice.ways_that_ask_about_switch()[0])
         elif advice:
@@ -236,7 +228,8 @@ class Play(Stage):
             raise Failure(f"the release has not saved {unsaved}")
 
     def judge_release(self, advice, preview):
-        advice.expect(advice.reason == "source_rejoined" and advice.names[0] == "release", "the release must be first")
+        reason = "deletes_held" if self.row.rollback == "follow" else "source_rejoined"
+        advice.expect(advice.reason == reason and advice.names[0] == "release", "the release must be first")
         if self.row.switch == "rejoin" and self.row.shares_agent:
             advice.expect("refill" not in advice.names, "a refill would be refused")
         elif not self.has_lost_ledger() and not self.row.may_refuse_refill:
@@ -271,31 +264,29 @@ class Play(Stage):
         return done.stdout + done.stderr if done.returncode else None
 
     def give_up(self, old, is_dead):
-        """Returns whether the second route has read the old store since the switch."""
         if self.row.old == "dead":
             old.server.do("die")
         elif self.row.old != "back":
             old.server.do({"rebuilt": "rebuild", "renewed": "renew"}[self.row.old])
         elif is_dead:
             old.server.do("boot")
-        return self.row.old == "back" or not is_dead
 
-    def move(self, has_read_old_store):
+    def move(self):
         with self.change_of_source():
             self.work()
             self.source = self.primary
-        self.release_after_switch(has_read_old_store)
+        self.release_after_switch()
 
     def leave(self, old, is_dead=False, feeder=None):
         """The route `feeder` would keep the old store up to date. It is paused, so that the second route lags behind."""
         if feeder:
             self.command("ctl", "pause", feeder)
-        has_read_old_store = self.give_up(old, is_dead)
+        self.give_up(old, is_dead)
         if self.row.old == "back":
             await_no_fault(self.check_reads_source)
         elif self.row.old == "rebuilt":
             self.await_advice()
-        self.move(has_read_old_store)
+        self.move()
 
     def check_reads_source(self):
         status = self.leader()[1]
@@ -319,8 +310,7 @@ class Play(Stage):
                 self.await_advice()
             self.switch("failover --rejoin", self.b)
             then()
-        may_be_late = self.row.switch == "rejoin" or self.row.rollback == "follow"
-        self.release_after_switch(has_read_old_store=False, may_follow=self.row.old == "back", was_waiting=is_watching and may_be_late)
+        self.release_after_switch(may_follow=self.row.old == "back", was_waiting=is_watching)
 
     # ---- the switches ----
 
@@ -352,12 +342,12 @@ class Play(Stage):
 
     def play_return(self):
         self.fail_over("failover", self.b)
-        self.move(has_read_old_store=False)
+        self.move()
         self.give_up(self.a, is_dead=True)
         self.switch("failover --rejoin", self.b)
         self.switch("cutover --back", self.a)
         self.command("ctl", "pause", "app")
-        self.move(has_read_old_store=True)
+        self.move()
 
     def play_rejoin(self):
         self.rejoin_under_second_route(self.expect_no_refill)

@@ -92,12 +92,6 @@ class Row(typing.NamedTuple):
             return site == "B" and (self.switch == "failback" or self.old != "back")
         return site == "A" and (self.switch in ("failover", "return", "rejoin", "stay") or self.old != "back")
 
-    def is_undecided(self, has_read_old_store):
-        """May the agent be unable to tell the switch from a loss? `has_read_old_store`: since the switch."""
-        if self.rollback == "follow":
-            return True
-        return has_read_old_store and self.stores in ("alike", "consul")
-
     def is_possible(self):
         if self.old == "renewed" and self.stores != "etcd":
             return False

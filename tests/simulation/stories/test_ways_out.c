@@ -758,10 +758,17 @@ static void later_deletes_keep_the_release_first(void **state KV_UNUSED)
 
 static void a_switch_does_not_explain_an_empty_source(void **state KV_UNUSED)
 {
-	fill_by_switch();
-	erase(east, KEY);
-	pass_time(600 * SECONDS);
+	begin_mirror(HOLDS);
+	run(host_a, "ctl pause app", 0, "");
+	switch_into_source(HOLDS FEEDER, "/in/other");
+	erase(east, "/app/other");
+	run(host_a, "ctl resume app", 0, "");
+	pass_time(60 * SECONDS);
 	run(host_a, "status app --json", 0, "\"source_went_back\"");
+	/* A queue may have turned over completely. */
+	put(east, "/app/job", "1");
+	pass_time(600 * SECONDS);
+	run(host_a, "status app --json", 0, "\"source_rejoined\"");
 }
 
 static void an_old_switch_is_only_asked_about(void **state KV_UNUSED)

@@ -29,8 +29,8 @@ static const struct row {
     {"old", AFTER, {"old", UNKNOWN}, "new", FILL_YES, FILL_YES},
     {"alike", AFTER, {"alike", OLD}, "alike", FILL_YES, FILL_YES},
     {"consul", AFTER, {"consul dc1", OLD}, "consul", FILL_YES, FILL_YES},
-    /* Only a subtree can have another identity in the same store. */
-    {"old", AFTER, {"other", OLD}, "new", FILL_MAYBE, FILL_YES},
+    /* The old store's name has led to another one since. */
+    {"old", AFTER, {"other", OLD}, "new", FILL_MAYBE, FILL_MAYBE},
     /* The route has read the primary, which was restored later. */
     {"old", AFTER, {"new", UNKNOWN}, "new", FILL_MAYBE, FILL_MAYBE},
     {"old", AFTER, {"new", NEW}, "restored", FILL_MAYBE, FILL_MAYBE},
@@ -56,9 +56,9 @@ static void check_row(const struct row *row)
 	assert_int_equal(fill_judge(&fill, &reader), row->of_subtree);
 
 	fill.is_partial = false;
-	reader.misses_all_keys = true;
+	reader.is_source_empty = true;
 	assert_int_equal(fill_judge(&fill, &reader), FILL_MAYBE);
-	reader.misses_all_keys = false;
+	reader.is_source_empty = false;
 	fill.has_data = false;
 	assert_int_equal(fill_judge(&fill, &reader), FILL_MAYBE);
 	fill.there = false;
@@ -70,6 +70,19 @@ static void the_time_or_the_store_decides(void **state KV_UNUSED)
 	for (size_t i = 0; i < KV_COUNT(rows); i++) {
 		check_row(&rows[i]);
 	}
+}
+
+static void a_zookeeper_is_known_by_its_address(void **state KV_UNUSED)
+{
+	struct fill fill = {.there = true,
+			    .has_data = true,
+			    .from = {"of /app", OLD},
+			    .has_prefix_identity = true};
+	struct fill_reader reader = {.copied_ms = AFTER,
+				     .ledger = {"of /app/cfg", OLD},
+				     .source = "new"};
+
+	assert_int_equal(fill_judge(&fill, &reader), FILL_YES);
 }
 
 static void expect_better(const struct fill *better, const struct fill *worse)
@@ -97,6 +110,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(the_time_or_the_store_decides),
+	    cmocka_unit_test(a_zookeeper_is_known_by_its_address),
 	    cmocka_unit_test(a_complete_fill_counts_before_a_later_one)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
