@@ -93,6 +93,7 @@ stop; start; settle; expect counts.mass_deletes = 0 and count:/r = 0
 == excluded keys hide no mass delete
 follow_registry owned; set exclude /r*; start; settle; expect counts.mass_deletes = 0
 source delete /k1..6; settle; expect counts.mass_deletes = 1
+stop; set exclude nothing
 
 == a comparison for a changed setting finds a real mass delete
 follow_registry owned; set max_delete 100; set leases skip; source delete /k1..6
