@@ -230,7 +230,7 @@ class Play(Stage):
     def judge_release(self, advice, preview):
         reason = "deletes_held" if self.row.rollback == "follow" else "source_rejoined"
         advice.expect(advice.reason == reason and advice.names[0] == "release", "the release must be first")
-        if self.row.switch == "rejoin" and self.row.shares_agent:
+        if self.row.switch == "rejoin" and self.row.agent == "same":
             advice.expect("refill" not in advice.names, "a refill would be refused")
         elif not self.has_lost_ledger() and not self.row.may_refuse_refill:
             advice.way_named("refill")

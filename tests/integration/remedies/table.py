@@ -75,7 +75,7 @@ class Row(typing.NamedTuple):
     @property
     def may_refuse_refill(self):
         """An agent refuses it if a route of its own has copied from the same source since a later switch."""
-        return self.shares_agent and self.switch in ("cutover", "back", "return", "stay")
+        return self.shares_agent and self.switch in ("cutover", "back", "return", "rejoin", "stay")
 
     @property
     def may_lose_ledger(self):
