@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "tests/bench/bench.h"
+#include "tests/bench/client/bench.h"
 #include "tests/fixtures/zk_hand.h"
 
 struct zkbare;

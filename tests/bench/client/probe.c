@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "tests/bench/bench.h"
+#include "tests/bench/client/bench.h"
 
 #define KEYS 100
 #define MOST_SECONDS 3600

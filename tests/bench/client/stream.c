@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "tests/bench/bench.h"
+#include "tests/bench/client/bench.h"
 
 #define SAMPLE_MS 100
 #define MOST_PUTS 4000000U

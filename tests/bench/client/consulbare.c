@@ -9,7 +9,7 @@
 
 #include "store/consul/client/consul_http.h"
 #include "store/consul/client/consul_txn.h"
-#include "tests/bench/bench.h"
+#include "tests/bench/client/bench.h"
 
 struct bare;
 

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "tests/bench/bench.h"
+#include "tests/bench/client/bench.h"
 
 /* The sizes of kvmirror's requests in a first copy. */
 #define PAGE_BYTES ((size_t)2 * 1024 * 1024)

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "tests/bench/bench.h"
+#include "tests/bench/client/bench.h"
 
 #define WARM_UP 20
 #define PAUSE_MS 2

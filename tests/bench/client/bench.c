@@ -1,5 +1,5 @@
 /* bench.c: kvbench's command line, and what all of its commands share. */
-#include "tests/bench/bench.h"
+#include "tests/bench/client/bench.h"
 
 #include <errno.h>
 #include <signal.h>

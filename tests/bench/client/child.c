@@ -4,7 +4,7 @@
 #include <sys/resource.h>
 #include <sys/wait.h>
 
-#include "tests/bench/bench.h"
+#include "tests/bench/client/bench.h"
 
 static double seconds_of(struct timeval t)
 {

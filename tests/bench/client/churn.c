@@ -14,7 +14,7 @@
 #include <stdlib.h>
 
 #include "store/consul/client/consul_http.h"
-#include "tests/bench/bench.h"
+#include "tests/bench/client/bench.h"
 #include "tests/fixtures/tcp_proxy.h"
 
 #define MARKERS 50

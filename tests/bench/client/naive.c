@@ -17,7 +17,7 @@
 
 #include "store/base/text/base64.h"
 #include "store/consul/client/consul_buf.h"
-#include "tests/bench/bench.h"
+#include "tests/bench/client/bench.h"
 
 struct side {
 	const char *host;

@@ -2,7 +2,7 @@
  * backend's client. */
 #include "store/consul/client/consul_http.h"
 #include "store/net/endpoint.h"
-#include "tests/bench/bench.h"
+#include "tests/bench/client/bench.h"
 
 void bench_http_open(struct http_client *c, struct bench *b, const char *host)
 {
