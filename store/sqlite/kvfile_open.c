@@ -205,10 +205,14 @@ int kvfile_load_schema(struct kvfile *f, struct kv_err *err)
 	int rc;
 	int status = schema_check(f->h, f->has, &rc, err);
 
-	if (status == KV_OK) {
-		rc = prepare_all(f);
-	} else if (status != KV_NOT_REACHABLE) {
+	if (status != KV_OK && status != KV_NOT_REACHABLE) {
 		return kv_wrap(err, "%s", f->path);
+	}
+	if (rc == SQLITE_OK) {
+		rc = schema_find_other_triggers(f->h, &f->has_other_triggers);
+	}
+	if (rc == SQLITE_OK) {
+		rc = prepare_all(f);
 	}
 	return rc == SQLITE_OK ? KV_OK
 			       : kvfile_fail(f, rc, "reading its schema", err);

@@ -47,6 +47,14 @@ int kvfile_begin_bare(struct kvfile *f, enum kvfile_mode mode,
 		      struct kvfile_head *head,
 		      struct kv_err *err) KV_MUSTCHECK;
 
+/* ---- kvfile_insert.c ----------------------------------------------------- */
+
+/* Does KVFILE_RUN operations with one statement, if they all create keys and
+ * the file has none between them. `keys` are their stored keys. *done: false if
+ * nothing was written, and the caller must do them one by one. */
+int kvfile_insert_run(struct kvfile *f, struct store_op *ops,
+		      const struct slice *keys, bool *done) KV_MUSTCHECK;
+
 /* ---- kvfile_options.c ---------------------------------------------------- */
 
 /* Writes `history` and `attributes` into the open file, once, if this store may

@@ -345,3 +345,17 @@ int schema_check(sqlite3 *h, bool has[SCHEMA_PARTS], int *rc,
 	}
 	return status;
 }
+
+int schema_find_other_triggers(sqlite3 *h, bool *found)
+{
+	int64_t any = 0;
+	int rc = query_int(
+	    h,
+	    "SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND name NOT "
+	    "IN "
+	    "('kv_inserted', 'kv_updated', 'kv_deleted', 'kv_trimmed')",
+	    &any);
+
+	*found = any != 0;
+	return rc;
+}

@@ -118,4 +118,8 @@ int schema_set_history(sqlite3 *h, bool has, uint64_t keep_ms,
 int schema_check(sqlite3 *h, bool has[SCHEMA_PARTS], int *rc,
 		 struct kv_err *err) KV_MUSTCHECK;
 
+/* Has the file a trigger beyond those that every file has: one of a part, or a
+ * user's? Returns SQLite's code. */
+int schema_find_other_triggers(sqlite3 *h, bool *found) KV_MUSTCHECK;
+
 #endif /* KV_SQLITE_SCHEMA_H */
