@@ -22,6 +22,9 @@
  * target, many small batches are under way; with a slow link, a few large ones.
  */
 #define SEED_WINDOW_BYTES (12 * SEED_BYTES)
+/* It is limited by their keys, too: a write of another client waits at the
+ * target behind all of these. */
+#define SEED_WINDOW_KEYS 8192
 /* What a key takes beside its name and value, from look-up to save. */
 #define SEED_KEY_BYTES 1024
 
@@ -69,19 +72,24 @@ static const struct apply_events apply_events;
 /* An apply that can take the first sealed batch, or NULL. */
 static struct apply *idle_apply(struct seed *s)
 {
-	size_t next =
-	    memory_of(kv_container_of(s->sealed.next, struct batch, link));
+	const struct batch *next =
+	    kv_container_of(s->sealed.next, struct batch, link);
 	struct apply *idle = NULL;
-	size_t bytes = 0;
+	size_t bytes = memory_of(next);
+	size_t keys = next->n;
+	bool is_alone = true;
 
 	for (uint32_t i = 0; i < s->n_window; i++) {
 		if (apply_is_idle(s->window[i])) {
 			idle = s->window[i];
 		} else {
 			bytes += memory_of(s->window[i]->batch);
+			keys += s->window[i]->batch->n;
+			is_alone = false;
 		}
 	}
-	if (bytes > 0 && bytes + next > SEED_WINDOW_BYTES) {
+	if (!is_alone &&
+	    (bytes > SEED_WINDOW_BYTES || keys > SEED_WINDOW_KEYS)) {
 		return NULL;
 	}
 	if (idle == NULL && s->n_window < s->max_window) {
