@@ -5,15 +5,14 @@
 # build-bench in the tree (BUILD_ROOT=DIR: elsewhere); the client that measures
 # comes from there in any case (KVBENCH=FILE: another one).
 #
-#   seed     first copy, etcd to etcd, beside one client's bare guarded
-#            transactions: as many operations and compares, no source to read,
-#            nothing remembered
-#   mirror   the same beside etcdctl make-mirror
+#   seed     first copy, etcd to etcd, beside a bare client, which only writes
+#            (first_copy.sh, like the other first copies)
+#   mirror   the same with MIRROR_KEYS keys, beside etcdctl make-mirror
 #   limit    first copy beside a client that reads and writes at the same time,
-#            with kvmirror's requests, and compares and remembers nothing; where
-#            the target is etcd, also beside a plain one, which writes with a
-#            guard for each key; for
+#            with kvmirror's requests, and compares and remembers nothing; for
 #            the pairs in LIMIT_PAIRS
+#   others   the target etcd's memory, and another client's latency, during a
+#            first copy with values of OTHERS_SIZES (1 256) bytes (others.sh)
 #   lag      one put at a time, from the source's answer to the event at the
 #            target, beside make-mirror; both run, and are measured in turns
 #   stream   puts as fast as they go: how far behind is the target, over time?
@@ -102,10 +101,12 @@
 #
 # etcd writes to a disk and syncs. What runs beside it is disturbed as much as
 # its peer, so ratios mean something where absolute numbers do not. Of several
-# rounds the median counts.
+# rounds the median counts. First copies are compared in at least seven rounds,
+# each turn with a new target (contest.sh). BASELINE=FILE adds another build of
+# kvmirror to these turns.
 #
 # The environment: ROUNDS (3), SEED_KEYS (100000), MIRROR_KEYS (5000),
-# LAG_ROUNDS (5), LAG_PUTS (2000 a round), STREAM_SECONDS (10), PACE_RATES
+# LAG_ROUNDS (7), LAG_PUTS (2000 a round), STREAM_SECONDS (10), PACE_RATES
 # (1000 5000), SQLITE_KEYS (1000000), LIMIT_PAIRS (etcd zk consul sqlite), LIMIT_FILE_KEYS (500000),
 # ROUTES_PUTS (10000), ZK_KEYS (100000), CONSUL_KEYS (20000), CONSUL_RATE (1000),
 # CONSUL_SECONDS (20), BURST_KEYS (20000), FAR_KINDS (etcd zk consul), THIN_KEYS
@@ -118,9 +119,10 @@
 ROOT=$(cd "$(dirname "$0")/../.." && pwd)
 BUILD=${BUILD_ROOT:-$ROOT}/build-bench
 ROUNDS=${ROUNDS:-3}
+BASELINE=${BASELINE:-}
 SEED_KEYS=${SEED_KEYS:-100000}
 MIRROR_KEYS=${MIRROR_KEYS:-5000}
-LAG_ROUNDS=${LAG_ROUNDS:-5}
+LAG_ROUNDS=${LAG_ROUNDS:-7}
 LAG_PUTS=${LAG_PUTS:-2000}
 STREAM_SECONDS=${STREAM_SECONDS:-10}
 PACE_RATES=${PACE_RATES:-1000 5000}
@@ -197,6 +199,7 @@ field() {
 
 # Of the numbers in a file.
 median() { sort -g "$1" | awk '{ a[NR] = $1 } END { print a[int((NR + 1) / 2)] }'; }
+range() { sort -g "$1" | awk 'NR == 1 { least = $1 } END { print least ".." $1 }'; }
 
 # measure NAME FIELD COMMAND...: runs kvbench, notes the field's value in
 # $T/NAME.n; the whole line is in $LINE.
@@ -227,7 +230,7 @@ row() {
 			MISSED=$((MISSED + 1))
 		}
 	fi
-	ROWS+=("$(printf '%-44s %14s %14s %8s  %-9s %s' "$1" "$2" "$3" "$4" \
+	ROWS+=("$(printf '%-52s %10s %10s %12s  %-9s %s' "$1" "$2" "$3" "$4" \
 		"$5" "$verdict")")
 	note "${ROWS[-1]}"
 }
@@ -235,7 +238,7 @@ row() {
 print_table() {
 	local line
 
-	printf '\n%-44s %14s %14s %8s  %-9s\n' what kvmirror peer ratio target
+	printf '\n%-52s %10s %10s %12s  %-9s\n' what kvmirror peer ratio target
 	printf '%s\n' "${ROWS[@]}"
 	printf '(%s processors; load %s at the end; etcd %s)\n' "$(nproc)" \
 		"$(cut -d' ' -f1 /proc/loadavg)" \
@@ -270,62 +273,6 @@ sync_once() {
 		"$2" "$3" --state "$T/state-$1-${3##*/}"
 }
 
-part_seed() {
-	local round i windows=(1 4 16 64) n best=0 ours rate peer=
-
-	two_etcds seed
-	measure fill rate fill "$SOURCE/k" --keys "$SEED_KEYS" --window 16
-	for ((round = 0; round < ROUNDS; round++)); do
-		# Each round begins elsewhere: a database grows.
-		for ((i = 0; i <= ${#windows[@]}; i++)); do
-			n=$(((i + round * 2) % (${#windows[@]} + 1)))
-			if [ "$n" = "${#windows[@]}" ]; then
-				sync_once seed "$SOURCE/k" \
-					"$TARGET/seed$round" "$SEED_KEYS"
-			else
-				measure "bare${windows[n]}" rate bare \
-					"$TARGET/bare$round-$n" \
-					--keys "$SEED_KEYS" \
-					--window "${windows[n]}"
-			fi
-		done
-	done
-	for n in "${windows[@]}"; do
-		rate=$(median "$T/bare$n.n")
-		! holds "$rate > $best" || { best=$rate; peer=$n; }
-	done
-	ours=$(median "$T/seed.n")
-	row "seed etcd, keys/s (peer: bare, window $peer)" "$ours" "$best" \
-		"$(calc "$ours / $best")" '>= 0.60' "$ours / $best >= 0.6"
-	stop_etcds seed
-}
-
-part_mirror() {
-	local round ours all theirs
-
-	two_etcds mirror
-	measure fill rate fill "$SOURCE/m" --keys "$MIRROR_KEYS" --window 16
-	measure fill rate fill "$SOURCE/k" --keys "$SEED_KEYS" --window 16
-	for ((round = 0; round < ROUNDS; round++)); do
-		sync_once copy "$SOURCE/k" "$TARGET/copy$round" "$SEED_KEYS"
-		sync_once small "$SOURCE/m" "$TARGET/small$round" "$MIRROR_KEYS"
-		measure mirror rate arrive "$TARGET/mirror$round" \
-			--keys "$MIRROR_KEYS" -- etcdctl \
-			--endpoints "$(etcd_endpoints mirror-source)" \
-			make-mirror --prefix=/m/ \
-			--dest-prefix="/mirror$round/" \
-			"$(etcd_endpoints mirror-target)"
-	done
-	all=$(median "$T/copy.n")
-	ours=$(median "$T/small.n")
-	theirs=$(median "$T/mirror.n")
-	row "seed etcd, keys/s (peer: make-mirror)" "$all" "$theirs" \
-		"$(calc "$all / $theirs")" '>= 20' "$all / $theirs >= 20"
-	row "  the same $MIRROR_KEYS keys, start and end included" "$ours" \
-		"$theirs" "$(calc "$ours / $theirs")" '' ''
-	stop_etcds mirror
-}
-
 # Both mirrors, each of its own directory: /k and /m.
 start_mirrors() {
 	agent_start "$1-agent" sync "$SOURCE/k" "$TARGET/k" --follow \
@@ -356,38 +303,25 @@ stop_mirrors() {
 	stop_etcds "$1"
 }
 
-# lag_row PERCENTILE TARGET CONDITION: of the rounds' ratios the median, as a
-# busy moment hits both of one round. RATIO stands for it in the condition.
-lag_row() {
-	local ours theirs ratio
-
-	ours=$(median "$T/lag-a_$1.n")
-	theirs=$(median "$T/lag-b_$1.n")
-	ratio=$(median "$T/lag-ratio_$1.n")
-	row "lag of one put, us, $1 (peer: make-mirror)" "$ours" "$theirs" \
-		"$ratio" "$2" "${3//RATIO/$ratio}"
-}
-
 part_lag() {
-	local round p ours theirs
+	local round p who what='lag of one put, us'
 
+	CONTEST=lag
 	two_etcds lag
 	start_mirrors lag
 	for ((round = 0; round < LAG_ROUNDS; round++)); do
 		measure lag n lag "$SOURCE" "$TARGET" /k /m --keys "$LAG_PUTS"
 		for p in p50 p99 max; do
-			ours=$(field "a_$p" "$LINE")
-			theirs=$(field "b_$p" "$LINE")
-			echo "$ours" >>"$T/lag-a_$p.n"
-			echo "$theirs" >>"$T/lag-b_$p.n"
-			calc "$ours / $theirs" >>"$T/lag-ratio_$p.n"
+			for who in a b; do
+				field "${who}_$p" "$LINE" >>"$T/lag-${who}_$p.n"
+			done
 		done
 	done
-	lag_row p50 '<= 1.15' 'RATIO <= 1.15'
+	contest_row "$what, p50 (peer: make-mirror)" a_p50 b_p50 '<= 1.15'
 	# Of two equal mirrors one is above the other in every second run: the
 	# same margin.
-	lag_row p99 '<= 1.15' 'RATIO <= 1.15'
-	lag_row max '' ''
+	contest_row "$what, p99 (peer: make-mirror)" a_p99 b_p99 '<= 1.15'
+	contest_row "$what, max (peer: make-mirror)" a_max b_max
 	stop_mirrors lag
 }
 
@@ -424,37 +358,6 @@ part_stream() {
 		"$(calc "$(field late_ms "$theirs") / \
 		($(field early_ms "$theirs") + 1)")" '' ''
 	stop_mirrors stream
-}
-
-# ---- sqlite to sqlite --------------------------------------------------------
-
-# sqlite_round KEYS NAME: sets LINE to what kvmirror's run was like.
-sqlite_round() {
-	measure fill rate fill "sqlite:$T/from-$2" --keys "$1" --size 100 \
-		--window 2 --ops 1000
-	measure "bare-$2" rate bare "sqlite:$T/bare-to-$2" --keys "$1" \
-		--size 100 --window 4 --ops 1000
-	rm -f "$T/bare-to-$2"*
-	sync_once "sqlite-$2" "sqlite:$T/from-$2" "sqlite:$T/to-$2" "$1"
-}
-
-part_sqlite() {
-	local small large ours theirs few=$((SQLITE_KEYS / 10))
-
-	sqlite_round "$few" few
-	small=$(field rss_kib "$LINE")
-	sqlite_round "$SQLITE_KEYS" many
-	large=$(field rss_kib "$LINE")
-	ours=$(median "$T/sqlite-many.n")
-	theirs=$(median "$T/bare-many.n")
-	row "seed sqlite, keys/s (peer: bare writes)" "$ours" "$theirs" \
-		"$(calc "$ours / $theirs")" '' ''
-	row "  peak memory, KiB, $SQLITE_KEYS keys" "$large" '' '' '< 65536' \
-		"$large < 65536"
-	row "  beside that of $few keys" "$large" "$small" \
-		"$(calc "$large / $small")" '0.9..1.1' \
-		"$large / $small <= 1.1 && $large / $small >= 0.9"
-	rm -f "$T"/from-* "$T"/to-*
 }
 
 # ---- nothing to do -----------------------------------------------------------
@@ -663,8 +566,9 @@ zk_ratio() {
 part_zkread() {
 	local round way
 
+	CONTEST=zkread
 	zk_tree
-	for ((round = 0; round < ROUNDS; round++)); do
+	for ((round = 0; round < CONTEST_ROUNDS; round++)); do
 		for way in general fast; do
 			measure "zkread-$way" rate read \
 				"$(zk_uri zk "/k?reader=$way")"
@@ -673,9 +577,7 @@ part_zkread() {
 			--window 256
 	done
 	for way in general fast; do
-		zk_ratio "read ZooKeeper, $way way, znodes/s (peer: plain)" \
-			"$(median "$T/zkread-$way.n")" \
-			"$(median "$T/zkread-plain.n")" '' ''
+		contest_row "read ZooKeeper, $way way, znodes/s (peer: plain)" "$way" plain
 	done
 }
 
@@ -696,29 +598,6 @@ zk_to_etcd() {
 	etcd_start "$1-target" --fsync
 	SOURCE=$(zk_uri zk /k)
 	TARGET=$(etcd_uri "$1-target")
-}
-
-part_zkseed() {
-	local round n best=0 rate
-
-	zk_to_etcd zkseed
-	for ((round = 0; round < ROUNDS; round++)); do
-		measure zkseed rate time --keys "$ZK_KEYS" -- "$KVMIRROR" \
-			sync --quiet "$SOURCE" "$TARGET/seed$round" \
-			--state "$T/state-zkseed$round"
-		for n in 4 16 64; do
-			measure "zkbare$n" rate bare "$TARGET/bare$round-$n" \
-				--keys "$ZK_KEYS" --window "$n"
-		done
-	done
-	for n in 4 16 64; do
-		rate=$(median "$T/zkbare$n.n")
-		! holds "$rate > $best" || best=$rate
-	done
-	zk_ratio "seed ZooKeeper to etcd, keys/s (peer: bare)" \
-		"$(median "$T/zkseed.n")" "$best" '>= 0.60' 'RATIO >= 0.6'
-	etcd_stop zkseed-target
-	rm -rf "$T/data-zkseed-target"
 }
 
 zk_received() { zk_srvr zk | sed -n 's/^Received: //p'; }
@@ -786,43 +665,10 @@ part_zklag() {
 
 # ---- targets other than etcd -------------------------------------------------
 
-# best NAME WINDOW...: the greatest median of NAME1 .. NAMEn.
-best() {
-	local n rate most=0
-
-	for n in "${@:2}"; do
-		rate=$(median "$T/$1$n.n")
-		! holds "$rate > $most" || most=$rate
-	done
-	printf '%s\n' "$most"
-}
-
 # A file with so many keys, 1000 in a directory.
 sqlite_tree() {
 	SOURCE=sqlite:$T/$1-from
 	measure "$1-fill" rate fill "$SOURCE" --keys "$2" --fan 1000 --ops 1000
-}
-
-part_zktarget() {
-	local round n
-
-	need_zk
-	ZK_JAVA=-Xmx1500m zk_start zkt
-	sqlite_tree zktarget "$ZK_KEYS"
-	for ((round = 0; round < ROUNDS; round++)); do
-		for n in 1 4 16; do
-			measure "zktbare$n" rate zkbare "$(zk_endpoints zkt)" \
-				"/bare$round-$n" --keys "$ZK_KEYS" --window "$n" \
-				--fan 1000
-		done
-		sync_once zktarget "$SOURCE" "$(zk_uri zkt "/seed$round")" \
-			"$ZK_KEYS"
-	done
-	zk_ratio "seed to ZooKeeper, keys/s (peer: bare multis)" \
-		"$(median "$T/zktarget.n")" "$(best zktbare 1 4 16)" '>= 0.60' \
-		'RATIO >= 0.6'
-	zk_stop zkt
-	rm -rf "$T/data-zkt" "$T"/zktarget-from*
 }
 
 # The program, or what get-consul.sh leaves beside the bench's build.
@@ -830,29 +676,6 @@ get_consul() {
 	[ -z "${KVTEST_CONSUL:-}" ] || return 0
 	KVTEST_CONSUL=$BUILD/consul-bin/consul
 	"$ROOT/tests/fixtures/get-consul.sh" "$BUILD/consul-bin" || skip "no consul"
-}
-
-part_consultarget() {
-	local round n
-
-	get_consul
-	need_consul
-	consul_start ctarget
-	sqlite_tree consultarget "$CONSUL_KEYS"
-	for ((round = 0; round < ROUNDS; round++)); do
-		for n in 1 4 16; do
-			measure "cbare$n" rate consulbare \
-				"$(consul_host ctarget)" "bare$round-$n" \
-				--keys "$CONSUL_KEYS" --window "$n" --ops 64
-		done
-		sync_once consultarget "$SOURCE" \
-			"$(consul_uri ctarget "/seed$round")" "$CONSUL_KEYS"
-	done
-	zk_ratio "seed to Consul, keys/s (peer: bare txns)" \
-		"$(median "$T/consultarget.n")" "$(best cbare 1 4 16)" \
-		'>= 0.60' 'RATIO >= 0.6'
-	consul_stop ctarget
-	rm -rf "$T/data-ctarget" "$T"/consultarget-from*
 }
 
 # ---- Consul to Consul --------------------------------------------------------
@@ -866,22 +689,6 @@ two_consuls() {
 	consul_start c2
 	measure consul-fill rate fill "$(consul_uri c1 /k)" \
 		--keys "$CONSUL_KEYS" --window 4
-}
-
-part_consulseed() {
-	local round
-
-	two_consuls
-	for ((round = 0; round < ROUNDS; round++)); do
-		sync_once consulseed "$(consul_uri c1 /k)" \
-			"$(consul_uri c2 "/seed$round")" "$CONSUL_KEYS"
-		measure consulnaive rate time --keys "$CONSUL_KEYS" -- \
-			"$KVBENCH" naive "$(consul_host c1)" k \
-			"$(consul_host c2)" "naive$round" --passes 1
-	done
-	zk_ratio "seed Consul to Consul, keys/s (peer: naive)" \
-		"$(median "$T/consulseed.n")" "$(median "$T/consulnaive.n")" \
-		'>= 5' 'RATIO >= 5'
 }
 
 # churn NAME PREFIX COMMAND...: sets LINE.
@@ -919,93 +726,12 @@ part_consulstream() {
 		'' '' ''
 }
 
-# ---- the limit ---------------------------------------------------------------
-
-# limit_ratio PAIR WHAT KEYS GOAL SOURCE TARGET [PLAIN]: copies SOURCE to a new
-# tree of TARGET in each round, by the clients in turns. PLAIN: also by one that
-# writes with a guard for each key; then the goal is for that one.
-limit_ratio() {
-	local round who plain=${7:-}
-
-	for ((round = 0; round < ROUNDS; round++)); do
-		for who in $([ $((round % 2)) = 0 ] && echo ours limit $plain ||
-			echo $plain limit ours); do
-			case $who in
-			ours)
-				sync_once "limit-$1-ours" "$5" \
-					"$6/ours$round" "$3"
-				;;
-			limit)
-				measure "limit-$1" rate time --keys "$3" -- \
-					"$KVBENCH" limit "$5" "$6/limit$round" \
-					--window 48
-				;;
-			plain)
-				measure "limit-$1-plain" rate time --keys "$3" -- \
-					"$KVBENCH" limit "$5" "$6/plain$round" \
-					--window 16 --each 1
-				;;
-			esac
-			field cpu "$LINE" >>"$T/limit-$1-$who-cpu.n"
-		done
-	done
-	if [ -n "$plain" ]; then
-		zk_ratio "copy $2, keys/s (peer: a plain client)" \
-			"$(median "$T/limit-$1-ours.n")" \
-			"$(median "$T/limit-$1-plain.n")" ">= $4" "RATIO >= $4"
-		zk_ratio "  (peer: limit)" "$(median "$T/limit-$1-ours.n")" \
-			"$(median "$T/limit-$1.n")" '' ''
-	else
-		zk_ratio "copy $2, keys/s (peer: limit)" \
-			"$(median "$T/limit-$1-ours.n")" \
-			"$(median "$T/limit-$1.n")" ">= $4" "RATIO >= $4"
-	fi
-	zk_ratio "  processor time of the client, s" \
-		"$(median "$T/limit-$1-ours-cpu.n")" \
-		"$(median "$T/limit-$1-limit-cpu.n")" '' ''
-}
-
-limit_etcd() {
-	two_etcds limit
-	measure fill rate fill "$SOURCE/k" --keys "$SEED_KEYS" --window 16
-	limit_ratio etcd "etcd to etcd" "$SEED_KEYS" 0.95 "$SOURCE/k" \
-		"$TARGET" plain
-	stop_etcds limit
-}
-
-limit_zk() {
-	zk_to_etcd limitzk
-	limit_ratio zk "ZooKeeper to etcd" "$ZK_KEYS" 0.95 "$SOURCE" \
-		"$TARGET" plain
-	etcd_stop limitzk-target
-	rm -rf "$T/data-limitzk-target"
-}
-
-limit_consul() {
-	two_consuls
-	limit_ratio consul "Consul to Consul" "$CONSUL_KEYS" 0.65 \
-		"$(consul_uri c1 /k)" "$(consul_uri c2 "")"
-}
-
-limit_sqlite() {
-	mkdir "$T/limit"
-	measure fill rate fill "sqlite:$T/limit/from" --keys "$LIMIT_FILE_KEYS" \
-		--size 100 --window 2 --ops 1000
-	limit_ratio sqlite "file to file" "$LIMIT_FILE_KEYS" 0.85 \
-		"sqlite:$T/limit/from" "sqlite:$T/limit"
-	rm -rf "$T/limit"
-}
-
-part_limit() {
-	local pair
-
-	for pair in $LIMIT_PAIRS; do
-		"limit_$pair"
-	done
-}
-
 # ------------------------------------------------------------------------------
 
+# shellcheck source=tests/bench/contest.sh
+. "$ROOT/tests/bench/contest.sh"
+# shellcheck source=tests/bench/first_copy.sh
+. "$ROOT/tests/bench/first_copy.sh"
 # shellcheck source=tests/bench/far.sh
 . "$ROOT/tests/bench/far.sh"
 # shellcheck source=tests/bench/grow.sh
@@ -1028,6 +754,8 @@ part_limit() {
 . "$ROOT/tests/bench/audit.sh"
 # shellcheck source=tests/bench/servers.sh
 . "$ROOT/tests/bench/servers.sh"
+# shellcheck source=tests/bench/others.sh
+. "$ROOT/tests/bench/others.sh"
 # shellcheck source=tests/bench/pause.sh
 . "$ROOT/tests/bench/pause.sh"
 # shellcheck source=tests/bench/ha.sh

@@ -2,6 +2,7 @@
 # servers.sh: part `servers` of run.sh: what one route between two servers of a kind
 # costs them. At each server, another client writes outside the route's tree. Its
 # latency is compared with that at the same server before kvmirror starts.
+# Each of the ROUNDS has new servers.
 
 SERVERS_KINDS=${SERVERS_KINDS:-etcd zk consul}
 SERVERS_KEYS=${SERVERS_KEYS:-100000}
@@ -11,7 +12,6 @@ SERVERS_CHANGE_RATE=100
 SERVERS_MAX_WRITES=500
 
 declare -A SERVERS_TITLE=([etcd]=etcd [zk]=ZooKeeper [consul]=Consul)
-declare -A SERVERS_CELLS=() # phase -> its cells in the Markdown table
 declare -A SERVERS_USUAL=() # side -> the other client's latency without kvmirror
 
 # servers_probe_start NAME URI RATE
@@ -95,8 +95,8 @@ servers_peak_mib() { awk '/^VmHWM:/ { print int($2 / 1024) }' "/proc/$(proc_pid 
 
 # servers_measure KIND PHASE
 servers_measure() {
-	local side latency ratio
-	local -A before cpu memory
+	local side latency
+	local -A before
 
 	servers_probe_start servers-other-source "$SOURCE/other" "$SERVERS_OTHER_RATE"
 	servers_probe_start servers-other-target "$TARGET/other" "$SERVERS_OTHER_RATE"
@@ -108,18 +108,14 @@ servers_measure() {
 	"servers_phase_$2"
 	for side in source target; do
 		proc_signal "servers-other-$side" TERM
-		cpu[$side]=$(calc "($(ticks "servers-$side") - ${before[$side]}) / 100")
-		memory[$side]=$(servers_peak_mib "servers-$side")
+		calc "($(ticks "servers-$side") - ${before[$side]}) / 100" >>"$T/servers-$1-$side-$2-cpu.n"
+		servers_peak_mib "servers-$side" >>"$T/servers-$1-$side-$2-memory.n"
 	done
 	for side in source target; do
 		servers_probe_result "servers-other-$side"
 		latency=$(field mean_us "$LINE")
 		[ "$2" != without ] || SERVERS_USUAL[$side]=$latency
-		ratio=$(calc "$latency / ${SERVERS_USUAL[$side]}")
-		row "$1 $side, $2: another put, us" "$latency" \
-			"${SERVERS_USUAL[$side]}" "$ratio" '' ''
-		SERVERS_CELLS[$2]+=$(LC_ALL=C printf ' %.1f / %d / %.1f |' \
-			"${cpu[$side]}" "${memory[$side]}" "$ratio")
+		calc "$latency / ${SERVERS_USUAL[$side]}" >>"$T/servers-$1-$side-$2-slowdown.n"
 	done
 }
 
@@ -151,6 +147,35 @@ servers_kind() {
 	rm -rf "$T"/data-servers-*
 }
 
+# servers_rows KIND: the medians of the rounds, and their ranges.
+servers_rows() {
+	local side phase what series
+
+	for side in source target; do
+		for phase in without limited copy restart idle following; do
+			for what in cpu memory slowdown; do
+				series=$T/servers-$1-$side-$phase-$what.n
+				row "$1 $side, $phase: $what" "$(median "$series")" '' "$(range "$series")" '' ''
+			done
+		done
+	done
+}
+
+# servers_cells PHASE: a row of the manual's table, rounded as far as runs differ.
+servers_cells() {
+	local kind side series
+
+	for kind in $SERVERS_KINDS; do
+		for side in source target; do
+			series=$T/servers-$kind-$side-$1
+			awk -v cpu="$(median "$series-cpu.n")" -v memory="$(median "$series-memory.n")" \
+				-v slowdown="$(median "$series-slowdown.n")" 'BEGIN {
+				printf " %g / %.0f / %.0f |", sprintf("%.1g", cpu),
+					sprintf("%.1g", memory), sprintf("%.1g", slowdown) }'
+		done
+	done
+}
+
 # The table for the manual.
 servers_table() {
 	local kind head='' rule=''
@@ -163,23 +188,26 @@ servers_table() {
 
 		| CPU seconds / MiB / slowdown |$head
 		|---|$rule
-		| Without kvmirror |${SERVERS_CELLS[without]}
-		| First copy, \`max_writes: $SERVERS_MAX_WRITES\` |${SERVERS_CELLS[limited]}
-		| Whole first copy, no limit |${SERVERS_CELLS[copy]}
-		| Restart |${SERVERS_CELLS[restart]}
-		| Idle |${SERVERS_CELLS[idle]}
-		| Following $SERVERS_CHANGE_RATE changes a second |${SERVERS_CELLS[following]}
+		| Without kvmirror |$(servers_cells without)
+		| First copy, \`max_writes: $SERVERS_MAX_WRITES\` |$(servers_cells limited)
+		| Whole first copy, no limit |$(servers_cells copy)
+		| Restart |$(servers_cells restart)
+		| Idle |$(servers_cells idle)
+		| Following $SERVERS_CHANGE_RATE changes a second |$(servers_cells following)
 	END
 }
 
 part_servers() {
-	local kind
+	local kind round
 
 	need_disk
 	for kind in $SERVERS_KINDS; do
 		[ -n "${SERVERS_TITLE[$kind]:-}" ] ||
 			fail "SERVERS_KINDS: '$kind' is not etcd, zk or consul"
-		servers_kind "$kind"
+		for ((round = 0; round < ROUNDS; round++)); do
+			servers_kind "$kind"
+		done
+		servers_rows "$kind"
 	done
 	servers_table
 }

@@ -276,7 +276,7 @@ static uint64_t *option(struct bench_args *a, const char *name)
 	    {"--window", &a->window}, {"--ops", &a->ops},
 	    {"--from", &a->from},     {"--seconds", &a->seconds},
 	    {"--rate", &a->rate},     {"--fan", &a->fan},
-	    {"--passes", &a->passes}, {"--each", &a->each},
+	    {"--passes", &a->passes},
 	};
 
 	for (size_t i = 0; i < KV_COUNT(options); i++) {
@@ -340,7 +340,7 @@ static int run(struct bench *b, const char *command, struct bench_args *a)
 			  "PREFIX | churn SOURCE TARGET PORT -- COMMAND | "
 			  "limit SOURCE TARGET | probe URI; "
 			  "options: --keys --size --window --ops --from "
-			  "--seconds --rate --fan --passes --each");
+			  "--seconds --rate --fan --passes");
 	}
 	switch (i) {
 	case 0:

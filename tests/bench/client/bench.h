@@ -52,7 +52,6 @@ struct bench_args {
 	uint64_t rate;	 /* changes a second; stream: 0 for as many as go */
 	uint64_t fan;	 /* keys a directory; 0: no directories */
 	uint64_t passes; /* 0: until it is ended */
-	uint64_t each;	 /* limit: not 0 for a guard for each key */
 	char **command;	 /* behind --; NULL: none */
 };
 

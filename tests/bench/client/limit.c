@@ -1,8 +1,6 @@
 /* limit.c: limit: the time that a first copy cannot do without. It reads the
  * source and writes the target side by side, by the requests that kvmirror
  * makes when nothing disturbs it. It compares nothing and remembers nothing.
- * With --each 1, its writes are those of a plain client: a guard for each key,
- * in place of one for all.
  *
  *   source --> page ahead --> page --> write being filled --> writes in flight
  *
@@ -12,12 +10,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "store/internal/packing.h"
 #include "tests/bench/client/bench.h"
 
 /* The sizes of kvmirror's requests in a first copy. */
 #define PAGE_BYTES ((size_t)2 * 1024 * 1024)
 #define WRITE_BYTES ((size_t)1024 * 1024)
 #define WRITE_OPS 1024U
+#define GAP_WRITE_OPS 512U
 
 struct page {
 	struct store_page *page;
@@ -46,7 +46,6 @@ struct copy {
 	struct slice last_key;
 	uint64_t at;
 	size_t most_ops, most_bytes; /* of a write */
-	bool each;		     /* as --each */
 	struct list idle;	     /* writes that can be filled */
 	struct write *filling;
 	size_t in_flight;
@@ -147,7 +146,8 @@ static void send_filled(struct copy *c)
 	memset(&w->req, 0, sizeof w->req);
 	w->req.ops = w->ops;
 	w->req.n_ops = w->n;
-	w->req.in_gap = !c->each; /* the target is empty */
+	w->req.loose = w->n > store_capabilities(c->target)->max_ops;
+	w->req.in_gap = true; /* the target is empty */
 	w->req.cb = on_write;
 	w->req.data = w;
 	c->filling = NULL;
@@ -214,6 +214,10 @@ static struct write *open_writes(struct copy *c, size_t n)
 
 	c->most_ops = KV_MIN(caps->max_ops, WRITE_OPS);
 	c->most_bytes = KV_MIN(caps->max_bytes, WRITE_BYTES);
+	if (store_fills_gaps(c->target)) {
+		c->most_ops = GAP_WRITE_OPS;
+		c->most_bytes = STORE_PACKED_BYTES;
+	}
 	for (size_t i = 0; writes != NULL && i < n; i++) {
 		writes[i].c = c;
 		writes[i].ops = calloc(c->most_ops, sizeof *writes[i].ops);
@@ -230,8 +234,7 @@ static struct write *open_writes(struct copy *c, size_t n)
 int bench_limit(struct bench *b, const struct bench_args *a)
 {
 	struct copy c = {.source = bench_store(b, a->words[0]),
-			 .target = bench_store(b, a->words[1]),
-			 .each = a->each != 0};
+			 .target = bench_store(b, a->words[1])};
 	size_t window = (size_t)KV_MAX(a->window, UINT64_C(1));
 	uint64_t begin = bench_now_us();
 	struct write *writes;
