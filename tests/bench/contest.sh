@@ -14,7 +14,9 @@ contest_open() {
 		;;
 	zk)
 		ZK_JAVA=-Xmx1500m zk_start fresh
-		# Java is slow at first, which would hide what the clients cost.
+		# Java compiles the code for each client's requests when it first gets them.
+		check "the warm-up" "$KVMIRROR" sync --quiet "$SOURCE" "$(zk_uri fresh /warm-up)" \
+			--state "$T/data-fresh-warm.state"
 		check "the warm-up" "$KVBENCH" zkbare "$(zk_endpoints fresh)" /warm \
 			--keys "$ZK_KEYS" --window 4 --fan 1000
 		TARGET=$(zk_uri fresh /k)

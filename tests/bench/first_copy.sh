@@ -14,6 +14,7 @@ first_copy_by() {
 }
 
 turn_kvmirror() { first_copy_by "$KVMIRROR" "$1"; }
+turn_open_acls() { TARGET="$TARGET?acls=open" turn_kvmirror "$1"; }
 turn_baseline() { first_copy_by "$BASELINE" "$1"; }
 
 # The argument of a bare client is the number of its writes in flight.
@@ -49,12 +50,12 @@ turn_naive_consul() {
 }
 
 # first_copy NAME KIND WHAT GOAL PEER...: compares kvmirror with the fastest PEER,
-# and with BASELINE if there is one.
+# and with BASELINE if there is one. VARIANT is a further client that takes turns.
 first_copy() {
 	local name=$1 kind=$2 what=$3 goal=$4 peers=("${@:5}") peer
 
 	need_disk
-	contest "$name" "$kind" kvmirror ${BASELINE:+baseline} "${peers[@]}"
+	contest "$name" "$kind" kvmirror ${BASELINE:+baseline} ${VARIANT:+"$VARIANT"} "${peers[@]}"
 	peer=$(contest_fastest "${peers[@]}")
 	contest_row "$what, keys/s (peer: $peer)" kvmirror "$peer" "$goal"
 	[ -z "$BASELINE" ] || contest_row "  (peer: BASELINE)" kvmirror baseline
@@ -138,7 +139,8 @@ part_sqlite() {
 part_zktarget() {
 	need_zk
 	origin_file "$ZK_KEYS" 256 --fan 1000
-	first_copy zktarget zk "file to ZooKeeper" '>= 0.60' bare_zk:{4,16}
+	VARIANT=open_acls first_copy zktarget zk "file to ZooKeeper" '>= 0.60' bare_zk:16
+	contest_row "  with acls=open (peer: without)" open_acls kvmirror
 	origin_remove
 }
 
