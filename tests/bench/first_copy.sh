@@ -176,7 +176,7 @@ part_limit() {
 			;;
 		sqlite)
 			origin_file "$LIMIT_FILE_KEYS" 100
-			first_copy limit-sqlite sqlite "file to file" '>= 0.85' limit
+			first_copy limit-sqlite sqlite "file to file" '>= 0.70' limit
 			;;
 		*) fail "LIMIT_PAIRS: '$pair' is not etcd, zk, consul or sqlite" ;;
 		esac

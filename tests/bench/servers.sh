@@ -170,8 +170,8 @@ servers_cells() {
 			series=$T/servers-$kind-$side-$1
 			awk -v cpu="$(median "$series-cpu.n")" -v memory="$(median "$series-memory.n")" \
 				-v slowdown="$(median "$series-slowdown.n")" 'BEGIN {
-				printf " %g / %.0f / %.0f |", sprintf("%.1g", cpu),
-					sprintf("%.1g", memory), sprintf("%.1g", slowdown) }'
+				printf " %g / %d / %.0f |", sprintf("%.1g", cpu),
+					int(memory / 10 + 0.5) * 10, sprintf("%.1g", slowdown) }'
 		done
 	done
 }
