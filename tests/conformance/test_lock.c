@@ -574,6 +574,38 @@ static void a_loose_write_relies_on_the_hold(void **state)
 	}
 }
 
+/* One guard for all new keys must not replace the check of the lock. */
+static void a_write_into_a_gap_relies_on_the_hold(void **state)
+{
+	struct world *w = *state;
+	const struct store_caps *caps = store_capabilities(w->st);
+	size_t n = caps->max_ops + 1;
+	struct store_op *ops = world_ops(w, n);
+	struct call *held, *c;
+
+	need_locks(w);
+	need(caps->max_loose > n, "loose writes");
+	held = do_lock(w, w->st, "/l", true);
+	expect_status(held, KV_OK);
+	expect_status(do_unlock(w, w->st, held), KV_OK);
+	for (size_t i = 0; i < n; i++) {
+		ops[i] = op_put(world_key(w, "/k/%zu", i), S("lost"));
+		ops[i].guard = STORE_GUARD_ABSENT;
+	}
+	c = call_new(w, w->st, CALL_WRITE);
+	c->u.write.ops = ops;
+	c->u.write.n_ops = n;
+	c->u.write.loose = true;
+	c->u.write.in_gap = true;
+	c->u.write.lock_key = held->u.lock.key;
+	c->u.write.lock_token = held->u.lock.token;
+	call_begin(c);
+	call_submitted(c, store_write(w->st, &c->u.write));
+	call_wait(c);
+	expect_status(c, KV_CANNOT_LOCK);
+	expect_missing(w, ops[0].key);
+}
+
 /* One table, whatever holds a lock in a backend. */
 static void whoever_loses_it_is_told_soon(void **state)
 {
@@ -706,6 +738,7 @@ int group_lock(void)
 	    suite_test(a_hold_is_renewed),
 	    suite_test(a_write_relies_on_the_hold),
 	    suite_test(a_loose_write_relies_on_the_hold),
+	    suite_test(a_write_into_a_gap_relies_on_the_hold),
 	    suite_test(the_value_goes_with_the_lock),
 	    suite_test(only_the_holder_shows_its_value),
 	    suite_test(the_value_replaces_no_data),

@@ -21,6 +21,7 @@ most_keys_in_a_write() {
 	ectl "$1" get --prefix "$2/k" --keys-only -w json |
 		jq '[.kvs | group_by(.mod_revision)[] | length] | max'
 }
+keys_below() { ectl "$1" get --prefix "$2/k" --limit 1 -w json | jq .count; }
 # plan_copy TARGET [SETTINGS [SOURCE]]: the route app, with a new state file.
 plan_copy() {
 	rm -f state.db*
@@ -58,14 +59,23 @@ make_copy "$(etcd_uri e /usual)" "conflict: source-wins"
 equal "their writes" 128 "$(most_keys_in_a_write e /usual)"
 
 note "the limits of the route and of the URI hold"
+make_copy "$(etcd_uri e /paced)" "max_writes: 10000"
+equal "max_writes" 128 "$(most_keys_in_a_write e /paced)"
+make_copy "$(etcd_uri e /few)?max_txn_ops=24"
+equal "max_txn_ops=24" 121 "$(most_keys_in_a_write e /few)"
 file_sql tiny.db ".backup few.db"
 file_sql few.db "DELETE FROM kv WHERE key > '/k00900'"
-make_copy "$(etcd_uri e /paced)" "max_writes: 300" few.db
-check "max_writes" test "$(most_keys_in_a_write e /paced)" -le 300
 make_copy "$(etcd_uri e /single)?max_txn_ops=1" "" few.db
 equal "max_txn_ops=1" 1 "$(most_keys_in_a_write e /single)"
-make_copy "$(etcd_uri e /twenty)?max_txn_ops=20"
-check "max_txn_ops=20" test "$(most_keys_in_a_write e /twenty)" -le 100
+
+note "no more keys are in flight than 64 ordinary writes have"
+plan_copy "$(etcd_uri e /killed)"
+KVMIRROR_POINTS=apply.write_answered:39=kill agent_start agent run -c app.yaml
+await 60 proc_ended agent
+proc_kill agent
+check "the keys without a row" conf_shows app ".keys + 8192 >= $(keys_below e /killed)"
+check "the rest" "$KVMIRROR" sync -c app.yaml
+expect_equal_trees
 
 note "a key that another client creates meanwhile is a conflict, and no other is lost"
 plan_copy "$(etcd_uri e /race)" "conflict: target-wins"
@@ -102,11 +112,14 @@ stop_cleanly second
 note "through proxies"
 grpc_proxy_start proxy e
 nginx_start nginx http2 "location / { grpc_pass grpc://$(etcd_endpoints e); }"
+cached_value() { etcdctl --endpoints "$(proxy_host proxy)" get --consistency=s --print-value-only /proxy/k15000; }
+equal "the proxy's cache" "" "$(cached_value)"
 for name in proxy nginx; do
 	make_copy "etcd://$(proxy_host "$name")/$name"
 	equal "through $name" 512 "$(most_keys_in_a_write e "/$name")"
 	expect_no_split
 done
+equal "the proxy's cache afterwards" v "$(cached_value)"
 
 note "a user needs the whole range for large writes, and only the keys for the copy"
 etcd_auth e
@@ -118,6 +131,13 @@ check "a right" ectl e role grant-permission m write /parts/k00001 /parts/k15000
 check "a right" ectl e role grant-permission m write /parts/k15001 /parts/l
 make_copy "$(etcd_uri e /parts)?user=m&password=file:$T/password"
 
+note "a small write finds out that a range is denied"
+check "a right" ectl e role grant-permission m read --prefix /early/
+check "a right" ectl e role grant-permission m write /early/k00001 /early/k00050-
+check "a right" ectl e role grant-permission m write /early/k00051 /early/l
+make_copy "$(etcd_uri e /early)?user=m&password=file:$T/password"
+expect_no_split
+
 note "a server with a low limit"
 etcd_start low --max-txn-ops=16
 make_copy "$(etcd_uri low /low)"
@@ -128,7 +148,7 @@ file_sql usual.db "INSERT INTO kv(key, value) SELECT key || c.value, kv.value FR
 plan_copy "$(etcd_uri full /full)" "" usual.db
 refuse "the copy" 1 "$KVMIRROR" sync -c app.yaml
 said_like "no room at the target.*database space exceeded"
-copied=$(ectl full get --prefix /full/k --limit 1 -w json | jq .count)
+copied=$(keys_below full /full)
 check "the counts" conf_shows app ".keys == $copied and .quarantine == $((3 * KEYS - copied))"
 
 note "a cluster of etcd 3.5"

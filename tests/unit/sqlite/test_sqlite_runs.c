@@ -1,12 +1,14 @@
 /* test_sqlite_runs.c: a write into a gap may insert many keys with one
  * statement. Each test makes the same write with and without that hint, in two
  * files, and nobody may see a difference. */
+#include "store/internal/backup.h"
 #include "tests/unit/sqlite/test_sqlite_world.h"
 
 #define KEYS 100 /* three runs, and four single keys */
 
 struct story {
 	const char *options;
+	unsigned flags;
 	const char *sql; /* another program runs it while the store is open */
 	void (*change)(struct store_op *ops);
 	int status;
@@ -69,7 +71,10 @@ static void play(const struct story *story, bool in_gap, struct outcome *o)
 		story->change(o->ops);
 	}
 	world_set_up(&w);
-	world_open(&w, story->options != NULL ? story->options : "");
+	assert_int_equal(
+	    world_try_open(&w, story->options != NULL ? story->options : "",
+			   STORE_CREATE | story->flags),
+	    KV_OK);
 	(void)world_put(&w, "/first", "1");
 	h = plain_open(w.path);
 	plain_exec(h, "CREATE TABLE audit(entry)");
@@ -166,6 +171,22 @@ static void a_history_gets_single_inserts(void **state)
 	expect_no_difference((struct story){.options = "?history=1h"});
 }
 
+static void add_flags(struct store_op *ops)
+{
+	static const uint64_t flags = 7;
+
+	ops[40].attrs = slice_of(&flags, sizeof flags);
+}
+
+static void runs_end_at_the_first_attribute(void **state)
+{
+	(void)state;
+	expect_no_difference((struct story){
+	    .flags = STORE_ATTRS | STORE_KEPT_FLAGS << STORE_KEPT_SHIFT,
+	    .change = add_flags,
+	    .runs = 1});
+}
+
 static void use_binary_data(struct store_op *ops)
 {
 	ops[5].key = slice_of("/k05\xff", 5);
@@ -206,6 +227,7 @@ int main(void)
 	    cmocka_unit_test(a_racing_writer_fails_only_its_own_key),
 	    cmocka_unit_test(triggers_of_a_user_get_single_inserts),
 	    cmocka_unit_test(a_history_gets_single_inserts),
+	    cmocka_unit_test(runs_end_at_the_first_attribute),
 	    cmocka_unit_test(only_ascending_creates_form_a_run),
 	};
 
