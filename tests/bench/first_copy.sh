@@ -34,7 +34,7 @@ turn_bare_consul() {
 }
 
 turn_limit() {
-	measure "$1" rate time --keys "$KEYS" -- "$KVBENCH" limit "$SOURCE" "$TARGET" --window 16
+	measure "$1" rate time --keys "$KEYS" -- "$KVBENCH" limit "$SOURCE" "$TARGET" --window 48
 	field cpu "$LINE" >>"$T/$1-cpu.n"
 }
 
@@ -110,7 +110,7 @@ part_seed() {
 
 part_mirror() {
 	origin_etcd "$MIRROR_KEYS" 256
-	first_copy mirror etcd "etcd to etcd" '>= 10' make_mirror
+	first_copy mirror etcd "etcd to etcd" '>= 15' make_mirror
 	origin_remove
 }
 
@@ -139,7 +139,7 @@ part_sqlite() {
 part_zktarget() {
 	need_zk
 	origin_file "$ZK_KEYS" 256 --fan 1000
-	VARIANT=open_acls first_copy zktarget zk "file to ZooKeeper" '>= 0.60' bare_zk:16
+	VARIANT=open_acls first_copy zktarget zk "file to ZooKeeper" '>= 0.60' bare_zk:{4,16}
 	contest_row "  with acls=open (peer: without)" open_acls kvmirror
 	origin_remove
 }
