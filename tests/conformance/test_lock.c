@@ -574,33 +574,38 @@ static void a_loose_write_relies_on_the_hold(void **state)
 	}
 }
 
-/* One guard for all new keys must not replace the check of the lock. */
+/* One guard for all new keys must not replace the check of the lock. Only
+ * a store with a fence sends the write without first looking for the lock. */
 static void a_write_into_a_gap_relies_on_the_hold(void **state)
 {
 	struct world *w = *state;
 	const struct store_caps *caps = store_capabilities(w->st);
 	size_t n = caps->max_ops + 1;
 	struct store_op *ops = world_ops(w, n);
+	struct store *writer;
 	struct call *held, *c;
+	struct kv_err err;
 
 	need_locks(w);
 	need(caps->max_loose > n, "loose writes");
 	held = do_lock(w, w->st, "/l", true);
 	expect_status(held, KV_OK);
+	writer = world_open(w, w->prefix);
+	expect_code(store_fence(writer, w->st, held->u.lock.key,
+				held->u.lock.token, &err),
+		    KV_OK);
 	expect_status(do_unlock(w, w->st, held), KV_OK);
 	for (size_t i = 0; i < n; i++) {
 		ops[i] = op_put(world_key(w, "/k/%zu", i), S("lost"));
 		ops[i].guard = STORE_GUARD_ABSENT;
 	}
-	c = call_new(w, w->st, CALL_WRITE);
+	c = call_new(w, writer, CALL_WRITE);
 	c->u.write.ops = ops;
 	c->u.write.n_ops = n;
 	c->u.write.loose = true;
 	c->u.write.in_gap = true;
-	c->u.write.lock_key = held->u.lock.key;
-	c->u.write.lock_token = held->u.lock.token;
 	call_begin(c);
-	call_submitted(c, store_write(w->st, &c->u.write));
+	call_submitted(c, store_write(writer, &c->u.write));
 	call_wait(c);
 	expect_status(c, KV_CANNOT_LOCK);
 	expect_missing(w, ops[0].key);
