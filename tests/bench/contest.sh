@@ -6,6 +6,7 @@
 CONTEST_ROUNDS=$((ROUNDS > 7 ? ROUNDS : 7))
 
 # contest_open KIND: starts an empty server named `fresh`, and sets TARGET.
+# shellcheck disable=SC2034 # the turns read TARGET
 contest_open() {
 	case $1 in
 	etcd)

@@ -55,7 +55,7 @@ static int append_row(void *ctx, int n, char **values, char **names)
 
 static void play(const struct story *story, bool in_gap, struct outcome *o)
 {
-	static char keys[KEYS][8];
+	static char keys[KEYS][16];
 	struct store_write req = {
 	    .ops = o->ops, .n_ops = KEYS, .in_gap = in_gap};
 	struct world w;
