@@ -104,11 +104,6 @@ void follow_update_permit(struct follow *f)
 
 /* ---- the permit's events ------------------------------------------------- */
 
-static bool is_throttled(const struct route_env *env)
-{
-	return env->pace.keys_out.rate != 0 || env->pace.bytes_out.rate != 0;
-}
-
 static bool shares_delay(const struct permit *holder,
 			 const struct permit *other)
 {
@@ -118,7 +113,7 @@ static bool shares_delay(const struct permit *holder,
 	    kv_container_of(other, const struct follow, permit)->env;
 
 	if (f->env->pace.throttled.waiting > 0) {
-		return is_throttled(env);
+		return env_is_throttled(env);
 	}
 	if (f->n_busy > 0 || f->n_sealed > 0) {
 		return permits_same_server(f->env->target, env->target);

@@ -61,6 +61,8 @@ equal "their writes" 128 "$(most_keys_in_a_write e /usual)"
 note "the limits of the route and of the URI hold"
 make_copy "$(etcd_uri e /paced)" "max_writes: 10000"
 equal "max_writes" 128 "$(most_keys_in_a_write e /paced)"
+make_copy "$(etcd_uri e /thin)" "max_bytes: 1000000"
+equal "max_bytes" 128 "$(most_keys_in_a_write e /thin)"
 make_copy "$(etcd_uri e /few)?max_txn_ops=24"
 equal "max_txn_ops=24" 121 "$(most_keys_in_a_write e /few)"
 file_sql tiny.db ".backup few.db"
@@ -112,14 +114,23 @@ stop_cleanly second
 note "through proxies"
 grpc_proxy_start proxy e
 nginx_start nginx http2 "location / { grpc_pass grpc://$(etcd_endpoints e); }"
-cached_value() { etcdctl --endpoints "$(proxy_host proxy)" get --consistency=s --print-value-only /proxy/k15000; }
-equal "the proxy's cache" "" "$(cached_value)"
+cached_value() { etcdctl --endpoints "$(proxy_host proxy)" get --consistency=s --print-value-only "$1"; }
+equal "the proxy's cache" "" "$(cached_value /proxy/k15000)"
 for name in proxy nginx; do
 	make_copy "etcd://$(proxy_host "$name")/$name"
 	equal "through $name" 512 "$(most_keys_in_a_write e "/$name")"
 	expect_no_split
 done
-equal "the proxy's cache afterwards" v "$(cached_value)"
+equal "the proxy's cache afterwards" v "$(cached_value /proxy/k15000)"
+
+note "a large write that ends at a key of the target clears the proxy's cache, too"
+for key in k14400-x k14700-x k15000-x k15300-x; do
+	check "a key between ours" ectl e put "/gaps/$key" theirs
+done
+equal "the proxy's cache" "" "$(cached_value /gaps/k15200)"
+plan_copy "etcd://$(proxy_host proxy)/gaps"
+check "the copy" "$KVMIRROR" sync -c app.yaml
+equal "the proxy's cache afterwards" v "$(cached_value /gaps/k15200)"
 
 note "a user needs the whole range for large writes, and only the keys for the copy"
 etcd_auth e
