@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # test_disaster_recovery.sh: types deploy/docs/reference/disaster-recovery.md on two etcd
-# servers. Between its blocks, the test causes the disaster that the page
-# describes, and checks with etcdctl what both stores hold.
+# servers, with the steps of the guide that it links to. Between the blocks, the test causes
+# the disaster that the page describes, and checks with etcdctl what both stores hold.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 . "$(dirname "$0")/../../lib/shell/typed.bash"
 . "$(dirname "$0")/../../lib/shell/freeze.bash"
 need_etcd
 PAGE=deploy/docs/reference/disaster-recovery.md
+GUIDE=deploy/docs/between-datacenters.md
 UNDO=deploy/docs/getting-keys-back.md
 cd "$T" || exit 1
 
@@ -37,7 +38,8 @@ start_mirroring() {
 	check "wait" "$KVMIRROR" wait app -c kvmirror.yaml
 }
 # Several sections send the reader back to this block.
-rejoin_again() { FREE=. play "$PAGE" "The old store is back" 1 console; }
+rejoin_again() { FREE=. play "$GUIDE" "Rejoin the old store" 1 console; }
+fail_back() { FREE=. play "$GUIDE" "Move the applications back" 1 console; }
 rejoin_file() { sed -n 's/^  saved .* in //p' said; }
 # paste_refill ROUTE FILE: runs the lines of that way out, as `status` prints them.
 paste_refill() {
@@ -84,16 +86,16 @@ equal "the target's revision after a refill with equal values" "$revision" "$(re
 
 note "the source dies, rejoins, and becomes primary again"
 dies_after_writing src app /order/17 paid
-play "$PAGE" "The source is dead" 1 console
-play "$PAGE" "The source is dead" 2 console
+play "$GUIDE" "5. Fail over" 1 console
 put_app dst /db host=db2
 etcd_restart src
-play "$PAGE" "The old store is back" 1 console
-cp "$(rejoin_file)" app.db-saved-app-1798273617.sqlite
+play "$GUIDE" "Rejoin the old store" 1 console
+saved=sqlite:$(rejoin_file)
 rejoin_again
 both_have "color=blue db=host=db2 size=3"
-play "$PAGE" "The old store is back" 2 console
-play "$PAGE" "Fail back" 1 console
+equal "the saved values" "/db host=db1 /order/17 paid" "$("$KVMIRROR" store tree "$saved" | xargs)"
+check "the lost write" "$KVMIRROR" sync "$saved" "$DST" --include /order/17 --stateless --conflict target-wins
+fail_back
 put_app src /size 4
 both_have "color=blue db=host=db2 order/17=paid size=4"
 equal "a plain copy after the failback" "(exit 2)" \
@@ -134,14 +136,14 @@ serve run -c kvmirror.yaml
 await 30 reports "app: CUT"
 rejoin_again
 write_until_freeze 4 ectl dst put /app/size
-FREE=. play "$PAGE" "Fail back" 1 console
+fail_back
 both_have "color=blue db=host=db3 order/17=paid size=4"
 
 note "a rehearsal"
 await 30 reports "app: FOLLOWING"
-type_quoted "$PAGE" 'failover .*yaml --force'
+FREE=. play "$GUIDE" "4. Rehearse" 1 console
 put_app dst /db host=test
-play "$PAGE" Rehearse 1 console
+play "$GUIDE" "4. Rehearse" 2 console
 both_have "color=blue db=host=db3 order/17=paid size=4"
 for store in src dst; do
 	equal "marks at $store" "" "$(ectl "$store" get --prefix /.kvmirror/primary/)"
@@ -151,8 +153,7 @@ note "the source is wiped, and the target takes over"
 await 30 reports "app: FOLLOWING"
 wipe src
 await 30 reports "app: HELD"
-FREE=. play "$PAGE" "The source is dead" 1 console
-FREE=. play "$PAGE" "The source is dead" 2 console
+FREE=. play "$GUIDE" "5. Fail over" 1 console
 check "the failover warns of the wipe" grep -F "the old store was wiped or rolled back" "$T/said"
 rejoin_again
 both_have "color=blue db=host=db3 order/17=paid size=4"
