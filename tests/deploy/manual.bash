@@ -8,7 +8,7 @@ for part in CMakeLists.txt .dockerignore agent conf deploy state store; do
 	cp -a "$FIXTURES/../../$part" "$TREE/"
 done
 VERSION=$(sed -nE 's/^project\(kvmirror VERSION ([0-9.]+) .*/\1/p' "$TREE/CMakeLists.txt")
-PAGES=("$TREE"/deploy/docs/{install,kubernetes,reference/{deployments,packages,upgrading}}.md)
+PAGES=("$TREE"/deploy/docs/{install,kubernetes,reference/{deployments,packages,upgrading,upgrading-older}}.md)
 
 # typed "podman run": runs the first command in the pages that begins with these words,
 # with its continuation lines. Its output goes to $T/typed.out.
