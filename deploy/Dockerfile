@@ -1,5 +1,5 @@
 # The container image. Build it from the root of the repository:
-#   podman build --format docker -f deploy/Dockerfile -t kvmirror:1.0.0 \
+#   podman build --format docker -f deploy/Dockerfile -t kvmirror:1.1.0 \
 #     --build-arg REVISION="$(git rev-parse HEAD)" .
 FROM debian:bookworm-slim AS build
 RUN apt-get update && \
@@ -30,7 +30,7 @@ COPY --from=build /build/kvmirror /usr/bin/kvmirror
 COPY --from=build /build/generated/deploy/copyright /usr/share/doc/kvmirror/copyright
 ARG REVISION=""
 LABEL org.opencontainers.image.title="kvmirror" \
-      org.opencontainers.image.version="1.0.0" \
+      org.opencontainers.image.version="1.1.0" \
       org.opencontainers.image.revision="$REVISION" \
       org.opencontainers.image.description="Keeps copies of key-value stores up to date"
 # The state file and SQLite's temporary files go into the volume, so the root file

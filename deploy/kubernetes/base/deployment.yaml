@@ -41,7 +41,7 @@ spec:
           tolerationSeconds: 30
       containers:
         - name: kvmirror
-          image: kvmirror:1.0.0
+          image: kvmirror:1.1.0
           imagePullPolicy: IfNotPresent
           # The addresses are set here so that the configuration cannot break the probes.
           args:

@@ -17,4 +17,4 @@ configMapGenerator:
 images:
   - name: localhost/kvmirror
     newName: localhost/kvmirror
-    newTag: 1.0.0
+    newTag: 1.1.0
