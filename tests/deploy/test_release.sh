@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# test_release.sh: the workflows pass actionlint. A version 1.0, built with the oldest
+# test_release.sh: the workflows pass actionlint. A version 2.0, built with the oldest
 # supported CMake, keeps the names by which programs find the library. Its packages get
 # the file LICENSE, and libraries that are too old are refused.
 . "$(dirname "$0")/../fixtures/lib.sh"
@@ -9,7 +9,7 @@ TOOLS=$("$(dirname "$0")/get-release-tools.sh" --path 2>&1) || skip "$TOOLS"
 
 check actionlint "$TOOLS/actionlint" "$FIXTURES"/../../.github/workflows/*.yml
 
-sed -i "s/^project(kvmirror VERSION $VERSION /project(kvmirror VERSION 1.0.0 /" "$TREE/CMakeLists.txt"
+sed -i "s/^project(kvmirror VERSION $VERSION /project(kvmirror VERSION 2.0.0 /" "$TREE/CMakeLists.txt"
 check "the version of CMake" "$TOOLS/cmake" --version
 said "version 3.22."
 contact='A "B" C <test@example.org>'
@@ -35,7 +35,7 @@ check "the program" "$T/prefix/bin/kvmirror" version
 equal "the soname" libkvstore.so.0 \
 	"$(objdump -p "$T/prefix/lib/libkvstore.so" | awk '$1 == "SONAME" { print $2 }')"
 check pack "$TOOLS/cpack" --config "$T/build/CPackConfig.cmake" -G DEB -B "$T/debs"
-equal "the library's package" libkvstore0 "$(dpkg-deb -f "$T"/debs/libkvstore?_1.0.0_*.deb Package)"
+equal "the library's package" libkvstore0 "$(dpkg-deb -f "$T"/debs/libkvstore?_2.0.0_*.deb Package)"
 for package in kvmirror libkvstore0 libkvstore-dev; do
 	check unpack dpkg-deb -x "$T/debs/$package"_*.deb "$T/unpacked"
 	check "the licence of $package" cmp "$TREE/LICENSE" "$T/unpacked/usr/share/doc/$package/copyright"
@@ -52,5 +52,5 @@ find_kvstore() {
 	"$TOOLS/cmake" -G Ninja -S "$T/$1" -B "$T/$1/build" -DCMAKE_PREFIX_PATH="$T/prefix"
 }
 check "the oldest release" find_kvstore 0.1
-check "this release" find_kvstore 1.0
-refuse "a later release" 1 find_kvstore 1.1
+check "this release" find_kvstore 2.0
+refuse "a later release" 1 find_kvstore 2.1
