@@ -11,7 +11,7 @@
 static int put_reverse(struct state *st, const struct state_commit *c,
 		       struct kv_err *err)
 {
-	struct tally t = {0};
+	struct row_tally t = {0};
 	int status;
 
 	if (c->n_reverse_rows == 0) {
@@ -31,7 +31,7 @@ static int put_reverse(struct state *st, const struct state_commit *c,
 static int commit(struct state *st, const struct state_commit *c,
 		  struct kv_err *err)
 {
-	struct tally t = {0};
+	struct row_tally t = {0};
 	int status = ledger_put(st, c->route, c->rows, c->n_rows, &t, err);
 
 	if (status == KV_OK) {

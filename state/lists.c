@@ -37,9 +37,9 @@ static int append(struct state *st, const struct state_commit *c, int64_t last,
 /* The numbers have no gaps. So the oldest one to keep is known without
  * counting. */
 int conflicts_add(struct state *st, const struct state_commit *c,
-		  struct tally *t, struct kv_err *err)
+		  struct row_tally *t, struct kv_err *err)
 {
-	struct tally now;
+	struct row_tally now;
 	struct sql q;
 	int status;
 
@@ -63,7 +63,7 @@ int conflicts_add(struct state *st, const struct state_commit *c,
 }
 
 /* Counts a quarantined key: `n` is 1 or -1. */
-static void count_class(struct tally *t, int64_t class, int n)
+static void count_class(struct row_tally *t, int64_t class, int n)
 {
 	t->quarantine += n;
 	if (class > STATE_CLASS_OTHER && class < STATE_CLASSES) {
@@ -73,7 +73,7 @@ static void count_class(struct tally *t, int64_t class, int n)
 
 /* Is the key quarantined? Then it no longer counts. */
 static bool uncount(struct sql *q, int64_t route, struct slice key,
-		    struct tally *t)
+		    struct row_tally *t)
 {
 	bool found;
 
@@ -88,7 +88,8 @@ static bool uncount(struct sql *q, int64_t route, struct slice key,
 }
 
 static void put_quarantined(struct sql *q, int64_t route,
-			    const struct state_quarantined *x, struct tally *t)
+			    const struct state_quarantined *x,
+			    struct row_tally *t)
 {
 	sql_text(q, x->reason == NULL ? "" : x->reason);
 	sql_u64(q, x->source_index);
@@ -112,7 +113,7 @@ static int close_both(struct sql *a, struct sql *b, struct kv_err *err)
 }
 
 static int quarantine_put(struct state *st, const struct state_commit *c,
-			  struct tally *t, struct kv_err *err)
+			  struct row_tally *t, struct kv_err *err)
 {
 	struct sql old;
 	struct sql put;
@@ -130,7 +131,7 @@ static int quarantine_put(struct state *st, const struct state_commit *c,
 }
 
 static int quarantine_remove(struct state *st, const struct state_commit *c,
-			     struct tally *t, struct kv_err *err)
+			     struct row_tally *t, struct kv_err *err)
 {
 	struct sql old;
 	struct sql drop;
@@ -184,10 +185,10 @@ static int list_clear(struct state *st, enum sql_id id, int64_t route,
 	return sql_close(&q, err);
 }
 
-static int quarantine_clear(struct state *st, int64_t route, struct tally *t,
-			    struct kv_err *err)
+static int quarantine_clear(struct state *st, int64_t route,
+			    struct row_tally *t, struct kv_err *err)
 {
-	struct tally now;
+	struct row_tally now;
 	int64_t gone = 0;
 	int status = tally_get(st, route, &now, err);
 
@@ -203,7 +204,7 @@ static int quarantine_clear(struct state *st, int64_t route, struct tally *t,
 }
 
 int quarantine_change(struct state *st, const struct state_commit *c,
-		      struct tally *t, struct kv_err *err)
+		      struct row_tally *t, struct kv_err *err)
 {
 	int status = KV_OK;
 
@@ -217,7 +218,7 @@ int quarantine_change(struct state *st, const struct state_commit *c,
 }
 
 int foreign_change(struct state *st, const struct state_commit *c,
-		   struct tally *t, struct kv_err *err)
+		   struct row_tally *t, struct kv_err *err)
 {
 	int64_t cleared = 0;
 	int64_t come = 0;
@@ -243,7 +244,7 @@ int foreign_change(struct state *st, const struct state_commit *c,
 int foreign_drop(struct state *st, int64_t route, const struct slice *keys,
 		 size_t n, struct kv_err *err)
 {
-	struct tally t = {0};
+	struct row_tally t = {0};
 	int64_t gone = 0;
 	int status =
 	    each_key(st, SQL_FOREIGN_REMOVE, route, keys, n, &gone, err);
@@ -280,7 +281,7 @@ static bool waited_before(struct sql *q, int64_t route, struct slice key,
 }
 
 static int held_add(struct state *st, const struct state_commit *c,
-		    struct tally *t, struct kv_err *err)
+		    struct row_tally *t, struct kv_err *err)
 {
 	struct sql before;
 	struct sql q;
@@ -323,7 +324,7 @@ static int held_add(struct state *st, const struct state_commit *c,
 
 /* Empties the list, but keeps which deletes waited. */
 static int held_clear(struct state *st, const struct state_commit *c,
-		      struct tally *t, struct kv_err *err)
+		      struct row_tally *t, struct kv_err *err)
 {
 	int64_t n = 0;
 	int status = list_clear(st, SQL_HELD_KEEP, c->route, &n, err);
@@ -335,8 +336,8 @@ static int held_clear(struct state *st, const struct state_commit *c,
 	return status;
 }
 
-int held_change(struct state *st, const struct state_commit *c, struct tally *t,
-		struct kv_err *err)
+int held_change(struct state *st, const struct state_commit *c,
+		struct row_tally *t, struct kv_err *err)
 {
 	int64_t gone = 0;
 	int status = KV_OK;

@@ -29,7 +29,7 @@ int place_note(struct state *st, struct kv_err *err)
 							"-lock"};
 
 	for (size_t i = 0; i < PLACE_FILES; i++) {
-		struct place *p = &st->places[i];
+		struct opened_file *p = &st->places[i];
 		struct stat sb;
 
 		p->name = file_beside(st->path, beside[i]);
@@ -51,8 +51,8 @@ void place_free(struct state *st)
 	}
 }
 
-static int lost(const struct state *st, const struct place *p, const char *how,
-		struct kv_err *err)
+static int lost(const struct state *st, const struct opened_file *p,
+		const char *how, struct kv_err *err)
 {
 	return kv_fail(
 	    err, KV_BROKEN,
@@ -64,7 +64,7 @@ static int lost(const struct state *st, const struct place *p, const char *how,
 int state_check_place(const struct state *st, struct kv_err *err)
 {
 	for (size_t i = 0; st->placed && i < PLACE_FILES; i++) {
-		const struct place *p = &st->places[i];
+		const struct opened_file *p = &st->places[i];
 		struct stat sb;
 
 		if (stat(p->name, &sb) == 0) {

@@ -21,7 +21,7 @@ int joined_begin(struct state *st, int64_t route, uint64_t *id,
 		 struct kv_err *err)
 {
 	struct joined_log *log = &memory_of(st, route)->joined;
-	struct tally t;
+	struct row_tally t;
 	int status = tally_get(st, route, &t, err);
 
 	if (log->n >= JOINED_MAX) {
@@ -174,7 +174,7 @@ static int check_hold(struct state *st, int64_t route, uint64_t id,
 		      struct later *later, struct kv_err *err)
 {
 	struct state_checkpoint cp;
-	struct tally t;
+	struct row_tally t;
 	int status = state_checkpoint_load(st, route, &cp, err);
 
 	if (status == KV_OK) {

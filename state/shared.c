@@ -228,7 +228,7 @@ static int yield_keys(struct state *st, int64_t route, struct sorted_keys keys,
 	struct state_row *rows = arena_alloc(arena, keys.n * sizeof *rows);
 	struct state_commit unhold = {
 	    .route = route, .unhold = keys.at, .n_unhold = keys.n};
-	struct tally t = {0};
+	struct row_tally t = {0};
 	size_t n = 0;
 	int status = ledger_read(st, route, keys.at, keys.n, rows, err);
 

@@ -31,7 +31,7 @@ struct memory;
 struct state_stamp;
 
 /* One of the state's files when it was opened. */
-struct place {
+struct opened_file {
 	char *name;
 	dev_t dev;
 	ino_t ino;
@@ -54,7 +54,7 @@ struct state {
 	int shown_trouble; /* the status that place_show_trouble was last called
 			      with */
 	bool placed; /* `places` is filled in, and does not change any more */
-	struct place places[PLACE_FILES];
+	struct opened_file places[PLACE_FILES];
 	int errnum; /* errno of the last call of SQLite */
 	bool in_tx;
 	bool routes_intact; /* see find_route() */
@@ -170,7 +170,7 @@ void counters_parse(const char *text, struct state_checkpoint *cp);
 
 /* Numbers of rows of a route, or differences of them. Each commit updates them.
  */
-struct tally {
+struct row_tally {
 	int64_t rows[STATE_ROW_LEFT + 1]; /* by base kind */
 	int64_t quarantine;
 	int64_t foreign;
@@ -184,12 +184,12 @@ struct tally {
 /* A saved number as a count: 0 if it is negative. */
 uint64_t tally_count(int64_t n);
 /* The id that a person sees of the deletes that wait. */
-uint64_t hold_id(const struct tally *t);
+uint64_t hold_id(const struct row_tally *t);
 /* Route 0 is empty: a dry run has that number if the route has never run. */
-int tally_get(struct state *st, int64_t route, struct tally *t,
+int tally_get(struct state *st, int64_t route, struct row_tally *t,
 	      struct kv_err *err) KV_MUSTCHECK;
 /* Adds differences. Writes nothing when all are 0. */
-int tally_add(struct state *st, int64_t route, struct tally *t,
+int tally_add(struct state *st, int64_t route, struct row_tally *t,
 	      struct kv_err *err) KV_MUSTCHECK;
 int progress_add(struct state *st, int64_t route,
 		 struct kv_err *err) KV_MUSTCHECK;
@@ -200,9 +200,9 @@ void progress_fail_missing(struct sql *q);
 
 /* Puts or removes rows, and adds the differences to `t`. */
 int ledger_put(struct state *st, int64_t route, const struct state_row *rows,
-	       size_t n, struct tally *t, struct kv_err *err) KV_MUSTCHECK;
+	       size_t n, struct row_tally *t, struct kv_err *err) KV_MUSTCHECK;
 int ledger_purge(struct state *st, int64_t route, uint64_t upto,
-		 struct tally *t, struct kv_err *err) KV_MUSTCHECK;
+		 struct row_tally *t, struct kv_err *err) KV_MUSTCHECK;
 /* Reads rows inside the caller's transaction. */
 int ledger_read(struct state *st, int64_t route, const struct slice *keys,
 		size_t n, struct state_row *rows,
@@ -240,7 +240,7 @@ int newest_note(struct state *st, int64_t route, const struct state_row *rows,
 
 /* ---- ledger_check.c */
 
-struct walk {
+struct ledger_walk {
 	bool going;
 	int64_t rows;  /* number of rows up to `last` */
 	uint8_t *last; /* the last key of the last page */
@@ -253,7 +253,7 @@ int walk_page(struct state *st, int64_t route, struct slice after,
 	      const struct state_row *rows, size_t n, bool end,
 	      struct kv_err *err) KV_MUSTCHECK;
 /* Call it for a row that was added (rows: 1) or removed (-1). */
-void walk_change(struct walk *w, struct slice key, int rows);
+void walk_change(struct ledger_walk *w, struct slice key, int rows);
 
 /* ---- spaced.c */
 
@@ -280,7 +280,7 @@ struct memory {
 	int64_t route;
 	struct newest newest;
 	struct spaced spaced;
-	struct walk walk;
+	struct ledger_walk walk;
 	/* How many rows are overridden, once they have been counted. */
 	bool knows_overridden;
 	uint64_t overridden;
@@ -299,7 +299,7 @@ void memory_forget(struct state *st);
 void memory_free(struct state *st);
 void newest_clear(struct newest *l);
 void spaced_clear(struct spaced *s);
-void walk_clear(struct walk *w);
+void walk_clear(struct ledger_walk *w);
 
 /* ---- ledger/overridden.c */
 
@@ -383,13 +383,13 @@ void record_end_tx(struct state *st, bool committed);
 /* ---- lists.c */
 
 int conflicts_add(struct state *st, const struct state_commit *c,
-		  struct tally *t, struct kv_err *err) KV_MUSTCHECK;
+		  struct row_tally *t, struct kv_err *err) KV_MUSTCHECK;
 int quarantine_change(struct state *st, const struct state_commit *c,
-		      struct tally *t, struct kv_err *err) KV_MUSTCHECK;
-int held_change(struct state *st, const struct state_commit *c, struct tally *t,
-		struct kv_err *err) KV_MUSTCHECK;
+		      struct row_tally *t, struct kv_err *err) KV_MUSTCHECK;
+int held_change(struct state *st, const struct state_commit *c,
+		struct row_tally *t, struct kv_err *err) KV_MUSTCHECK;
 int foreign_change(struct state *st, const struct state_commit *c,
-		   struct tally *t, struct kv_err *err) KV_MUSTCHECK;
+		   struct row_tally *t, struct kv_err *err) KV_MUSTCHECK;
 
 /* Removes keys from the list of another route. */
 int foreign_drop(struct state *st, int64_t route, const struct slice *keys,

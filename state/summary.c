@@ -85,7 +85,7 @@ int state_live_load(struct state *st, int64_t route, struct state_live *live,
 static void summary_read(struct sql *q, struct arena *arena, void *row)
 {
 	struct state_summary *s = row;
-	struct tally t = {0};
+	struct row_tally t = {0};
 
 	s->route = sql_get_int(q);
 	s->name = sql_get_string(q, arena);

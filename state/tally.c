@@ -9,7 +9,7 @@ enum {
 	TALLY_COLUMNS = TALLY_FIRST + 2 + STATE_CLASSES - 1 + 1
 };
 
-static void tally_numbers(struct tally *t, int64_t *numbers[TALLY_COLUMNS])
+static void tally_numbers(struct row_tally *t, int64_t *numbers[TALLY_COLUMNS])
 {
 	size_t n = 0;
 
@@ -51,7 +51,7 @@ static int64_t tally_sum(int64_t route, int64_t *const numbers[TALLY_COLUMNS])
 int progress_add(struct state *st, int64_t route, struct kv_err *err)
 {
 	struct sql q = sql_open(st, SQL_PROGRESS_ADD);
-	struct tally zero = {0};
+	struct row_tally zero = {0};
 	int64_t *numbers[TALLY_COLUMNS];
 
 	tally_numbers(&zero, numbers);
@@ -66,7 +66,7 @@ void progress_fail_missing(struct sql *q)
 	sql_stop(q, KV_BROKEN, "a route without progress");
 }
 
-int tally_get(struct state *st, int64_t route, struct tally *t,
+int tally_get(struct state *st, int64_t route, struct row_tally *t,
 	      struct kv_err *err)
 {
 	struct sql q = sql_open(st, SQL_TALLY_GET);
@@ -102,10 +102,10 @@ static int tally_set(struct state *st, int64_t route,
 	return sql_close(&q, err);
 }
 
-int tally_add(struct state *st, int64_t route, struct tally *t,
+int tally_add(struct state *st, int64_t route, struct row_tally *t,
 	      struct kv_err *err)
 {
-	struct tally now;
+	struct row_tally now;
 	int64_t *more[TALLY_COLUMNS];
 	int64_t *sums[TALLY_COLUMNS];
 	int64_t any = 0;
@@ -131,12 +131,12 @@ uint64_t tally_count(int64_t n)
 	return n < 0 ? 0 : (uint64_t)n;
 }
 
-uint64_t hold_id(const struct tally *t)
+uint64_t hold_id(const struct row_tally *t)
 {
 	return tally_count(t->hold) + 1;
 }
 
-static uint64_t keys_of(const struct tally *t)
+static uint64_t keys_of(const struct row_tally *t)
 {
 	return tally_count(t->rows[STATE_ROW_OWNED] +
 			   t->rows[STATE_ROW_YIELDED] +
@@ -146,7 +146,7 @@ static uint64_t keys_of(const struct tally *t)
 int state_ledger_count(struct state *st, int64_t route, uint64_t *n,
 		       struct kv_err *err)
 {
-	struct tally t;
+	struct row_tally t;
 	int status = tally_get(st, route, &t, err);
 
 	*n = keys_of(&t);
@@ -156,7 +156,7 @@ int state_ledger_count(struct state *st, int64_t route, uint64_t *n,
 int state_count_lists(struct state *st, int64_t route,
 		      struct state_list_counts *counts, struct kv_err *err)
 {
-	struct tally t;
+	struct row_tally t;
 	int status = tally_get(st, route, &t, err);
 
 	counts->quarantine = tally_count(t.quarantine);

@@ -38,7 +38,7 @@ static bool must_choose(const struct lead *l)
 	       l->task == NO_TASK && !lead_is_closing(l);
 }
 
-static enum call next_call(const struct lead *l)
+static enum lock_call next_call(const struct lead *l)
 {
 	if (lead_is_closing(l)) {
 		bool is_unused = l->lock.token != 0 && scope_is_empty(&l->run);

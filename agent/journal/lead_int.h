@@ -5,7 +5,7 @@
 #include "agent/journal/lead.h"
 #include "agent/journal/writer.h"
 
-enum call { NO_CALL, CALL_LOCK, CALL_UNLOCK };
+enum lock_call { NO_CALL, CALL_LOCK, CALL_UNLOCK };
 
 enum task {
 	NO_TASK,
@@ -56,7 +56,7 @@ struct lead {
 	struct scope run;  /* canceled by lead_close() */
 	struct scope life; /* the unlock and the close's timer outlast that */
 	/* These two stay set until the step has seen the result. */
-	enum call call;
+	enum lock_call call;
 	enum task task;
 	struct scope_work call_work, task_work, journal_work;
 	struct scope_timer retry;
@@ -141,7 +141,7 @@ static inline void lead_set_role(struct lead *l, enum lead_role role)
 /* ---- lead_lock.c ---- */
 
 /* Begins `call`, which may be NO_CALL. */
-void lead_begin_call(struct lead *l, enum call call);
+void lead_begin_call(struct lead *l, enum lock_call call);
 /* Takes the result of the call that has ended. */
 void lead_conclude_call(struct lead *l);
 void lead_cancel_call(void *ctx);

@@ -181,7 +181,7 @@ void lead_step_aside(struct lead *l)
 	scope_timer_start(&l->run, &l->retry, YIELD_MS, lead_wake, l);
 }
 
-void lead_begin_call(struct lead *l, enum call call)
+void lead_begin_call(struct lead *l, enum lock_call call)
 {
 	PRE(l->call == NO_CALL);
 	l->call = call;

@@ -5,12 +5,13 @@
 
 #include "store/store.h"
 
-struct tally {
+struct scan_tally {
 	uint64_t came;
 	uint64_t total; /* about; 0: not known */
 };
 
-static inline void tally_add(struct tally *t, const struct store_page *page)
+static inline void tally_add(struct scan_tally *t,
+			     const struct store_page *page)
 {
 	t->came += page->n;
 	if (!page->more) {

@@ -48,7 +48,7 @@ void spaced_clear(struct spaced *s)
 	s->writes_left = 0;
 }
 
-void walk_clear(struct walk *w)
+void walk_clear(struct ledger_walk *w)
 {
 	kv_free(w->last);
 	memset(w, 0, sizeof *w);

@@ -195,8 +195,8 @@ struct putter {
 	/* no row was found yet where LEDGER_RUN new ones were to go */
 	bool add_runs;
 	int64_t route;
-	struct tally *tally;
-	struct walk *walk;
+	struct row_tally *tally;
+	struct ledger_walk *walk;
 };
 
 /* Counts that a row changed its base kind. STATE_ROW_NONE: there was, or is, no
@@ -411,7 +411,7 @@ static int recount_overridden(struct state *st, int64_t route,
 }
 
 int ledger_put(struct state *st, int64_t route, const struct state_row *rows,
-	       size_t n, struct tally *t, struct kv_err *err)
+	       size_t n, struct row_tally *t, struct kv_err *err)
 {
 	struct putter p = {.route = route, .tally = t, .add_runs = true};
 	struct memory *m = memory_of(st, route);
@@ -440,7 +440,7 @@ int ledger_put(struct state *st, int64_t route, const struct state_row *rows,
 }
 
 int ledger_purge(struct state *st, int64_t route, uint64_t upto,
-		 struct tally *t, struct kv_err *err)
+		 struct row_tally *t, struct kv_err *err)
 {
 	struct sql q;
 	int64_t gone;

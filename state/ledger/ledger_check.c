@@ -11,19 +11,19 @@
  * the ledger. */
 #include "state/state_int.h"
 
-static struct slice walk_last(const struct walk *w)
+static struct slice walk_last(const struct ledger_walk *w)
 {
 	return slice_of(w->last, w->last_n);
 }
 
-void walk_change(struct walk *w, struct slice key, int rows)
+void walk_change(struct ledger_walk *w, struct slice key, int rows)
 {
 	if (w->going && slice_cmp(key, walk_last(w)) <= 0) {
 		w->rows += rows;
 	}
 }
 
-static int64_t all_rows(const struct tally *t)
+static int64_t all_rows(const struct row_tally *t)
 {
 	int64_t n = 0;
 
@@ -36,7 +36,7 @@ static int64_t all_rows(const struct tally *t)
 static int check_count(struct state *st, int64_t route, int64_t rows,
 		       struct kv_err *err)
 {
-	struct tally t;
+	struct row_tally t;
 	int status = tally_get(st, route, &t, err);
 
 	if (status == KV_OK && all_rows(&t) != rows) {
@@ -49,7 +49,7 @@ int walk_page(struct state *st, int64_t route, struct slice after,
 	      const struct state_row *rows, size_t n, bool end,
 	      struct kv_err *err)
 {
-	struct walk *w;
+	struct ledger_walk *w;
 
 	if ((st->flags & STATE_READ) != 0) {
 		return KV_OK;

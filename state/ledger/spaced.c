@@ -10,7 +10,7 @@
 static int count_candidates(struct state *st, int64_t route, uint64_t *n,
 			    struct kv_err *err)
 {
-	struct tally t;
+	struct row_tally t;
 	struct sql q;
 	int status = tally_get(st, route, &t, err);
 

@@ -25,7 +25,7 @@ struct record_head {
 	struct state_checkpoint cp;
 	struct state_orders orders;
 	struct state_lease lease;
-	uint64_t hold; /* see struct tally */
+	uint64_t hold; /* see struct row_tally */
 	struct state_live live;
 	struct state_intent *intents;
 	size_t n_intents;

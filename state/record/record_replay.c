@@ -56,7 +56,7 @@ static int add_intents(struct player *p, const struct state_intent *intents,
 static int play_head(struct player *p, struct record_head *h)
 {
 	struct state_orders own;
-	struct tally t;
+	struct row_tally t;
 
 	if (state_orders_load(p->st, p->in->name, &own, p->err) != KV_OK ||
 	    tally_get(p->st, p->route, &t, p->err) != KV_OK) {
@@ -79,7 +79,7 @@ static int play_head(struct player *p, struct record_head *h)
 		h->cp.complete = false;
 		h->cp.index = 0;
 	}
-	t = (struct tally){.hold = (int64_t)h->hold - t.hold};
+	t = (struct row_tally){.hold = (int64_t)h->hold - t.hold};
 	if (tally_add(p->st, p->route, &t, p->err) != KV_OK ||
 	    checkpoint_save(p->st, p->route, &h->cp, p->err) != KV_OK ||
 	    orders_save(p->st, p->in->name, &h->orders, p->err) != KV_OK ||

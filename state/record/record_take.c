@@ -129,7 +129,7 @@ static int read_now(struct state *st, const char *name, struct arena *arena,
 {
 	struct record_head *h = &now->head.head;
 	struct sql q = sql_open(st, SQL_ROUTE_NAMED);
-	struct tally t;
+	struct row_tally t;
 	int64_t *ids;
 
 	memset(now, 0, sizeof *now);

@@ -46,14 +46,14 @@ static bool parse(struct expanded_file *file, enum document_format format,
 	return true;
 }
 
-static void fail_for_memory(struct entry *e)
+static void fail_for_memory(struct dir_entry *e)
 {
 	e->kind = ENTRY_FAILED;
 	e->errnum = ENOMEM;
 }
 
 static void refresh(struct expanded_file *file, const struct folder *f, int at,
-		    struct entry *e, enum document_format format)
+		    struct dir_entry *e, enum document_format format)
 {
 	struct arena arena = {0};
 	struct timespec began;
@@ -77,7 +77,8 @@ void expanded_begin(struct expanded *x)
 }
 
 struct expanded_file *expanded_read(struct expanded *x, const struct folder *f,
-				    int at, struct entry *e, struct slice top,
+				    int at, struct dir_entry *e,
+				    struct slice top,
 				    const struct extension *extension)
 {
 	uint8_t name[NAME_BYTES];

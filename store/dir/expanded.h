@@ -33,7 +33,8 @@ void expanded_begin(struct expanded *x);
 /* Returns the content of the ENTRY_FILE `e`, whose keys are below the stored
  * key `top`. NULL: e->kind says why not. */
 struct expanded_file *expanded_read(struct expanded *x, const struct folder *f,
-				    int at, struct entry *e, struct slice top,
+				    int at, struct dir_entry *e,
+				    struct slice top,
 				    const struct extension *extension);
 /* Is a file known whose keys are below the stored key `top`? */
 bool expanded_has(const struct expanded *x, const struct shape *shape,

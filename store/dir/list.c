@@ -10,7 +10,7 @@
 #define TRIES 5
 
 struct listing {
-	struct walk walk;
+	struct dir_walk walk;
 	struct list_memory *memory;
 	struct dir_notice *notice; /* or NULL */
 	bool is_whole;
@@ -100,7 +100,7 @@ static int walk_parts(struct listing *l)
 
 static int cover_parts(const struct listing *l, struct relist_listing *out)
 {
-	const struct walk *w = &l->walk;
+	const struct dir_walk *w = &l->walk;
 
 	relist_set_partial(out);
 	for (size_t i = 0; i < l->parts.n; i++) {
@@ -134,7 +134,7 @@ static int walk_whole(struct listing *l)
 
 static int walk_once(struct listing *l)
 {
-	struct walk *w = &l->walk;
+	struct dir_walk *w = &l->walk;
 	int rv = KV_OK;
 
 	found_free(&w->found);
@@ -160,7 +160,7 @@ static int walk_once(struct listing *l)
  */
 static int walk_unless_busy(struct listing *l)
 {
-	struct walk *w = &l->walk;
+	struct dir_walk *w = &l->walk;
 	struct busy *busy = w->f->busy;
 	int rv = folder_enter(w->f, w->err);
 
@@ -178,7 +178,7 @@ static int walk_unless_busy(struct listing *l)
 /* The waits end by themselves, when the job's time is up. */
 static int walk_until_undisturbed(struct listing *l)
 {
-	struct walk *w = &l->walk;
+	struct dir_walk *w = &l->walk;
 
 	busy_begin_job(w->f->busy);
 	for (int tries = 0; tries < TRIES;) {

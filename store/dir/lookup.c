@@ -20,7 +20,7 @@ struct lookup {
 	struct slice segment;
 	size_t end; /* of the segment in `key` */
 	int at;
-	struct entry folder;
+	struct dir_entry folder;
 
 	unsigned
 	    n_files; /* that give the key, or are in its place and unreadable */
@@ -29,7 +29,7 @@ struct lookup {
 	bool is_hidden;
 	struct slice value;
 	struct store_version version;
-	struct entry e; /* ENTRY_FAILED ends the lookup */
+	struct dir_entry e; /* ENTRY_FAILED ends the lookup */
 };
 
 static bool is_last(const struct lookup *l)

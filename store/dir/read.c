@@ -13,14 +13,14 @@
 /* How often something is read if it changes meanwhile. */
 #define TRIES 3
 
-static void refuse(struct entry *e, const char *why)
+static void refuse(struct dir_entry *e, const char *why)
 {
 	e->kind = ENTRY_UNREADABLE;
 	e->why = why;
 	e->does_not_parse = false;
 }
 
-static void fail(struct entry *e, int errnum)
+static void fail(struct dir_entry *e, int errnum)
 {
 	e->errnum = errnum;
 	if (errnum == EACCES || errnum == EPERM) {
@@ -34,8 +34,9 @@ static void fail(struct entry *e, int errnum)
 
 /* Why the link `e` at the path `link` is not followed, or NULL. It leads to
  * `to`, which has a '/' at the end. */
-static const char *why_not_follow(const struct folder *f, const struct entry *e,
-				  const char *link, const char *to)
+static const char *why_not_follow(const struct folder *f,
+				  const struct dir_entry *e, const char *link,
+				  const char *to)
 {
 	size_t root = strlen(f->real);
 
@@ -57,7 +58,7 @@ static const char *why_not_follow(const struct folder *f, const struct entry *e,
 
 /* Replaces the path of a link by the one that it leads to. False: e->kind says
  * why not. */
-static bool follow(const struct folder *f, struct entry *e)
+static bool follow(const struct folder *f, struct dir_entry *e)
 {
 	char link[2 * PATH_MAX], to[PATH_MAX + 1];
 	size_t root = strlen(f->real), n;
@@ -85,7 +86,7 @@ static bool follow(const struct folder *f, struct entry *e)
 }
 
 void entry_look(const struct folder *f, int at, const char *name,
-		struct entry *e)
+		struct dir_entry *e)
 {
 	size_t n = strlen(e->path), length = strlen(name);
 
@@ -121,7 +122,7 @@ void entry_look(const struct folder *f, int at, const char *name,
 }
 
 /* With O_NONBLOCK, a FIFO that has just taken the name cannot stop us. */
-int entry_open(const struct folder *f, int at, struct entry *e)
+int entry_open(const struct folder *f, int at, struct dir_entry *e)
 {
 	size_t part = folder_part(e->path, strlen(e->path));
 	int above = e->is_link ? folder_open(f, e->path, part) : at;
@@ -139,7 +140,7 @@ int entry_open(const struct folder *f, int at, struct entry *e)
 }
 
 /* Reads as many bytes as e->sb says that there are. */
-static void read_bytes(int fd, struct entry *e, struct arena *a,
+static void read_bytes(int fd, struct dir_entry *e, struct arena *a,
 		       struct slice *value)
 {
 	size_t size = (size_t)e->sb.st_size, n = 0;
@@ -169,7 +170,7 @@ static bool is_unchanged(const struct stat *a, const struct stat *b)
 	       a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
 }
 
-bool entry_read(const struct folder *f, int at, struct entry *e,
+bool entry_read(const struct folder *f, int at, struct dir_entry *e,
 		struct arena *a, struct slice *value)
 {
 	int fd = entry_open(f, at, e);
@@ -253,13 +254,13 @@ bool read_is_recent(const struct stat *sb, const struct timespec *now)
 	return read_age_ms(sb, now) < (sb->st_ctim.tv_nsec == 0 ? 2500 : 500);
 }
 
-bool entry_may_be_file(const struct entry *e)
+bool entry_may_be_file(const struct dir_entry *e)
 {
 	return e->kind == ENTRY_FILE ||
 	       (e->kind == ENTRY_UNREADABLE && !S_ISDIR(e->sb.st_mode));
 }
 
-bool entry_may_be_folder(const struct entry *e)
+bool entry_may_be_folder(const struct dir_entry *e)
 {
 	return e->kind == ENTRY_FOLDER ||
 	       (e->kind == ENTRY_UNREADABLE && !S_ISREG(e->sb.st_mode));

@@ -9,7 +9,7 @@
 #define READ_MAX_VALUE ((size_t)64 << 20)
 
 /* A name in the folder; if it is a link, what that leads to. */
-struct entry {
+struct dir_entry {
 	enum {
 		ENTRY_MISSING,
 		ENTRY_FILE,
@@ -29,15 +29,15 @@ struct entry {
 /* Looks at `name` in an open folder. On entry, e->path is that folder's path,
  * and e->behind_link is set as it was for that folder. */
 void entry_look(const struct folder *f, int at, const char *name,
-		struct entry *e);
+		struct dir_entry *e);
 /* Both are true for a link that leads nowhere. */
-bool entry_may_be_file(const struct entry *e);
-bool entry_may_be_folder(const struct entry *e);
+bool entry_may_be_file(const struct dir_entry *e);
+bool entry_may_be_folder(const struct dir_entry *e);
 /* Opens an ENTRY_FOLDER. `at` is as for entry_look(). -1: e->kind says why. */
-int entry_open(const struct folder *f, int at, struct entry *e);
+int entry_open(const struct folder *f, int at, struct dir_entry *e);
 /* Reads an ENTRY_FILE into the arena, and updates e->sb. False: e->kind says
  * why not. */
-bool entry_read(const struct folder *f, int at, struct entry *e,
+bool entry_read(const struct folder *f, int at, struct dir_entry *e,
 		struct arena *a, struct slice *value);
 
 /* A file's version is made of its modification time and its content. So it

@@ -35,7 +35,7 @@ static int by_stamp(const void *a, const void *b)
 }
 
 /* The version of the file w->e. If it is all zeros, w->e says why. */
-static struct store_version version_of(struct walk *w, int at)
+static struct store_version version_of(struct dir_walk *w, int at)
 {
 	struct walk_version file = {.stamp = read_stamp(&w->e.sb)};
 	const struct walk_version *known =
@@ -65,7 +65,7 @@ static struct store_version version_of(struct walk *w, int at)
 
 /* ---- one name ------------------------------------------------------------ */
 
-static const char *path_in(struct walk *w, const struct level *in,
+static const char *path_in(struct dir_walk *w, const struct level *in,
 			   const char *name)
 {
 	(void)snprintf(w->shown, sizeof w->shown, "%s%s%s", in->path,
@@ -73,32 +73,32 @@ static const char *path_in(struct walk *w, const struct level *in,
 	return w->shown;
 }
 
-static int report(struct walk *w, const struct level *in, const char *name,
+static int report(struct dir_walk *w, const struct level *in, const char *name,
 		  const char *why)
 {
 	found_log_unread(w->st, path_in(w, in, name), why);
 	return KV_OK;
 }
 
-static int no_memory(const struct walk *w)
+static int no_memory(const struct dir_walk *w)
 {
 	return folder_fail(w->f, "list", "", ENOMEM, w->err);
 }
 
 /* Is the stored key wanted, or on the way to the wanted ones? */
-static bool is_relevant(const struct walk *w, struct slice key)
+static bool is_relevant(const struct dir_walk *w, struct slice key)
 {
 	return name_is_within(key, w->scope) || slice_below(w->scope, key);
 }
 
 /* Does the walk try the names that could be in this folder, instead of listing
  * it? */
-static bool tries_names(const struct walk *w, const struct level *in)
+static bool tries_names(const struct dir_walk *w, const struct level *in)
 {
 	return !w->is_whole && in->key_n < w->scope.n;
 }
 
-static void look(struct walk *w, const struct level *in, const char *name)
+static void look(struct dir_walk *w, const struct level *in, const char *name)
 {
 	memcpy(w->e.path, in->path, strlen(in->path) + 1);
 	w->e.behind_link = in->behind_link;
@@ -106,7 +106,7 @@ static void look(struct walk *w, const struct level *in, const char *name)
 }
 
 /* Removes a temporary file, or prunes a folder, unless somebody is writing. */
-static void tidy(struct walk *w, const struct level *in, const char *name)
+static void tidy(struct dir_walk *w, const struct level *in, const char *name)
 {
 	if (!w->f->create || in->behind_link || !folder_lock(w->f, 0)) {
 		return;
@@ -120,7 +120,8 @@ static void tidy(struct walk *w, const struct level *in, const char *name)
 }
 
 /* Is NAME%value the file of its key? Not if NAME is. */
-static bool is_beside(struct walk *w, const struct level *in, const char *name)
+static bool is_beside(struct dir_walk *w, const struct level *in,
+		      const char *name)
 {
 	char plain[NAME_MAX + 1] = "";
 
@@ -137,7 +138,7 @@ static bool is_beside(struct walk *w, const struct level *in, const char *name)
 }
 
 /* Adds w->e, which is a file or unreadable, if it is relevant. */
-static int add(struct walk *w, const struct level *in, const char *name,
+static int add(struct dir_walk *w, const struct level *in, const char *name,
 	       struct found_file file)
 {
 	PRE(w->e.kind == ENTRY_FILE || w->e.kind == ENTRY_UNREADABLE);
@@ -155,7 +156,7 @@ static int add(struct walk *w, const struct level *in, const char *name,
 
 /* Adds w->e under each key that it may have: a file loses its extension, and a
  * folder does not. */
-static int add_unreadable(struct walk *w, const struct level *in,
+static int add_unreadable(struct dir_walk *w, const struct level *in,
 			  const char *name, struct slice key)
 {
 	const struct extension *x = shape_extension_of(&w->f->shape, key);
@@ -178,14 +179,14 @@ static int add_unreadable(struct walk *w, const struct level *in,
 }
 
 /* Adds the keys of the file w->e. If it cannot be read, w->e says why. */
-static int list_file(struct walk *w, const struct level *in, const char *name,
-		     struct slice key)
+static int list_file(struct dir_walk *w, const struct level *in,
+		     const char *name, struct slice key)
 {
 	const struct extension *x = shape_extension_of(&w->f->shape, key);
 	struct found_file file = {.top = shape_stem(&w->f->shape, key),
 				  .extension = x};
 	bool expands = x != NULL && x->expands;
-	struct entry *e = &w->e;
+	struct dir_entry *e = &w->e;
 
 	if (expands ? !is_relevant(w, file.top)
 		    : !name_is_within(file.top, w->scope)) {
@@ -206,14 +207,14 @@ static int list_file(struct walk *w, const struct level *in, const char *name,
 	return e->kind == ENTRY_FILE ? add(w, in, name, file) : KV_OK;
 }
 
-static int walk_folder(struct walk *w, struct level *in, bool *empty);
+static int walk_folder(struct dir_walk *w, struct level *in, bool *empty);
 
 /* Lists the entry w->e, which has this name and stored key. */
 /* NOLINTNEXTLINE(misc-no-recursion): at most NAME_DEPTH_MAX deep */
-static int list_entry(struct walk *w, const struct level *in, const char *name,
-		      struct slice key)
+static int list_entry(struct dir_walk *w, const struct level *in,
+		      const char *name, struct slice key)
 {
-	struct entry *e = &w->e;
+	struct dir_entry *e = &w->e;
 	int fd, rv = KV_OK;
 
 	if (e->is_link && w->events != NULL &&
@@ -245,7 +246,7 @@ static int list_entry(struct walk *w, const struct level *in, const char *name,
 	return rv;
 }
 
-static int pass_left_out(struct walk *w, const struct level *in,
+static int pass_left_out(struct dir_walk *w, const struct level *in,
 			 const char *name)
 {
 	if (slice_starts(slice_str(name), slice_str(NAME_TEMPORARY))) {
@@ -259,7 +260,7 @@ static int pass_left_out(struct walk *w, const struct level *in,
 }
 
 /* The prefix itself may lead through hidden names. */
-static bool is_skipped(const struct walk *w, const struct level *in,
+static bool is_skipped(const struct dir_walk *w, const struct level *in,
 		       const char *name)
 {
 	return w->f->shape.skips_hidden && name[0] == '.' &&
@@ -267,7 +268,8 @@ static bool is_skipped(const struct walk *w, const struct level *in,
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion) */
-static int list_name(struct walk *w, const struct level *in, const char *name)
+static int list_name(struct dir_walk *w, const struct level *in,
+		     const char *name)
 {
 	size_t n = 0;
 	enum name_kind kind = name_to_segment(name, w->key + in->key_n + 1, &n);
@@ -309,7 +311,7 @@ static void read_data_link(int fd, char to[64])
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion) */
-static int list_if_present(struct walk *w, const struct level *in,
+static int list_if_present(struct dir_walk *w, const struct level *in,
 			   const char *name)
 {
 	mode_t type;
@@ -322,7 +324,7 @@ static int list_if_present(struct walk *w, const struct level *in,
 
 /* Lists the next segment of the scope with an extension, which may be NULL. */
 /* NOLINTNEXTLINE(misc-no-recursion) */
-static int try_name(struct walk *w, const struct level *in,
+static int try_name(struct dir_walk *w, const struct level *in,
 		    const struct extension *x)
 {
 	char name[NAME_MAX + sizeof NAME_BESIDE];
@@ -338,7 +340,7 @@ static int try_name(struct walk *w, const struct level *in,
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion) */
-static int try_names(struct walk *w, const struct level *in)
+static int try_names(struct dir_walk *w, const struct level *in)
 {
 	const struct shape *shape = &w->f->shape;
 	int rv = list_if_present(w, in, ".git");
@@ -350,7 +352,7 @@ static int try_names(struct walk *w, const struct level *in)
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion) */
-static int list_names(struct walk *w, const struct level *in, DIR *dir,
+static int list_names(struct dir_walk *w, const struct level *in, DIR *dir,
 		      bool *empty)
 {
 	int rv = KV_OK;
@@ -379,7 +381,7 @@ static int list_names(struct walk *w, const struct level *in, DIR *dir,
 
 /* Takes over in->fd and in->path. Sets *empty if it lists the folder. */
 /* NOLINTNEXTLINE(misc-no-recursion) */
-static int walk_folder(struct walk *w, struct level *in, bool *empty)
+static int walk_folder(struct dir_walk *w, struct level *in, bool *empty)
 {
 	DIR *dir = in->path == NULL ? NULL : fdopendir(in->fd);
 	char before[64], after[64];
@@ -403,7 +405,7 @@ static int walk_folder(struct walk *w, struct level *in, bool *empty)
 	return rv;
 }
 
-static int walk_from_top(struct walk *w)
+static int walk_from_top(struct dir_walk *w)
 {
 	struct level top = {.fd = folder_open(w->f, "", 0)};
 	bool empty;
@@ -419,7 +421,7 @@ static int walk_from_top(struct walk *w)
 	return rv;
 }
 
-int walk_all(struct walk *w)
+int walk_all(struct dir_walk *w)
 {
 	int rv;
 
@@ -436,7 +438,7 @@ int walk_all(struct walk *w)
 	return rv;
 }
 
-int walk_part(struct walk *w, struct slice top)
+int walk_part(struct dir_walk *w, struct slice top)
 {
 	PRE(top.n > w->st->uri->prefix_n);
 	w->is_whole = false;

@@ -14,7 +14,7 @@ struct walk_versions {
 };
 
 /* Fill it with zeros, and set the first group of members. */
-struct walk {
+struct dir_walk {
 	const struct store *st;
 	struct folder *f;
 	struct expanded *expanded;
@@ -36,7 +36,7 @@ struct walk {
 	struct walk_versions seen;
 	struct timespec began;
 	struct arena value;
-	struct entry e; /* the one that is being looked at */
+	struct dir_entry e; /* the one that is being looked at */
 	uint8_t key[PATH_MAX + NAME_MAX +
 		    1]; /* its stored key, with any extension */
 	char shown[PATH_MAX + NAME_MAX + 1]; /* its path, for messages */
@@ -44,9 +44,9 @@ struct walk {
 
 /* Finds all keys of the store. In a target, this also removes what a crash has
  * left behind. */
-int walk_all(struct walk *w) KV_MUSTCHECK;
+int walk_all(struct dir_walk *w) KV_MUSTCHECK;
 /* Finds the keys at and below a stored key, without listing the folders above
  * it. */
-int walk_part(struct walk *w, struct slice top) KV_MUSTCHECK;
+int walk_part(struct dir_walk *w, struct slice top) KV_MUSTCHECK;
 
 #endif /* KV_DIR_WALK_H */

@@ -203,7 +203,7 @@ static int check_guard(struct batch *b, const struct item *it, int at,
 	} else if (name == NULL && op->guard == STORE_GUARD_VERSION) {
 		rv = KV_KEY_MODIFIED;
 	} else if (op->guard == STORE_GUARD_VERSION) {
-		struct entry e = {.kind = ENTRY_FILE};
+		struct dir_entry e = {.kind = ENTRY_FILE};
 		struct slice value;
 
 		(void)snprintf(e.path, sizeof e.path, "%s", name);

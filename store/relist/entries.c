@@ -4,7 +4,7 @@
 
 #include "store/relist/relist_int.h"
 
-size_t entries_seek(struct entry *const *at, size_t n, struct slice key)
+size_t entries_seek(struct relist_entry *const *at, size_t n, struct slice key)
 {
 	size_t low = 0;
 
@@ -20,18 +20,18 @@ size_t entries_seek(struct entry *const *at, size_t n, struct slice key)
 	return low;
 }
 
-struct entry *entries_find(const struct entries *l, struct slice key)
+struct relist_entry *entries_find(const struct entries *l, struct slice key)
 {
 	size_t i = entries_seek(l->at, l->n, key);
 
 	return i < l->n && slice_eq(key_of(l->at[i]), key) ? l->at[i] : NULL;
 }
 
-const struct entry *entries_unreadable_above(const struct entries *l,
-					     struct slice key)
+const struct relist_entry *entries_unreadable_above(const struct entries *l,
+						    struct slice key)
 {
 	while (key.n-- > 1) {
-		const struct entry *e =
+		const struct relist_entry *e =
 		    key.p[key.n] == '/' ? entries_find(l, key) : NULL;
 
 		if (e != NULL && is_unreadable(e)) {
@@ -44,13 +44,13 @@ const struct entry *entries_unreadable_above(const struct entries *l,
 bool entries_add(struct entries *l, struct slice key,
 		 struct store_version version, bool gone)
 {
-	struct entry *e;
+	struct relist_entry *e;
 
 	if (!kv_grow((void **)&l->at, &l->cap, l->n + 1, sizeof(void *)) ||
 	    (e = kv_malloc(sizeof *e + key.n)) == NULL) {
 		return false;
 	}
-	*e = (struct entry){.n = (uint32_t)key.n, .gone = gone};
+	*e = (struct relist_entry){.n = (uint32_t)key.n, .gone = gone};
 	e->version = gone ? e->version : version;
 	list_init(&e->link);
 	memcpy(e->key, key.p, key.n);
@@ -58,7 +58,7 @@ bool entries_add(struct entries *l, struct slice key,
 	return true;
 }
 
-void entries_free_one(struct entry *e)
+void entries_free_one(struct relist_entry *e)
 {
 	list_remove(&e->link);
 	kv_free(e->why);
@@ -76,8 +76,8 @@ void entries_clear(struct entries *l)
 
 static int by_key(const void *a, const void *b)
 {
-	return slice_cmp(key_of(*(struct entry *const *)a),
-			 key_of(*(struct entry *const *)b));
+	return slice_cmp(key_of(*(struct relist_entry *const *)a),
+			 key_of(*(struct relist_entry *const *)b));
 }
 
 void entries_sort(struct entries *l)
@@ -109,7 +109,7 @@ bool relist_add(struct relist_listing *l, struct slice key,
 bool relist_add_unreadable(struct relist_listing *l, struct slice key,
 			   struct relist_unreadable reason)
 {
-	struct entry *e;
+	struct relist_entry *e;
 
 	if (!relist_add(l, key, (struct store_version){0})) {
 		return false;
@@ -186,7 +186,7 @@ bool relist_overlay(struct relist_listing *older, struct relist_listing *newer)
 		return true;
 	}
 	for (size_t i = 0; i < older->keys.n; i++) {
-		struct entry *e = older->keys.at[i];
+		struct relist_entry *e = older->keys.at[i];
 
 		if (is_covered(newer, key_of(e))) {
 			entries_free_one(e);

@@ -14,7 +14,7 @@
 
 #define PAGE_KEYS 1000
 
-struct entry {
+struct relist_entry {
 	struct store_version version; /* zeros: unreadable, or gone */
 	uint64_t index;
 	struct list link; /* in relist.by_index */
@@ -34,7 +34,7 @@ struct entry {
 };
 
 struct entries {
-	struct entry **at;
+	struct relist_entry **at;
 	size_t n, cap;
 };
 
@@ -111,12 +111,12 @@ static inline int no_memory(struct kv_err *err)
 	return kv_fail(err, KV_NO_MEMORY, "out of memory");
 }
 
-static inline struct slice key_of(const struct entry *e)
+static inline struct slice key_of(const struct relist_entry *e)
 {
 	return slice_of(e->key, e->n);
 }
 
-static inline bool is_unreadable(const struct entry *e)
+static inline bool is_unreadable(const struct relist_entry *e)
 {
 	return !e->gone && e->version.a == 0 && e->version.b == 0;
 }
@@ -124,19 +124,19 @@ static inline bool is_unreadable(const struct entry *e)
 /* ---- entries.c ---- */
 
 /* The position of the first of n entries that is not before `key`. */
-size_t entries_seek(struct entry *const *at, size_t n, struct slice key);
-struct entry *entries_find(const struct entries *l, struct slice key);
+size_t entries_seek(struct relist_entry *const *at, size_t n, struct slice key);
+struct relist_entry *entries_find(const struct entries *l, struct slice key);
 /* The nearest entry above `key` that has no version and is not gone, or NULL.
  */
-const struct entry *entries_unreadable_above(const struct entries *l,
-					     struct slice key);
+const struct relist_entry *entries_unreadable_above(const struct entries *l,
+						    struct slice key);
 /* False: memory is out. */
 bool entries_add(struct entries *l, struct slice key,
 		 struct store_version version, bool gone) KV_MUSTCHECK;
 /* Sorts, and drops duplicates. */
 void entries_sort(struct entries *l);
 void entries_clear(struct entries *l);
-void entries_free_one(struct entry *e);
+void entries_free_one(struct relist_entry *e);
 /* Leaves a partial listing that covers nothing. */
 void relist_clear_listing(struct relist_listing *l);
 /* Updates `older` with `newer`, and clears that. False: memory is out. */

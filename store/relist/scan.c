@@ -105,7 +105,7 @@ int relist_learn(struct read *rd)
 
 	for (size_t i = 0; rd->err.status == KV_OK && i < rd->page->n; i++) {
 		const struct store_pair *p = &rd->page->pairs[i];
-		struct entry *e = entries_find(&r->table, p->key);
+		struct relist_entry *e = entries_find(&r->table, p->key);
 		bool same = p->gone ? e == NULL || e->gone || is_unreadable(e)
 				    : e != NULL && store_version_eq(e->version,
 								    p->version);
@@ -124,7 +124,7 @@ int relist_learn(struct read *rd)
 	}
 	for (size_t i = 0; i < rd->page->n; i++) {
 		struct store_pair *p = &rd->page->pairs[i];
-		const struct entry *e = entries_find(&r->table, p->key);
+		const struct relist_entry *e = entries_find(&r->table, p->key);
 
 		p->index = e == NULL || e->gone ? 0 : e->index;
 	}
@@ -185,7 +185,7 @@ static void scan_done(struct worker_job *job)
 }
 
 /* False: memory is out. */
-static bool add_entry(struct read *rd, const struct entry *e)
+static bool add_entry(struct read *rd, const struct relist_entry *e)
 {
 	struct store_pair *p = relist_add_pair(rd, key_of(e));
 	struct store_node closed = {.key = key_of(e), .is_closed = true};
@@ -239,7 +239,7 @@ static void serve_scan(struct read *rd)
 	for (; !req->origin_only && i < t->n &&
 	       slice_starts(key_of(t->at[i]), req->dir);
 	     i++) {
-		const struct entry *e = t->at[i];
+		const struct relist_entry *e = t->at[i];
 		struct slice key = key_of(e);
 
 		if (e->gone || slice_eq(key, req->after) ||

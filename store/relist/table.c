@@ -13,13 +13,13 @@ uint64_t relist_next_index(const struct relist *r)
 	return KV_MAX(r->origin.index + 1, sched_wall(r->st->sched) * 1000);
 }
 
-static bool is_readable(const struct entry *e)
+static bool is_readable(const struct relist_entry *e)
 {
 	return !e->gone && !is_unreadable(e);
 }
 
 /* Records that the entry has changed. */
-static void stamp(struct relist *r, struct entry *e, uint64_t index)
+static void stamp(struct relist *r, struct relist_entry *e, uint64_t index)
 {
 	PRE(index >= r->origin.index);
 	e->index = r->origin.index = index;
@@ -39,8 +39,8 @@ static void stamp(struct relist *r, struct entry *e, uint64_t index)
 	list_push_back(&r->by_index, &e->link);
 }
 
-static bool has_same_value(const struct relist *r, const struct entry *e,
-			   const struct entry *seen)
+static bool has_same_value(const struct relist *r, const struct relist_entry *e,
+			   const struct relist_entry *seen)
 {
 	if (e->gone || !is_readable(seen)) {
 		return false;
@@ -51,8 +51,8 @@ static bool has_same_value(const struct relist *r, const struct entry *e,
 	return store_version_eq(e->version, seen->version);
 }
 
-static bool has_changed(const struct relist *r, const struct entry *e,
-			const struct entry *seen)
+static bool has_changed(const struct relist *r, const struct relist_entry *e,
+			const struct relist_entry *seen)
 {
 	if (e->gone) {
 		return !seen->gone;
@@ -65,8 +65,8 @@ static bool has_changed(const struct relist *r, const struct entry *e,
 }
 
 /* Takes over seen->why. */
-static void update(struct relist *r, struct entry *e, struct entry *seen,
-		   uint64_t index)
+static void update(struct relist *r, struct relist_entry *e,
+		   struct relist_entry *seen, uint64_t index)
 {
 	bool is_change = has_changed(r, e, seen);
 
@@ -88,16 +88,16 @@ static void update(struct relist *r, struct entry *e, struct entry *seen,
 
 /* For a key that the listing covers. If it was not listed, it is gone, unless
  * it is below an unreadable key. */
-static void note_if_missing(struct relist *r, struct entry *e,
+static void note_if_missing(struct relist *r, struct relist_entry *e,
 			    const struct entries *seen, uint64_t index)
 {
-	const struct entry *above, *before;
+	const struct relist_entry *above, *before;
 
 	if (e->gone || entries_find(seen, key_of(e)) != NULL) {
 		return;
 	}
 	above = entries_unreadable_above(seen, key_of(e));
-	update(r, e, &(struct entry){.gone = above == NULL}, index);
+	update(r, e, &(struct relist_entry){.gone = above == NULL}, index);
 	before = above == NULL ? NULL : entries_find(&r->table, key_of(above));
 	if (before != NULL && has_changed(r, before, above)) {
 		stamp(r, e, index); /* it is unreadable for another reason */
@@ -139,7 +139,7 @@ static void note_missing(struct relist *r, const struct relist_listing *seen,
 	}
 	for (size_t c = 0; seen->is_partial && c < seen->covers.n; c++) {
 		struct slice cover = key_of(seen->covers.at[c]);
-		struct entry *top = entries_find(t, cover);
+		struct relist_entry *top = entries_find(t, cover);
 
 		if (top != NULL) {
 			note_if_missing(r, top, &seen->keys, index);
@@ -159,8 +159,8 @@ static void note_present(struct relist *r, struct entries *seen, uint64_t index)
 
 	PRE(t->cap >= t->n + seen->n);
 	for (size_t i = 0; i < seen->n; i++) {
-		struct entry *e = seen->at[i],
-			     *old = entries_find(t, key_of(e));
+		struct relist_entry *e = seen->at[i],
+				    *old = entries_find(t, key_of(e));
 
 		if (old == NULL && !e->gone) {
 			stamp(r, e, index);
@@ -291,7 +291,7 @@ void relist_wrote(struct relist *r, struct store_write *req)
 static const char *why_unreadable(const struct store *st, struct slice key)
 {
 	const struct relist *r = *(struct relist **)st->impl;
-	const struct entry *e = entries_find(&r->table, key);
+	const struct relist_entry *e = entries_find(&r->table, key);
 
 	while (e == NULL || e->why == NULL) {
 		e = entries_unreadable_above(&r->table, key);
@@ -306,7 +306,7 @@ static const char *why_unreadable(const struct store *st, struct slice key)
 static bool does_not_parse(const struct store *st, struct slice key)
 {
 	const struct relist *r = *(struct relist **)st->impl;
-	const struct entry *e = entries_find(&r->table, key);
+	const struct relist_entry *e = entries_find(&r->table, key);
 
 	return e != NULL && e->does_not_parse;
 }

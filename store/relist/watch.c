@@ -162,7 +162,8 @@ static void add_changes(struct watch *s)
 	const struct list *all = &s->r->by_index;
 
 	for (struct list *l = all->prev; l != all; l = l->prev) {
-		const struct entry *e = kv_container_of(l, struct entry, link);
+		const struct relist_entry *e =
+		    kv_container_of(l, struct relist_entry, link);
 
 		if (e->index <= s->wait.index) {
 			break;
@@ -184,7 +185,7 @@ static void add_changes(struct watch *s)
 static uint64_t count_keys(const struct watch *s)
 {
 	const struct entries *t = &s->r->table;
-	const struct entry *prefix =
+	const struct relist_entry *prefix =
 	    entries_find(t, slice_str(STORE_PREFIX_KEY));
 	uint64_t n = 0;
 
@@ -298,7 +299,7 @@ static void read_changes(struct watch *s)
 	PRE(s->req->req.impl == NULL && !s->paging);
 	for (size_t i = s->next;
 	     rd != NULL && i < s->n && rd->page->n < PAGE_KEYS; i++) {
-		const struct entry *e =
+		const struct relist_entry *e =
 		    entries_find(&s->r->table, s->todo[i].key);
 		struct store_pair *p = relist_add_pair(rd, s->todo[i].key);
 

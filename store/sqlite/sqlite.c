@@ -26,7 +26,7 @@ static atomic_uint n_open_stores;
 /* A scan, a write, a manifest, or a page of the history. */
 struct job {
 	struct worker_job work;
-	struct backend *backend;
+	struct sqlite_store *backend;
 	struct store_req *req;
 	atomic_bool canceled;
 	uint64_t now_ms;  /* the wall time when it was submitted */
@@ -50,7 +50,7 @@ void sqlite_trim_cache(struct kvfile *f)
 static void work_scan(struct worker_job *work)
 {
 	struct job *job = job_of(work);
-	struct backend *b = job->backend;
+	struct sqlite_store *b = job->backend;
 	struct store_scan *req =
 	    kv_container_of(job->req, struct store_scan, req);
 
@@ -65,7 +65,7 @@ static void work_scan(struct worker_job *work)
 static void work_write(struct worker_job *work)
 {
 	struct job *job = job_of(work);
-	struct backend *b = job->backend;
+	struct sqlite_store *b = job->backend;
 	struct store_write *req =
 	    kv_container_of(job->req, struct store_write, req);
 
@@ -80,7 +80,7 @@ static void work_write(struct worker_job *work)
 static void work_history(struct worker_job *work)
 {
 	struct job *job = job_of(work);
-	struct backend *b = job->backend;
+	struct sqlite_store *b = job->backend;
 
 	b->file.canceled = &job->canceled;
 	(void)!kvfile_history(
@@ -92,7 +92,7 @@ static void work_history(struct worker_job *work)
 static void work_manifest(struct worker_job *work)
 {
 	struct job *job = job_of(work);
-	struct backend *b = job->backend;
+	struct sqlite_store *b = job->backend;
 
 	b->file.canceled = &job->canceled;
 	(void)!kvfile_save_manifest(
@@ -101,7 +101,7 @@ static void work_manifest(struct worker_job *work)
 	b->file.canceled = NULL;
 }
 
-void sqlite_publish_view(struct backend *b)
+void sqlite_publish_view(struct sqlite_store *b)
 {
 	b->store->past = b->file.view.shown;
 }
@@ -152,7 +152,7 @@ static int submit_job(struct store *st, struct store_req *req,
 		      void (*work)(struct worker_job *),
 		      void (*done)(struct worker_job *), struct kv_err *err)
 {
-	struct backend *b = st->impl;
+	struct sqlite_store *b = st->impl;
 	struct job *job = kv_calloc(1, sizeof *job);
 
 	if (job == NULL) {
@@ -226,7 +226,7 @@ static void set_caps(struct store_caps *caps)
 
 static int sqlite_check(struct store *st, struct kv_err *err)
 {
-	struct backend *b = st->impl;
+	struct sqlite_store *b = st->impl;
 	int rv = sqlite_read_uri(b, st->uri, 0, err);
 
 	kv_free(b->path);
@@ -237,10 +237,10 @@ static int sqlite_check(struct store *st, struct kv_err *err)
 static int sqlite_peek(const struct store *st, struct store_peek *peek,
 		       struct kv_err *err)
 {
-	const struct backend *open = st->impl;
+	const struct sqlite_store *open = st->impl;
 	uint64_t now_ms =
 	    open == NULL ? kvfile_clock_ms() : open->file.view.opened_ms;
-	struct backend b = {.file.only_peeks = true};
+	struct sqlite_store b = {.file.only_peeks = true};
 	int rv = sqlite_read_uri(&b, st->uri, now_ms, err);
 
 	if (rv == KV_OK) {
@@ -271,7 +271,7 @@ static int check_file(const struct kvfile *f, struct kv_err *err)
 
 static int sqlite_open(struct store *st, struct kv_err *err)
 {
-	struct backend *b = st->impl;
+	struct sqlite_store *b = st->impl;
 	int rv;
 
 	b->store = st;
@@ -312,7 +312,7 @@ err_path:
 
 static void worker_closed(void *ctx)
 {
-	struct backend *b = ctx;
+	struct sqlite_store *b = ctx;
 
 	kv_free(b->path);
 	atomic_fetch_sub(&n_open_stores, 1);
@@ -323,7 +323,8 @@ static void worker_closed(void *ctx)
  * it. */
 static void work_shut(struct worker_job *job)
 {
-	struct backend *b = kv_container_of(job, struct backend, shut);
+	struct sqlite_store *b =
+	    kv_container_of(job, struct sqlite_store, shut);
 
 	b->shut_rc = kvfile_close(&b->file);
 }
@@ -331,7 +332,8 @@ static void work_shut(struct worker_job *job)
 /* Several stores may have written to the file, but one warning is enough. */
 static void done_shut(struct worker_job *job)
 {
-	const struct backend *b = kv_container_of(job, struct backend, shut);
+	const struct sqlite_store *b =
+	    kv_container_of(job, struct sqlite_store, shut);
 
 	if (b->shut_rc == SQLITE_BUSY) {
 		LOG_WARN_ONCE(
@@ -350,7 +352,8 @@ static void done_shut(struct worker_job *job)
 
 static void notice_closed(struct notice *n)
 {
-	struct backend *b = kv_container_of(n, struct backend, notice);
+	struct sqlite_store *b =
+	    kv_container_of(n, struct sqlite_store, notice);
 
 	b->shut.work = work_shut;
 	b->shut.done = done_shut;
@@ -362,7 +365,7 @@ static void notice_closed(struct notice *n)
  * jobs are done in order. */
 static void sqlite_close(struct store *st)
 {
-	struct backend *b = st->impl;
+	struct sqlite_store *b = st->impl;
 
 	PRE(list_empty(&b->waiting) && list_empty(&b->lockers));
 	b->locks = false;
@@ -377,7 +380,7 @@ static void sqlite_close(struct store *st)
 
 static bool sqlite_same_place(const struct store *a, const struct store *b)
 {
-	const struct backend *x = a->impl, *y = b->impl;
+	const struct sqlite_store *x = a->impl, *y = b->impl;
 
 	return place_same(x->path, y->path);
 }
@@ -389,8 +392,8 @@ const struct store_ops store_sqlite_ops = {
     .schemes = schemes,
     .options = sqlite_options,
     .help = "a file with a table kv(key, value): sqlite:PATH?prefix=/a",
-    .store_size = sizeof(struct backend),
-    .watch_size = sizeof(struct watch),
+    .store_size = sizeof(struct sqlite_store),
+    .watch_size = sizeof(struct sqlite_watch),
     .open = sqlite_open,
     .check = sqlite_check,
     .scan = sqlite_scan,

@@ -5,7 +5,7 @@
 /* So long after its last write, the file itself has all changes. */
 #define IDLE_MS 1000
 
-void sqlite_await_idle(struct backend *b)
+void sqlite_await_idle(struct sqlite_store *b)
 {
 	if (b->file.is_target && !b->store->closing) {
 		sched_timer_start(b->store->sched, &b->idle, IDLE_MS);
@@ -14,14 +14,16 @@ void sqlite_await_idle(struct backend *b)
 
 static void work_checkpoint(struct worker_job *job)
 {
-	struct backend *b = kv_container_of(job, struct backend, checkpoint);
+	struct sqlite_store *b =
+	    kv_container_of(job, struct sqlite_store, checkpoint);
 
 	b->checkpoint_rc = kvfile_checkpoint(&b->file, true);
 }
 
 static void done_checkpoint(struct worker_job *job)
 {
-	struct backend *b = kv_container_of(job, struct backend, checkpoint);
+	struct sqlite_store *b =
+	    kv_container_of(job, struct sqlite_store, checkpoint);
 
 	b->checkpoints = false;
 	if (b->checkpoint_rc == SQLITE_BUSY) {
@@ -31,7 +33,8 @@ static void done_checkpoint(struct worker_job *job)
 
 void sqlite_idle_cb(struct sched_timer *timer)
 {
-	struct backend *b = kv_container_of(timer, struct backend, idle);
+	struct sqlite_store *b =
+	    kv_container_of(timer, struct sqlite_store, idle);
 
 	if (b->checkpoints) {
 		sqlite_await_idle(b);

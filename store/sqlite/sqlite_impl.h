@@ -11,16 +11,16 @@
 #include "store/store_ops.h"
 
 /* An open store: st->impl. */
-struct backend {
+struct sqlite_store {
 	struct store *store;
 	char *path;
 	struct kvfile file; /* after `open`, only for the worker thread */
 	struct worker *worker;
 	struct notice notice;
-	unsigned n_watches;  /* watches that have had a request */
-	struct list waiting; /* struct watch: those that wait for changes */
-	bool locks;	     /* locks were used, and the store is open */
-	struct list lockers; /* requests that wait for a lock */
+	unsigned n_watches;	  /* watches that have had a request */
+	struct list waiting;	  /* the watches that wait for changes */
+	bool locks;		  /* locks were used, and the store is open */
+	struct list lockers;	  /* requests that wait for a lock */
 	struct sched_timer check; /* checks the locks that are held */
 
 	/* The job that checks whether the file has changed, and its result. */
@@ -40,7 +40,7 @@ struct backend {
 };
 
 /* A watch: w->impl. */
-struct watch {
+struct sqlite_watch {
 	struct kvfile_cursor
 	    cursor;	  /* only for the worker while its job runs */
 	uint8_t *bytes;	  /* the memory of the cursor's range */
@@ -48,7 +48,7 @@ struct watch {
 	struct list link; /* in backend->waiting */
 
 	struct worker_job job;
-	struct backend *backend;
+	struct sqlite_store *backend;
 	struct store_next *req;
 	uint64_t want; /* the job's copy: req->want may be raised meanwhile */
 	atomic_bool canceled;
@@ -58,19 +58,19 @@ struct watch {
 
 extern const struct option_row sqlite_options[];
 /* Sets the path and the options. Free b->path, even after an error. */
-int sqlite_read_uri(struct backend *b, const struct uri *u, uint64_t now_ms,
-		    struct kv_err *err) KV_MUSTCHECK;
+int sqlite_read_uri(struct sqlite_store *b, const struct uri *u,
+		    uint64_t now_ms, struct kv_err *err) KV_MUSTCHECK;
 
 /* Call this after a write. It starts the timer `idle`, which fires the other.
  */
-void sqlite_await_idle(struct backend *b);
+void sqlite_await_idle(struct sqlite_store *b);
 void sqlite_idle_cb(struct sched_timer *timer);
 
 /* On the worker: frees the page cache if many stores are open. */
 void sqlite_trim_cache(struct kvfile *f);
 /* Call it after a read has succeeded: from then on, the worker does not change
  * the moment. */
-void sqlite_publish_view(struct backend *b);
+void sqlite_publish_view(struct sqlite_store *b);
 
 int sqlite_changes(struct store_watch *w, struct store_next *req);
 void sqlite_wanted(struct store_watch *w);
@@ -80,11 +80,12 @@ void sqlite_unwatch(struct store_watch *w);
 /* Checks whether another program has changed the file. */
 void sqlite_start_file_check(struct notice *n);
 /* The file has changed: all waiting watches read it again. */
-void sqlite_wake_all(struct backend *b);
+void sqlite_wake_all(struct sqlite_store *b);
 
 /* Starts to watch the file for changes. This is needed to hold a lock or to
  * wait for one. */
-int sqlite_notice_locks(struct backend *b, struct kv_err *err) KV_MUSTCHECK;
+int sqlite_notice_locks(struct sqlite_store *b,
+			struct kv_err *err) KV_MUSTCHECK;
 
 int sqlite_lock(struct store *st, struct store_lock_req *req);
 void sqlite_lock_cancel(struct store_lock_req *req);
@@ -94,9 +95,9 @@ void sqlite_renew(struct store *st, struct store_hold *h);
  * before the file is closed. */
 void sqlite_unlock_all(struct store *st);
 /* All requests that wait for a lock try again. */
-void sqlite_wake_lockers(struct backend *b);
+void sqlite_wake_lockers(struct sqlite_store *b);
 /* Another program has changed the file: wakes them, and checks the locks that
  * are held. */
-void sqlite_check_locks(struct backend *b);
+void sqlite_check_locks(struct sqlite_store *b);
 
 #endif /* KV_SQLITE_IMPL_H */

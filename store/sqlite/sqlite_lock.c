@@ -20,7 +20,7 @@
 /* A job about a lock. `req` is the user's request, or NULL if there is none. */
 struct lock_job {
 	struct worker_job work;
-	struct backend *backend;
+	struct sqlite_store *backend;
 	struct store_lock_req *req;
 	struct kvfile_lock_row row;
 	struct arena arena;
@@ -293,7 +293,7 @@ void sqlite_renew(struct store *st, struct store_hold *h)
 
 static void check_fire(struct sched_timer *t)
 {
-	struct backend *b = kv_container_of(t, struct backend, check);
+	struct sqlite_store *b = kv_container_of(t, struct sqlite_store, check);
 
 	for (struct list *l = b->store->holds.next; l != &b->store->holds;
 	     l = l->next) {
@@ -305,7 +305,7 @@ static void check_fire(struct sched_timer *t)
 
 /* ---- the file has changed ------------------------------------------------ */
 
-void sqlite_wake_lockers(struct backend *b)
+void sqlite_wake_lockers(struct sqlite_store *b)
 {
 	struct list *l;
 
@@ -314,7 +314,7 @@ void sqlite_wake_lockers(struct backend *b)
 	}
 }
 
-void sqlite_check_locks(struct backend *b)
+void sqlite_check_locks(struct sqlite_store *b)
 {
 	sqlite_wake_lockers(b);
 	if (b->locks && !list_empty(&b->store->holds) &&

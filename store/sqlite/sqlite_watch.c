@@ -16,7 +16,7 @@
 #include "store/internal/allowance.h"
 #include "store/sqlite/sqlite_impl.h"
 
-static void submit_changes(struct watch *wi)
+static void submit_changes(struct sqlite_watch *wi)
 {
 	wi->want = wi->req->want;
 	wi->cursor.room = watch_room(wi->req->req.watch);
@@ -24,23 +24,23 @@ static void submit_changes(struct watch *wi)
 	worker_submit(wi->backend->worker, &wi->job);
 }
 
-void sqlite_wake_all(struct backend *b)
+void sqlite_wake_all(struct sqlite_store *b)
 {
 	struct list *l;
 
 	while ((l = list_pop_front(&b->waiting)) != NULL) {
-		submit_changes(kv_container_of(l, struct watch, link));
+		submit_changes(kv_container_of(l, struct sqlite_watch, link));
 	}
 }
 
-static struct watch *watch_of(struct worker_job *job)
+static struct sqlite_watch *watch_of(struct worker_job *job)
 {
-	return kv_container_of(job, struct watch, job);
+	return kv_container_of(job, struct sqlite_watch, job);
 }
 
 static void work_changes(struct worker_job *job)
 {
-	struct watch *wi = watch_of(job);
+	struct sqlite_watch *wi = watch_of(job);
 	struct kvfile *f = &wi->backend->file;
 
 	f->canceled = &wi->canceled;
@@ -50,7 +50,7 @@ static void work_changes(struct worker_job *job)
 	f->canceled = NULL;
 }
 
-static void answer_watch(struct watch *wi)
+static void answer_watch(struct sqlite_watch *wi)
 {
 	struct store_next *req = wi->req;
 
@@ -61,7 +61,7 @@ static void answer_watch(struct watch *wi)
 	store_done(&req->req);
 }
 
-static void answer_canceled(struct watch *wi)
+static void answer_canceled(struct sqlite_watch *wi)
 {
 	(void)kv_fail(&wi->err, KV_CANCELED, "%s: canceled", wi->backend->path);
 	answer_watch(wi);
@@ -69,7 +69,7 @@ static void answer_canceled(struct watch *wi)
 
 static void read_with_permit(struct store_watch *w)
 {
-	struct watch *wi = w->impl;
+	struct sqlite_watch *wi = w->impl;
 
 	if (wi->req != NULL) {
 		submit_changes(wi);
@@ -78,7 +78,7 @@ static void read_with_permit(struct store_watch *w)
 
 static void done_changes(struct worker_job *job)
 {
-	struct watch *wi = watch_of(job);
+	struct sqlite_watch *wi = watch_of(job);
 
 	if (wi->batch != NULL) {
 		sqlite_publish_view(wi->backend);
@@ -109,7 +109,7 @@ static void done_changes(struct worker_job *job)
 /* Sets the range of stored keys that a watch reads. For a directory it goes
  * from `dir/` up to `dir0` ('0' is the character after '/'). For a single key
  * it ends at the key with a NUL after it. */
-static int make_range(struct store_watch *w, struct watch *wi,
+static int make_range(struct store_watch *w, struct sqlite_watch *wi,
 		      struct kv_err *err)
 {
 	bool one = w->key.n > 0;
@@ -142,13 +142,13 @@ static int make_range(struct store_watch *w, struct watch *wi,
 	return KV_OK;
 }
 
-int sqlite_notice_locks(struct backend *b, struct kv_err *err)
+int sqlite_notice_locks(struct sqlite_store *b, struct kv_err *err)
 {
 	b->locks = true;
 	return notice_start(&b->notice, err);
 }
 
-static void maybe_stop_notice(struct backend *b)
+static void maybe_stop_notice(struct sqlite_store *b)
 {
 	if (b->n_watches == 0 && !b->locks) {
 		notice_stop(&b->notice);
@@ -157,10 +157,10 @@ static void maybe_stop_notice(struct backend *b)
 
 /* The first request of a watch. The directory must be watched before the file
  * is read, else a change in between could be missed. */
-static int start_watch(struct store_watch *w, struct watch *wi,
+static int start_watch(struct store_watch *w, struct sqlite_watch *wi,
 		       struct kv_err *err)
 {
-	struct backend *b = w->store->impl;
+	struct sqlite_store *b = w->store->impl;
 	int rv = notice_start(&b->notice, err);
 
 	if (rv != KV_OK) {
@@ -185,7 +185,7 @@ static int start_watch(struct store_watch *w, struct watch *wi,
 
 int sqlite_changes(struct store_watch *w, struct store_next *req)
 {
-	struct watch *wi = w->impl;
+	struct sqlite_watch *wi = w->impl;
 
 	if (!wi->counted) {
 		int rv = start_watch(w, wi, &req->err);
@@ -210,7 +210,7 @@ int sqlite_changes(struct store_watch *w, struct store_next *req)
  * already: reads it again. */
 void sqlite_wanted(struct store_watch *w)
 {
-	struct watch *wi = w->impl;
+	struct sqlite_watch *wi = w->impl;
 
 	if (!list_empty(&wi->link)) {
 		list_remove(&wi->link);
@@ -220,7 +220,7 @@ void sqlite_wanted(struct store_watch *w)
 
 bool sqlite_confirm(struct store_watch *w)
 {
-	const struct watch *wi = w->impl;
+	const struct sqlite_watch *wi = w->impl;
 	bool waits = !list_empty(&wi->link);
 
 	sqlite_wanted(w);
@@ -229,8 +229,8 @@ bool sqlite_confirm(struct store_watch *w)
 
 void sqlite_unwatch(struct store_watch *w)
 {
-	struct watch *wi = w->impl;
-	struct backend *b = w->store->impl;
+	struct sqlite_watch *wi = w->impl;
+	struct sqlite_store *b = w->store->impl;
 
 	PRE(wi->req == NULL);
 	kv_free(wi->bytes);
@@ -243,7 +243,7 @@ void sqlite_unwatch(struct store_watch *w)
 
 void sqlite_watch_cancel(struct store_req *req)
 {
-	struct watch *wi = req->impl;
+	struct sqlite_watch *wi = req->impl;
 
 	atomic_store(&wi->canceled, true);
 	if (!list_empty(&wi->link) ||
@@ -257,7 +257,8 @@ void sqlite_watch_cancel(struct store_req *req)
 
 static void work_file_check(struct worker_job *job)
 {
-	struct backend *b = kv_container_of(job, struct backend, file_check);
+	struct sqlite_store *b =
+	    kv_container_of(job, struct sqlite_store, file_check);
 
 	b->changed = false;
 	kv_err_clear(&b->file_check_err);
@@ -274,7 +275,8 @@ static void work_file_check(struct worker_job *job)
 /* If the check has failed, all watches read the file, and so get the error. */
 static void done_file_check(struct worker_job *job)
 {
-	struct backend *b = kv_container_of(job, struct backend, file_check);
+	struct sqlite_store *b =
+	    kv_container_of(job, struct sqlite_store, file_check);
 
 	if (b->changed || b->file_check_err.status != KV_OK) {
 		sqlite_wake_all(b);
@@ -285,7 +287,8 @@ static void done_file_check(struct worker_job *job)
 
 void sqlite_start_file_check(struct notice *n)
 {
-	struct backend *b = kv_container_of(n, struct backend, notice);
+	struct sqlite_store *b =
+	    kv_container_of(n, struct sqlite_store, notice);
 
 	b->file_check_ms = sched_wall(b->store->sched);
 	b->file_check.work = work_file_check;

@@ -17,11 +17,11 @@
 
 struct seen {
 	struct database *d;
-	struct place first, last;
+	struct record_place first, last;
 	size_t n;
 };
 
-static bool is_before(struct place a, struct place b)
+static bool is_before(struct record_place a, struct record_place b)
 {
 	if (a.revision != b.revision) {
 		return a.revision < b.revision;

@@ -6,7 +6,8 @@
 #include "store/base/text/shown.h"
 #include "store/internal/paging.h"
 
-static void print_pair(struct call *c, const struct store_pair *p, bool value)
+static void print_pair(struct cli_call *c, const struct store_pair *p,
+		       bool value)
 {
 	if (p->unreadable && explain_unreadable("store", c->store, p->key)) {
 		c->has_explained = true;
@@ -29,7 +30,7 @@ static void print_pair(struct call *c, const struct store_pair *p, bool value)
 	out_text(&c->out, "\n");
 }
 
-static void end_scan(struct call *c)
+static void end_scan(struct cli_call *c)
 {
 	int code = c->has_explained ? CLI_DIFFERENT : CLI_OK;
 
@@ -50,7 +51,7 @@ static void end_scan(struct call *c)
 
 static void left_out_cb(struct left_out *b)
 {
-	struct call *c = kv_container_of(b, struct call, left_out);
+	struct cli_call *c = kv_container_of(b, struct cli_call, left_out);
 
 	call_answered(c, &b->scan.err);
 	if (b->names > 0) {
@@ -67,7 +68,7 @@ static void left_out_cb(struct left_out *b)
 
 /* All pages are printed. Warns of names without a leading slash, unless the
  * user has asked for one directory and found it. */
-static void find_left_out(struct call *c, bool is_empty)
+static void find_left_out(struct cli_call *c, bool is_empty)
 {
 	if (c->key.n > 1 && !is_empty) {
 		end_scan(c);
@@ -79,7 +80,7 @@ static void find_left_out(struct call *c, bool is_empty)
 
 static void scan_cb(struct store_scan *req)
 {
-	struct call *c = kv_container_of(req, struct call, scan);
+	struct cli_call *c = kv_container_of(req, struct cli_call, scan);
 	struct store_page *page = req->page;
 	bool values = c->row->kind == CALL_TREE;
 	bool more, absent;
@@ -121,7 +122,7 @@ static void scan_cb(struct store_scan *req)
 	}
 }
 
-static bool submit_scan(struct call *c,
+static bool submit_scan(struct cli_call *c,
 			int (*fn)(struct store *st, struct store_scan *req),
 			struct kv_err *err)
 {
@@ -139,12 +140,12 @@ static bool submit_scan(struct call *c,
 	return true;
 }
 
-bool call_submit_list(struct call *c, struct kv_err *err)
+bool call_submit_list(struct cli_call *c, struct kv_err *err)
 {
 	return submit_scan(c, store_list, err);
 }
 
-bool call_submit_tree(struct call *c, struct kv_err *err)
+bool call_submit_tree(struct cli_call *c, struct kv_err *err)
 {
 	return submit_scan(c, store_get_tree, err);
 }

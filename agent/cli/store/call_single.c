@@ -12,7 +12,7 @@ static void print_value(struct out *o, struct slice value)
 	}
 }
 
-static void print_single(struct call *c)
+static void print_single(struct cli_call *c)
 {
 	const struct store_single *s = &c->single;
 	json_t *object;
@@ -46,7 +46,7 @@ static void print_single(struct call *c)
 
 static void single_cb(struct store_single *req)
 {
-	struct call *c = kv_container_of(req, struct call, single);
+	struct cli_call *c = kv_container_of(req, struct cli_call, single);
 	bool missing;
 
 	call_answered(c, &req->err);
@@ -64,7 +64,7 @@ static void single_cb(struct store_single *req)
 
 typedef int (*single_fn)(struct store *st, struct store_single *req);
 
-static bool submit_single(struct call *c, single_fn fn, struct kv_err *err)
+static bool submit_single(struct cli_call *c, single_fn fn, struct kv_err *err)
 {
 	store_single_free(&c->single);
 	c->deleted = 0;
@@ -80,22 +80,22 @@ static bool submit_single(struct call *c, single_fn fn, struct kv_err *err)
 	return true;
 }
 
-bool call_submit_get(struct call *c, struct kv_err *err)
+bool call_submit_get(struct cli_call *c, struct kv_err *err)
 {
 	return submit_single(c, store_get, err);
 }
 
-bool call_submit_put(struct call *c, struct kv_err *err)
+bool call_submit_put(struct cli_call *c, struct kv_err *err)
 {
 	return submit_single(c, store_put, err);
 }
 
-bool call_submit_delete(struct call *c, struct kv_err *err)
+bool call_submit_delete(struct cli_call *c, struct kv_err *err)
 {
 	return submit_single(c, store_delete, err);
 }
 
-bool call_submit_exists(struct call *c, struct kv_err *err)
+bool call_submit_exists(struct cli_call *c, struct kv_err *err)
 {
 	return submit_single(c, store_exists, err);
 }

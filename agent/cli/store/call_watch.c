@@ -3,7 +3,7 @@
 #include "agent/cli/store/store_print.h"
 
 /* Returns false after --count changes. */
-static bool print_batch(struct call *c, const struct store_batch *b)
+static bool print_batch(struct cli_call *c, const struct store_batch *b)
 {
 	size_t i;
 
@@ -22,7 +22,7 @@ static bool print_batch(struct call *c, const struct store_batch *b)
 
 static void next_cb(struct store_next *req)
 {
-	struct call *c = kv_container_of(req, struct call, next);
+	struct cli_call *c = kv_container_of(req, struct cli_call, next);
 	bool more;
 
 	call_answered(c, &req->err);
@@ -47,7 +47,7 @@ static void next_cb(struct store_next *req)
 }
 
 /* Watches one key (KEY), all keys below one (DIR/), or the whole tree. */
-static struct store_watch *open_watch(struct call *c)
+static struct store_watch *open_watch(struct cli_call *c)
 {
 	struct store_watch_params p = {.after = c->args->index};
 
@@ -59,7 +59,7 @@ static struct store_watch *open_watch(struct call *c)
 	return store_watch_open(c->store, &p);
 }
 
-bool call_submit_watch(struct call *c, struct kv_err *err)
+bool call_submit_watch(struct cli_call *c, struct kv_err *err)
 {
 	if (c->watch == NULL) {
 		c->watch = open_watch(c);

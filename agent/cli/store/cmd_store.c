@@ -16,7 +16,7 @@ static const struct call_row rows[] = {
     {"watch", CALL_WATCH, 0, 1, CLI_FOLLOWS, call_submit_watch},
 };
 
-static int find_row(struct call *c, struct kv_err *err)
+static int find_row(struct cli_call *c, struct kv_err *err)
 {
 	size_t n = c->args->n_args - 2, i;
 	char word[SHOWN_MAX];
@@ -45,7 +45,7 @@ static int find_row(struct call *c, struct kv_err *err)
 	return KV_OK;
 }
 
-static int prepare_store(struct call *c, const struct cli *cli,
+static int prepare_store(struct cli_call *c, const struct cli *cli,
 			 struct kv_err *err)
 {
 	const char *uri = c->args->args[1];
@@ -61,7 +61,7 @@ static int prepare_store(struct call *c, const struct cli *cli,
 
 int cmd_store(const struct cli *cli, struct cli_args *args)
 {
-	struct call c = {.args = args};
+	struct cli_call c = {.args = args};
 	struct kv_err err = {0};
 	int code;
 

@@ -10,13 +10,13 @@
 
 /* ---- the end, and trying again ---- */
 
-static void stop_progress(struct call *c)
+static void stop_progress(struct cli_call *c)
 {
 	progress_stop(&c->progress);
 	waiting_probe_stop(&c->probe);
 }
 
-void call_end(struct call *c, int code)
+void call_end(struct cli_call *c, int code)
 {
 	PRE(!c->ended);
 	c->ended = true;
@@ -31,7 +31,7 @@ void call_end(struct call *c, int code)
 	store_close(c->store, NULL, NULL);
 }
 
-void call_end_failed(struct call *c, const struct kv_err *err)
+void call_end_failed(struct cli_call *c, const struct kv_err *err)
 {
 	struct kv_err told = *err;
 
@@ -46,7 +46,7 @@ void call_end_failed(struct call *c, const struct kv_err *err)
 	}
 }
 
-static void end_timed_out(struct call *c)
+static void end_timed_out(struct cli_call *c)
 {
 	char time[DURATION_TEXT_MAX];
 	struct kv_err err = {0};
@@ -69,7 +69,7 @@ static bool is_passing(int status)
 	return status == KV_NOT_REACHABLE || status == KV_TIMED_OUT;
 }
 
-static void retry_later(struct call *c)
+static void retry_later(struct cli_call *c)
 {
 	uint64_t delay = backoff_next(&c->backoff, sched_random(c->loop.sched));
 
@@ -80,7 +80,7 @@ static void retry_later(struct call *c)
 	sched_timer_start(c->loop.sched, &c->retry, delay);
 }
 
-bool call_try_other_name(struct call *c)
+bool call_try_other_name(struct cli_call *c)
 {
 	enum call_kind kind = c->row->kind;
 	int n = 0;
@@ -104,7 +104,7 @@ bool call_try_other_name(struct call *c)
 	return true;
 }
 
-void call_failed(struct call *c, const struct kv_err *err)
+void call_failed(struct cli_call *c, const struct kv_err *err)
 {
 	if ((err->status == KV_KEY_NOT_FOUND ||
 	     err->status == KV_BAD_ARGUMENT) &&
@@ -131,7 +131,7 @@ void call_failed(struct call *c, const struct kv_err *err)
 
 static void retry_fire(struct sched_timer *timer)
 {
-	struct call *c = kv_container_of(timer, struct call, retry);
+	struct cli_call *c = kv_container_of(timer, struct cli_call, retry);
 
 	if (c->stopped) {
 		call_end(c, CLI_OK);
@@ -142,7 +142,7 @@ static void retry_fire(struct sched_timer *timer)
 
 static void deadline_fire(struct sched_timer *timer)
 {
-	struct call *c = kv_container_of(timer, struct call, deadline);
+	struct cli_call *c = kv_container_of(timer, struct cli_call, deadline);
 
 	if (c->single.deleted > c->deleted ||
 	    store_is_loading(c->store, NULL)) {
@@ -159,7 +159,7 @@ static void deadline_fire(struct sched_timer *timer)
 	}
 }
 
-void call_submit(struct call *c)
+void call_submit(struct cli_call *c)
 {
 	struct kv_err err = {0};
 
@@ -168,7 +168,7 @@ void call_submit(struct call *c)
 	}
 }
 
-void call_answered(struct call *c, const struct kv_err *err)
+void call_answered(struct cli_call *c, const struct kv_err *err)
 {
 	c->outstanding = NULL;
 	if (!is_passing(err->status)) {
@@ -178,7 +178,7 @@ void call_answered(struct call *c, const struct kv_err *err)
 
 static bool text_cb(void *ctx, char *buf, size_t cap)
 {
-	const struct call *c = ctx;
+	const struct cli_call *c = ctx;
 
 	return c->single.deleted == 0 &&
 	       waiting_line(&c->last, progress_age_ms(&c->progress), c->store,
@@ -195,7 +195,7 @@ static void die_of(int signum)
 
 static void signal_cb(void *ctx, int signum)
 {
-	struct call *c = ctx;
+	struct cli_call *c = ctx;
 
 	if (c->row->use == CLI_WRITES) {
 		if (c->stopped) {
@@ -211,7 +211,7 @@ static void signal_cb(void *ctx, int signum)
 
 /* A store on this machine is closed before a signal takes effect, so that its
  * file is complete. A server's answer is not worth waiting for. */
-static void defer_signals(struct call *c)
+static void defer_signals(struct cli_call *c)
 {
 	static const int signums[] = {SIGTERM, SIGINT};
 	struct kv_err ignored = {0};
@@ -226,7 +226,7 @@ static void defer_signals(struct call *c)
 	}
 }
 
-static int start(struct call *c, const struct cli *cli, struct kv_err *err)
+static int start(struct cli_call *c, const struct cli *cli, struct kv_err *err)
 {
 	static const int signums[] = {SIGTERM, SIGINT};
 	int status = KV_OK;
@@ -259,7 +259,7 @@ static int start(struct call *c, const struct cli *cli, struct kv_err *err)
 	return KV_OK;
 }
 
-int call_run(struct call *c, const struct cli *cli, struct kv_err *err)
+int call_run(struct cli_call *c, const struct cli *cli, struct kv_err *err)
 {
 	int status = loop_open(&c->loop, err);
 

@@ -18,7 +18,7 @@
 #include "agent/rules/backoff.h"
 #include "agent/upkeep/left_out.h"
 
-struct call;
+struct cli_call;
 
 enum call_kind {
 	CALL_GET,
@@ -37,10 +37,10 @@ struct call_row {
 	size_t min_args; /* KEY, VALUE */
 	size_t max_args;
 	enum cli_use use;
-	bool (*submit)(struct call *c, struct kv_err *err);
+	bool (*submit)(struct cli_call *c, struct kv_err *err);
 };
 
-struct call {
+struct cli_call {
 	struct cli_args *args;
 	const struct call_row *row;
 	struct loop loop;
@@ -80,31 +80,31 @@ struct call {
 };
 
 /* Opens the store, and runs the loop until the call has ended. */
-int call_run(struct call *c, const struct cli *cli, struct kv_err *err);
+int call_run(struct cli_call *c, const struct cli *cli, struct kv_err *err);
 
 /* Sends the next request. */
-void call_submit(struct call *c);
+void call_submit(struct cli_call *c);
 /* The outstanding request has called back. */
-void call_answered(struct call *c, const struct kv_err *err);
+void call_answered(struct cli_call *c, const struct kv_err *err);
 /* Handles a call that failed: repeats it later, or ends the command. */
-void call_failed(struct call *c, const struct kv_err *err);
+void call_failed(struct cli_call *c, const struct kv_err *err);
 /* Call this when a read has found nothing. If KEY may be a name as `list`
  * prints it, this reads the decoded name. If that fails, too, it reads KEY
  * again, so that the result is about what was typed. False: nothing is left to
  * try. */
-bool call_try_other_name(struct call *c);
+bool call_try_other_name(struct cli_call *c);
 /* Ends the command with this exit code, or with this error. */
-void call_end(struct call *c, int code);
-void call_end_failed(struct call *c, const struct kv_err *err);
+void call_end(struct cli_call *c, int code);
+void call_end_failed(struct cli_call *c, const struct kv_err *err);
 
 /* For call_row.submit, in call_single.c, call_scan.c and call_watch.c. False:
  * nothing was sent, and `err` says why. */
-bool call_submit_get(struct call *c, struct kv_err *err);
-bool call_submit_put(struct call *c, struct kv_err *err);
-bool call_submit_delete(struct call *c, struct kv_err *err);
-bool call_submit_exists(struct call *c, struct kv_err *err);
-bool call_submit_list(struct call *c, struct kv_err *err);
-bool call_submit_tree(struct call *c, struct kv_err *err);
-bool call_submit_watch(struct call *c, struct kv_err *err);
+bool call_submit_get(struct cli_call *c, struct kv_err *err);
+bool call_submit_put(struct cli_call *c, struct kv_err *err);
+bool call_submit_delete(struct cli_call *c, struct kv_err *err);
+bool call_submit_exists(struct cli_call *c, struct kv_err *err);
+bool call_submit_list(struct cli_call *c, struct kv_err *err);
+bool call_submit_tree(struct cli_call *c, struct kv_err *err);
+bool call_submit_watch(struct cli_call *c, struct kv_err *err);
 
 #endif /* KV_CLI_STORE_CALL_H */

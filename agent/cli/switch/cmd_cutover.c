@@ -11,7 +11,7 @@
 #include "store/base/files/path.h"
 #include "store/base/text/shown.h"
 
-static json_t *order_of(const struct watch *w)
+static json_t *order_of(const struct cutover_watch *w)
 {
 	const struct cli_args *a = w->args;
 	char quiet[32], timeout[32];
@@ -53,7 +53,7 @@ static bool has_clashing_options(const struct cli_args *a)
 	return a->back || a->freeze != NULL;
 }
 
-static int check_options(const struct watch *w, struct kv_err *err)
+static int check_options(const struct cutover_watch *w, struct kv_err *err)
 {
 	const struct cli_args *a = w->args;
 
@@ -83,7 +83,8 @@ static int check_options(const struct watch *w, struct kv_err *err)
 
 /* Finds the agent. KV_NOT_REACHABLE or KV_TIMED_OUT: none answers. If the
  * command can do without one, it does not wait long for a frozen one. */
-static int find_agent(struct watch *w, bool optional, struct kv_err *err)
+static int find_agent(struct cutover_watch *w, bool optional,
+		      struct kv_err *err)
 {
 	int status = admin_client_find(&w->client, w->cli, w->args, err);
 
@@ -100,7 +101,7 @@ static int find_agent(struct watch *w, bool optional, struct kv_err *err)
 	return status;
 }
 
-static int check_routes_are_open(struct watch *w)
+static int check_routes_are_open(struct cutover_watch *w)
 {
 	int code = CLI_OK;
 
@@ -113,7 +114,7 @@ static int check_routes_are_open(struct watch *w)
 }
 
 /* `is_last`: no other route follows, so one wait covers all of them. */
-static int run(struct watch *w, bool is_last)
+static int run(struct cutover_watch *w, bool is_last)
 {
 	const struct cli_args *a = w->args;
 	bool optional = w->kind != CUTOVER_PLANNED && a->conf != NULL;
@@ -171,7 +172,7 @@ static int run(struct watch *w, bool is_last)
 static int command(const struct cli *cli, const struct cli_args *args,
 		   enum cutover_kind kind, bool is_last)
 {
-	struct watch w = {
+	struct cutover_watch w = {
 	    .cli = cli,
 	    .args = args,
 	    .kind = kind,

@@ -33,8 +33,8 @@
 	"the result is unknown, because another command has been started " \
 	"for the route since"
 
-int watch_call(struct watch *w, size_t route, const char *what, json_t *body,
-	       json_t **out, struct kv_err *err)
+int watch_call(struct cutover_watch *w, size_t route, const char *what,
+	       json_t *body, json_t **out, struct kv_err *err)
 {
 	char *path = admin_route_path(w->args->args[route], what);
 	json_t *answer = NULL;
@@ -57,7 +57,7 @@ int watch_call(struct watch *w, size_t route, const char *what, json_t *body,
 
 /* Runs the command once FREEZE has begun, and tells the agent when it has
  * ended. If it fails, nothing is switched. */
-static void freeze(struct watch *w)
+static void freeze(struct cutover_watch *w)
 {
 	struct kv_err err = {0};
 
@@ -89,13 +89,13 @@ static void freeze(struct watch *w)
 
 /* An agent on this host may still see other files than we do. The default file
  * needs no check, as it is beside the state file. */
-bool watch_checks_file(const struct watch *w)
+bool watch_checks_file(const struct cutover_watch *w)
 {
 	return w->save != NULL && w->client.socket != NULL;
 }
 
 /* Tells the agent which file we see, once it has written it. */
-static void look_for_file(struct watch *w)
+static void look_for_file(struct cutover_watch *w)
 {
 	const char *path = json_text_of(watch_cutover(w, 0), "saved_file");
 	char id[PATH_FILE_ID_MAX];
@@ -113,7 +113,7 @@ static void look_for_file(struct watch *w)
 
 /* One route cancels its group, except in a dry run. The agent refuses if the
  * cutover has ended or is switching. */
-static void cancel(struct watch *w)
+static void cancel(struct cutover_watch *w)
 {
 	struct kv_err err = {0};
 
@@ -126,7 +126,7 @@ static void cancel(struct watch *w)
 
 /* The first route's answer has those of its group, unless the agent is of
  * version 0.4 or no longer knows the group. */
-static int ask_peer(struct watch *w, size_t i, struct kv_err *err)
+static int ask_peer(struct cutover_watch *w, size_t i, struct kv_err *err)
 {
 	json_t *answer = json_object_get(
 	    json_object_get(w->answers[0], "peers"), w->args->args[i]);
@@ -139,7 +139,7 @@ static int ask_peer(struct watch *w, size_t i, struct kv_err *err)
 	return KV_OK;
 }
 
-static int ask(struct watch *w, struct kv_err *err)
+static int ask(struct cutover_watch *w, struct kv_err *err)
 {
 	int status = KV_OK;
 
@@ -157,7 +157,7 @@ static int ask(struct watch *w, struct kv_err *err)
 	return status;
 }
 
-static int explain_absence(const struct watch *w, struct kv_err *err)
+static int explain_absence(const struct cutover_watch *w, struct kv_err *err)
 {
 	if (w->told) {
 		return kv_wrap(
@@ -171,7 +171,7 @@ static int explain_absence(const struct watch *w, struct kv_err *err)
 }
 
 /* Gets fresh answers for all routes, and waits for an agent that is away. */
-static int refresh(struct watch *w, bool at_once, struct kv_err *err)
+static int refresh(struct cutover_watch *w, bool at_once, struct kv_err *err)
 {
 
 	for (;; at_once = false) {
@@ -202,7 +202,7 @@ static int refresh(struct watch *w, bool at_once, struct kv_err *err)
 }
 
 /* Do all routes know their direction, and agree on it? */
-static bool agree_on_direction(const struct watch *w, bool *cut)
+static bool agree_on_direction(const struct cutover_watch *w, bool *cut)
 {
 	for (size_t i = 0; i < w->args->n_args; i++) {
 		bool is_cut =
@@ -219,14 +219,14 @@ static bool agree_on_direction(const struct watch *w, bool *cut)
 
 /* A mark that the dead agent has sent may still be on its way. The mark that
  * decides for a group is sent after those of all other routes. */
-static bool may_still_switch(const struct watch *w)
+static bool may_still_switch(const struct cutover_watch *w)
 {
 	return !w->args->dry_run && !watch_any(w, "died_before_switch");
 }
 
 /* The agent has begun anew, and knows of no cutover. If it was killed in the
  * switch, it learns the direction from the marks. */
-static int end_after_restart(struct watch *w)
+static int end_after_restart(struct cutover_watch *w)
 {
 	struct kv_err err = {0};
 	bool cut = false;
@@ -275,7 +275,7 @@ static int end_after_restart(struct watch *w)
 }
 
 /* The result in the agent's answer is that of another command. */
-static int end_superseded(struct watch *w)
+static int end_superseded(struct cutover_watch *w)
 {
 	watch_show_result(w, "failed",
 			  "another command has been started since");
@@ -287,7 +287,7 @@ static int end_superseded(struct watch *w)
 			    suggest_options());
 }
 
-static int end_overtaken(struct watch *w, const char *reason)
+static int end_overtaken(struct cutover_watch *w, const char *reason)
 {
 	watch_show_result(w, "failed", reason);
 	return cli_complain(CLI_FAILED, "cutover failed: %s; " KEEP_STOPPED,
@@ -296,7 +296,7 @@ static int end_overtaken(struct watch *w, const char *reason)
 
 /* The cutover was aborted, perhaps because another process has switched the
  * route. The writers may return to the old store only if none has. */
-static int end_contested(struct watch *w)
+static int end_contested(struct cutover_watch *w)
 {
 	uint64_t since_ms = cli_now_ms();
 	struct kv_err err = {0};
@@ -328,13 +328,13 @@ static int end_contested(struct watch *w)
 	    w, "another command has switched the route meanwhile");
 }
 
-static bool is_running(struct watch *w)
+static bool is_running(struct cutover_watch *w)
 {
 	return !watch_is_superseded(w) && watch_has(w, "running") &&
 	       !watch_has(w, "");
 }
 
-int watch_wait_for_end(struct watch *w)
+int watch_wait_for_end(struct cutover_watch *w)
 {
 	struct kv_err err = {0};
 	int status = KV_OK;
@@ -383,7 +383,7 @@ int watch_wait_for_end(struct watch *w)
 	return watch_is_contested(w) ? end_contested(w) : watch_show_end(w);
 }
 
-void watch_outwait_other_agents(struct watch *w)
+void watch_outwait_other_agents(struct cutover_watch *w)
 {
 	uint64_t end_ms = cli_now_ms() + MARKS_TRUST_MS;
 
@@ -396,7 +396,7 @@ void watch_outwait_other_agents(struct watch *w)
 	}
 }
 
-void watch_report_saved_values(struct watch *w)
+void watch_report_saved_values(struct cutover_watch *w)
 {
 	json_t *answer = json_incref(w->answers[0]);
 	uint64_t end_ms = cli_now_ms() + SAVING_MS;

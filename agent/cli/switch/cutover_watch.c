@@ -15,12 +15,12 @@
 #define COUNTDOWN_MS 1000
 #define REMINDER_MS 10000
 
-json_t *watch_cutover(const struct watch *w, size_t route)
+json_t *watch_cutover(const struct cutover_watch *w, size_t route)
 {
 	return json_object_get(w->answers[route], "cutover");
 }
 
-size_t watch_find(const struct watch *w, const char *result)
+size_t watch_find(const struct cutover_watch *w, const char *result)
 {
 	size_t i = 0;
 
@@ -32,12 +32,12 @@ size_t watch_find(const struct watch *w, const char *result)
 	return i;
 }
 
-bool watch_has(const struct watch *w, const char *result)
+bool watch_has(const struct cutover_watch *w, const char *result)
 {
 	return watch_find(w, result) < w->args->n_args;
 }
 
-static size_t count_true(const struct watch *w, const char *member)
+static size_t count_true(const struct cutover_watch *w, const char *member)
 {
 	size_t n = 0;
 
@@ -48,18 +48,18 @@ static size_t count_true(const struct watch *w, const char *member)
 	return n;
 }
 
-bool watch_any(const struct watch *w, const char *member)
+bool watch_any(const struct cutover_watch *w, const char *member)
 {
 	return count_true(w, member) > 0;
 }
 
-bool watch_all(const struct watch *w, const char *member)
+bool watch_all(const struct cutover_watch *w, const char *member)
 {
 	return count_true(w, member) == w->args->n_args;
 }
 
 /* Is this member true in the cutover of any route? */
-static bool any_cutover(const struct watch *w, const char *member)
+static bool any_cutover(const struct cutover_watch *w, const char *member)
 {
 	for (size_t i = 0; i < w->args->n_args; i++) {
 		if (json_is_true(
@@ -70,7 +70,7 @@ static bool any_cutover(const struct watch *w, const char *member)
 	return false;
 }
 
-const char *watch_reason(const struct watch *w)
+const char *watch_reason(const struct cutover_watch *w)
 {
 	for (size_t i = 0; i < w->args->n_args; i++) {
 		const char *reason =
@@ -83,7 +83,7 @@ const char *watch_reason(const struct watch *w)
 	return "";
 }
 
-bool watch_is_superseded(struct watch *w)
+bool watch_is_superseded(struct cutover_watch *w)
 {
 	for (size_t i = 0; i < w->args->n_args; i++) {
 		const json_t *c = watch_cutover(w, i);
@@ -101,7 +101,7 @@ bool watch_is_superseded(struct watch *w)
 	return false;
 }
 
-bool watch_is_contested(const struct watch *w)
+bool watch_is_contested(const struct cutover_watch *w)
 {
 	if (w->kind != CUTOVER_PLANNED || w->args->dry_run ||
 	    watch_has(w, "done")) {
@@ -110,7 +110,7 @@ bool watch_is_contested(const struct watch *w)
 	return any_cutover(w, "contested");
 }
 
-bool watch_has_switched(const struct watch *w)
+bool watch_has_switched(const struct cutover_watch *w)
 {
 	for (size_t i = 0; i < w->args->n_args; i++) {
 		if (json_number_of(w->answers[i], "generation") !=
@@ -121,7 +121,7 @@ bool watch_has_switched(const struct watch *w)
 	return false;
 }
 
-size_t watch_step(const struct watch *w)
+size_t watch_step(const struct cutover_watch *w)
 {
 	size_t step = 0;
 
@@ -137,19 +137,19 @@ size_t watch_step(const struct watch *w)
 	return step;
 }
 
-bool watch_is_off(const struct watch *w)
+bool watch_is_off(const struct cutover_watch *w)
 {
 	return watch_reason(w)[0] != '\0';
 }
 
 /* ---- what a person reads ---- */
 
-static bool is_brief(const struct watch *w)
+static bool is_brief(const struct cutover_watch *w)
 {
 	return result_is_brief(&w->out, w->args);
 }
 
-static void show_route_looked(struct watch *w, size_t route)
+static void show_route_looked(struct cutover_watch *w, size_t route)
 {
 	const json_t *c = watch_cutover(w, route);
 
@@ -166,14 +166,15 @@ static void show_route_looked(struct watch *w, size_t route)
 	}
 }
 
-static void show_looked(struct watch *w)
+static void show_looked(struct cutover_watch *w)
 {
 	for (size_t i = 0; i < w->args->n_args; i++) {
 		show_route_looked(w, i);
 	}
 }
 
-static void print_leases(struct watch *w, uint64_t keys, uint64_t left_ms)
+static void print_leases(struct cutover_watch *w, uint64_t keys,
+			 uint64_t left_ms)
 {
 	struct out *o = &w->out;
 	char left[DURATION_TEXT_MAX];
@@ -196,7 +197,7 @@ static void print_leases(struct watch *w, uint64_t keys, uint64_t left_ms)
 }
 
 /* Counts down the keys whose leases the routes wait for. */
-static void show_leases(struct watch *w)
+static void show_leases(struct cutover_watch *w)
 {
 	uint64_t keys = 0, left_ms = 0, pause_ms;
 
@@ -220,7 +221,7 @@ static void show_leases(struct watch *w)
 }
 
 /* The store that all routes leave. */
-static const char *old_store_of(const struct watch *w)
+static const char *old_store_of(const struct cutover_watch *w)
 {
 	const char *first = result_old_store(watch_cutover(w, 0));
 
@@ -232,7 +233,7 @@ static const char *old_store_of(const struct watch *w)
 	return first;
 }
 
-static void print_step(struct watch *w, size_t step)
+static void print_step(struct cutover_watch *w, size_t step)
 {
 	struct out *o = &w->out;
 	char quiet[DURATION_TEXT_MAX];
@@ -255,7 +256,7 @@ static void print_step(struct watch *w, size_t step)
 	}
 }
 
-static void show_step(struct watch *w, size_t step)
+static void show_step(struct cutover_watch *w, size_t step)
 {
 	if (step == CUTOVER_FREEZE) {
 		show_looked(w);
@@ -269,7 +270,7 @@ static void show_step(struct watch *w, size_t step)
 }
 
 /* Says what keeps a person waiting. */
-static void show_delays(struct watch *w, size_t step)
+static void show_delays(struct cutover_watch *w, size_t step)
 {
 	for (size_t i = 0; i < w->args->n_args; i++) {
 		const json_t *c = watch_cutover(w, i);
@@ -287,7 +288,7 @@ static void show_delays(struct watch *w, size_t step)
 	}
 }
 
-void watch_show_steps(struct watch *w)
+void watch_show_steps(struct cutover_watch *w)
 {
 	/* No writers are stopped for a cutover that is off already. */
 	size_t now = watch_is_off(w) && w->shown <= CUTOVER_FREEZE
@@ -309,7 +310,7 @@ void watch_show_steps(struct watch *w)
 	out_flush(&w->out);
 }
 
-const char *watch_advice(const struct watch *w)
+const char *watch_advice(const struct cutover_watch *w)
 {
 	return w->told
 		   ? ": start the writers again, on the same store as before"
@@ -334,7 +335,7 @@ static void print_switched(struct out *o, const json_t *c)
 			   json_number_of(c, "writers_stood_ms")));
 }
 
-static void print_success(struct watch *w)
+static void print_success(struct cutover_watch *w)
 {
 	const char *said = "";
 
@@ -357,7 +358,7 @@ static void print_success(struct watch *w)
 	}
 }
 
-static void show_success(struct watch *w)
+static void show_success(struct cutover_watch *w)
 {
 	if (w->args->dry_run) {
 		show_looked(w);
@@ -373,7 +374,7 @@ static void show_success(struct watch *w)
 }
 
 /* Names each route that is itself a cause. */
-static void show_failure(struct watch *w)
+static void show_failure(struct cutover_watch *w)
 {
 	size_t n = w->args->n_args;
 
@@ -421,7 +422,7 @@ struct outcome {
 };
 
 /* Of all routes together. It is a failure if only some have switched. */
-static struct outcome outcome_of(const struct watch *w)
+static struct outcome outcome_of(const struct cutover_watch *w)
 {
 	bool is_aborted = watch_has(w, "aborted");
 
@@ -434,7 +435,7 @@ static struct outcome outcome_of(const struct watch *w)
 	return (struct outcome){w->args->dry_run ? "looked" : "done", CLI_OK};
 }
 
-int watch_show_end(struct watch *w)
+int watch_show_end(struct cutover_watch *w)
 {
 	size_t n = w->args->n_args;
 	struct outcome outcome = outcome_of(w);
@@ -468,7 +469,8 @@ int watch_show_end(struct watch *w)
 	return code;
 }
 
-void watch_show_result(struct watch *w, const char *result, const char *reason)
+void watch_show_result(struct cutover_watch *w, const char *result,
+		       const char *reason)
 {
 	json_t *routes = w->args->json ? json_array() : NULL;
 

@@ -17,7 +17,7 @@
 	"repeat the command, or see in two minutes which direction `kvmirror " \
 	"status%s` shows"
 
-struct watch {
+struct cutover_watch {
 	const struct cli *cli;
 	const struct cli_args *args;
 	enum cutover_kind kind;
@@ -43,35 +43,36 @@ struct watch {
 };
 
 /* The cutover in a route's last answer; borrowed. */
-json_t *watch_cutover(const struct watch *w, size_t route);
+json_t *watch_cutover(const struct cutover_watch *w, size_t route);
 /* The first route with this result; n_args: none. A cutover that the agent does
  * not know has the result "". */
-size_t watch_find(const struct watch *w, const char *result);
+size_t watch_find(const struct cutover_watch *w, const char *result);
 /* Has any route this result? */
-bool watch_has(const struct watch *w, const char *result);
+bool watch_has(const struct cutover_watch *w, const char *result);
 /* Is this member true in the answer for any route, or for all? */
-bool watch_any(const struct watch *w, const char *member);
-bool watch_all(const struct watch *w, const char *member);
+bool watch_any(const struct cutover_watch *w, const char *member);
+bool watch_all(const struct cutover_watch *w, const char *member);
 /* Why it was aborted; borrowed. */
-const char *watch_reason(const struct watch *w);
+const char *watch_reason(const struct cutover_watch *w);
 /* The agent reports only the last command of a route. Is that another one than
  * in the first answer? Call this after each answer. */
-bool watch_is_superseded(struct watch *w);
+bool watch_is_superseded(struct cutover_watch *w);
 /* Was it aborted for a reason that another process's switch would explain? */
-bool watch_is_contested(const struct watch *w);
+bool watch_is_contested(const struct cutover_watch *w);
 /* Has a route switched since the first answer? */
-bool watch_has_switched(const struct watch *w);
+bool watch_has_switched(const struct cutover_watch *w);
 /* The step that all routes have reached. */
-size_t watch_step(const struct watch *w);
+size_t watch_step(const struct cutover_watch *w);
 /* Has something aborted one of the routes, and so all of them? */
-bool watch_is_off(const struct watch *w);
+bool watch_is_off(const struct cutover_watch *w);
 /* Prints a line for each step that has begun since the last call. */
-void watch_show_steps(struct watch *w);
+void watch_show_steps(struct cutover_watch *w);
 /* The end of a message about an abort: what to do about the writers, or "". */
-const char *watch_advice(const struct watch *w);
+const char *watch_advice(const struct cutover_watch *w);
 /* Prints the result; returns the exit code. */
-int watch_show_end(struct watch *w);
+int watch_show_end(struct cutover_watch *w);
 /* With --json: the result of which the agent has no more to say. */
-void watch_show_result(struct watch *w, const char *result, const char *reason);
+void watch_show_result(struct cutover_watch *w, const char *result,
+		       const char *reason);
 
 #endif /* KV_CLI_CUTOVER_WATCH_H */

@@ -21,7 +21,7 @@ static bool leads(const struct agent_route *r)
 
 /* ---- the findings ---- */
 
-static void add_finding(struct fitness *out, const struct finding *f)
+static void add_finding(struct fitness *out, const struct fitness_finding *f)
 {
 	if (f->trouble.status == KV_OK) {
 		return;
@@ -36,7 +36,7 @@ static void add_finding(struct fitness *out, const struct finding *f)
 
 static void add_stores(struct fitness *out, const struct agent_route *r)
 {
-	const struct finding *f;
+	const struct fitness_finding *f;
 
 	if (leads(r)) {
 		out->stores = FITNESS_STORES_SAME;
@@ -69,7 +69,7 @@ static struct fitness fitness_of_unopened(const struct agent_route *r)
 
 struct fitness agent_fitness(const struct agent_route *r)
 {
-	const struct finding *source, *disk;
+	const struct fitness_finding *source, *disk;
 	struct fitness out = {0};
 
 	if (!is_checked(r)) {

@@ -14,7 +14,7 @@ struct fitness_disk {
 	size_t users; /* 0: it is freed when its job has ended */
 	uint32_t pause_ms;
 	struct sched_timer timer; /* runs unless the job does */
-	struct finding finding;
+	struct fitness_finding finding;
 
 	struct worker_job job;
 	uint64_t wall_ms;
@@ -106,7 +106,7 @@ void fitness_disk_put(struct agent *a)
 	}
 }
 
-const struct finding *fitness_disk_finding(const struct agent *a)
+const struct fitness_finding *fitness_disk_finding(const struct agent *a)
 {
 	return &a->fitness_disk->finding;
 }

@@ -1,7 +1,8 @@
 /* fitness_finding.c: the result of a check; see fitness_int.h. */
 #include "agent/process/ha/fitness_int.h"
 
-bool finding_set(struct finding *f, const struct kv_err *err, struct sched *s)
+bool finding_set(struct fitness_finding *f, const struct kv_err *err,
+		 struct sched *s)
 {
 	bool had_trouble = f->trouble.status != KV_OK;
 	bool has_trouble = err->status != KV_OK;

@@ -8,7 +8,7 @@
 #define FITNESS_CHECKS_PER_TTL 3
 
 /* The result of a check. */
-struct finding {
+struct fitness_finding {
 	bool is_known;
 	struct kv_err trouble;
 	uint64_t since_ms;     /* of the trouble, by the wall clock */
@@ -16,7 +16,8 @@ struct finding {
 };
 
 /* True: the trouble has begun or ended. */
-bool finding_set(struct finding *f, const struct kv_err *err, struct sched *s);
+bool finding_set(struct fitness_finding *f, const struct kv_err *err,
+		 struct sched *s);
 
 /* ---- fitness_source.c ---- */
 
@@ -25,7 +26,8 @@ struct fitness_tree *fitness_tree_get(struct agent_route *r) KV_MUSTCHECK;
 void fitness_tree_put(struct fitness_tree *t);
 /* See fitness.has_lost_source. It needs a source that reports an identity. */
 bool fitness_tree_is_lost(const struct fitness_tree *t);
-const struct finding *fitness_tree_finding(const struct fitness_tree *t);
+const struct fitness_finding *
+fitness_tree_finding(const struct fitness_tree *t);
 const char *fitness_tree_identity(const struct fitness_tree *t);
 
 /* ---- fitness_disk.c ---- */
@@ -33,7 +35,7 @@ const char *fitness_tree_identity(const struct fitness_tree *t);
 /* The check runs from the first get to the last put. */
 void fitness_disk_get(struct agent *a, uint32_t ttl_ms);
 void fitness_disk_put(struct agent *a);
-const struct finding *fitness_disk_finding(const struct agent *a);
+const struct fitness_finding *fitness_disk_finding(const struct agent *a);
 
 /* ---- fitness_stores.c ---- */
 
@@ -44,7 +46,8 @@ void fitness_judge_close(struct fitness_judge *j);
 bool fitness_judge_leads(const struct fitness_judge *j);
 bool fitness_judge_has_other_filters(const struct fitness_judge *j);
 /* Trouble means FITNESS_STORES_OTHER. */
-const struct finding *fitness_judge_finding(const struct fitness_judge *j);
+const struct fitness_finding *
+fitness_judge_finding(const struct fitness_judge *j);
 /* See fitness_source_alias(). */
 const struct store *fitness_judge_alias(const struct fitness_judge *j);
 /* See fitness_doubt_stores(). */

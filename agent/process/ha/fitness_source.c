@@ -40,7 +40,7 @@ struct login {
 	 */
 	uint64_t sent_at_error;
 	bool has_news; /* since the last tick */
-	struct finding finding;
+	struct fitness_finding finding;
 };
 
 struct fitness_tree {
@@ -49,7 +49,7 @@ struct fitness_tree {
 	struct store *store; /* its users keep it open */
 	size_t users;
 	uint64_t probed_ms;
-	struct finding finding;
+	struct fitness_finding finding;
 	char identity[STORE_IDENTITY_MAX];
 };
 
@@ -77,7 +77,7 @@ static uint64_t silence_ms(const struct login *l)
 	       l->tick_ms;
 }
 
-static void note(struct fitness_tree *t, struct finding *f,
+static void note(struct fitness_tree *t, struct fitness_finding *f,
 		 const struct kv_err *result)
 {
 	struct kv_err err = *result;
@@ -368,7 +368,7 @@ void fitness_tree_put(struct fitness_tree *t)
 	}
 }
 
-const struct finding *fitness_tree_finding(const struct fitness_tree *t)
+const struct fitness_finding *fitness_tree_finding(const struct fitness_tree *t)
 {
 	return is_reachable(t->login) ? &t->finding : &t->login->finding;
 }

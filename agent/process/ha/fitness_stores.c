@@ -34,7 +34,7 @@ struct fitness_judge {
 	/* Those of the journal that `finding` is about; "": it names none.
 	 * NULL before the first look. */
 	char *theirs;
-	struct finding finding;
+	struct fitness_finding finding;
 	struct store *alias; /* the last source that was recognized, or NULL */
 	uint64_t reads;	     /* lead_status.reads at the last look */
 	uint64_t retry_ms; /* when to look again even without a newer ledger */
@@ -232,7 +232,7 @@ static void look_done(void *ctx)
 	if (!is_judged(j, stores)) {
 		kv_free(j->theirs);
 		j->theirs = kv_strdup(stores);
-		j->finding = (struct finding){0};
+		j->finding = (struct fitness_finding){0};
 	}
 	if (j->needs_proof) {
 		recognize_source(j);
@@ -344,7 +344,8 @@ bool fitness_judge_leads(const struct fitness_judge *j)
 	return lead_status(j->lead).role == LEAD_LEADER;
 }
 
-const struct finding *fitness_judge_finding(const struct fitness_judge *j)
+const struct fitness_finding *
+fitness_judge_finding(const struct fitness_judge *j)
 {
 	return &j->finding;
 }

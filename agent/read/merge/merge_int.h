@@ -94,7 +94,7 @@ struct merge {
 	bool left_out;	       /* see merge_item */
 	struct excluded_copies excluded;
 	/* See merge_progress.c. */
-	struct tally tally; /* of the pages up to source.page */
+	struct scan_tally tally; /* of the pages up to source.page */
 	uint64_t bytes, key_bytes, skipped;
 	struct pace pace;
 	void (*closed)(void *ctx);

@@ -15,7 +15,7 @@ static uint64_t passed_keys(const struct merge *m)
 static void sorted_progress(const struct merge *m, struct merge_progress *out)
 {
 	uint64_t in_table;
-	const struct tally *t = sorter_tally(m->source.sorter, &in_table);
+	const struct scan_tally *t = sorter_tally(m->source.sorter, &in_table);
 	uint64_t merged =
 	    in_table == 0 ? 0 : t->came * passed_keys(m) / in_table;
 

@@ -26,7 +26,7 @@ struct sorter {
 	uint64_t at; /* lowest and highest index of the pages */
 	uint64_t high;
 	uint64_t read_at; /* the index to read at; 0: the present */
-	struct tally tally;
+	struct scan_tally tally;
 	uint64_t in_table;
 	bool cleared;
 	bool more;   /* the source has more pages */
@@ -301,7 +301,8 @@ bool sorter_is_one(const struct sorter *s)
 	return s->at == s->high;
 }
 
-const struct tally *sorter_tally(const struct sorter *s, uint64_t *in_table)
+const struct scan_tally *sorter_tally(const struct sorter *s,
+				      uint64_t *in_table)
 {
 	*in_table = s->in_table;
 	return &s->tally;

@@ -53,7 +53,8 @@ void sorter_next(struct sorter *s);
 bool sorter_is_one(const struct sorter *s);
 /* What was read of the source so far, and how many keys of it are in the table:
  * the filter leaves out others. */
-const struct tally *sorter_tally(const struct sorter *s, uint64_t *in_table);
+const struct scan_tally *sorter_tally(const struct sorter *s,
+				      uint64_t *in_table);
 /* Asks an outstanding sorter_next to end soon. `page` is still called. */
 void sorter_cancel(struct sorter *s);
 /* No sorter_next may be outstanding. NULL is allowed. */

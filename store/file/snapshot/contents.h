@@ -23,8 +23,9 @@ struct contents {
 	struct past_span span;
 	struct index keys;
 	struct index unslashed; /* see store_scan.unslashed */
-	struct place listed;	/* the last event of a page of the history */
-	uint8_t *key, *record;	/* scratch space */
+	/* The last event of a page of the history. */
+	struct record_place listed;
+	uint8_t *key, *record; /* scratch space */
 	size_t key_cap, record_cap;
 };
 

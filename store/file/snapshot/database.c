@@ -110,7 +110,7 @@ static int see_item(void *ctx, const struct bolt_item *item, struct kv_err *err)
 static int see_meta(void *ctx, const struct bolt_item *item, struct kv_err *err)
 {
 	struct survey *s = ctx;
-	struct place place;
+	struct record_place place;
 
 	if (slice_eq(item->key, slice_str("scheduledCompactRev")) ||
 	    slice_eq(item->key, slice_str("finishedCompactRev"))) {
@@ -213,14 +213,15 @@ struct change_walk {
 	database_visit visit;
 	void *ctx;
 	bool has_last; /* or else the walk has begun in the middle */
-	struct place last;
+	struct record_place last;
 };
 
 /* Since the last compaction, no change may be missing. Only a file without a
  * checksum needs this check. */
-static bool leaves_gap(const struct change_walk *w, const struct place *place)
+static bool leaves_gap(const struct change_walk *w,
+		       const struct record_place *place)
 {
-	const struct place *last = &w->last;
+	const struct record_place *last = &w->last;
 	/* The first change of a store has revision 2. */
 	uint64_t before = KV_MAX(KV_MAX(last->revision, w->d->compacted), 1);
 
@@ -268,7 +269,7 @@ static int see_change(void *ctx, const struct bolt_item *item,
 	return w->visit(w->ctx, &c, err);
 }
 
-int database_walk(struct database *d, const struct place *after,
+int database_walk(struct database *d, const struct record_place *after,
 		  database_visit visit, void *ctx, struct kv_err *err)
 {
 	struct change_walk w = {

@@ -30,7 +30,7 @@ struct database {
 int database_open(struct database *d, int fd, struct kv_err *err) KV_MUSTCHECK;
 
 struct change {
-	struct place place;
+	struct record_place place;
 	struct record record;
 	uint64_t offset; /* of the record in the file */
 	uint32_t size;
@@ -39,7 +39,7 @@ struct change {
 typedef int (*database_visit)(void *ctx, const struct change *change,
 			      struct kv_err *err);
 /* Visits the changes after a place; NULL: all of them. */
-int database_walk(struct database *d, const struct place *after,
+int database_walk(struct database *d, const struct record_place *after,
 		  database_visit visit, void *ctx,
 		  struct kv_err *err) KV_MUSTCHECK;
 

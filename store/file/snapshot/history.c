@@ -49,7 +49,7 @@ static void end_page(struct listing *l, uint64_t next_revision)
 	while (req->events[req->n - 1].revision == next_revision) {
 		req->n--;
 	}
-	l->c->listed = (struct place){0};
+	l->c->listed = (struct record_place){0};
 }
 
 static int list_change(void *ctx, const struct change *change,
@@ -83,8 +83,9 @@ static int list_page(struct contents *c, struct store_history *req)
 			    .req = req,
 			    .limit =
 				req->limit == 0 ? PAGE_EVENTS : req->limit};
-	struct place after = {.revision = KV_MAX(req->after, c->span.oldest),
-			      .number = UINT64_MAX};
+	struct record_place after = {.revision =
+					 KV_MAX(req->after, c->span.oldest),
+				     .number = UINT64_MAX};
 	int rv;
 
 	req->oldest.revision = c->span.oldest;
@@ -103,7 +104,7 @@ static int list_page(struct contents *c, struct store_history *req)
 	}
 	rv = database_walk(&c->database, &after, list_change, &l, &req->err);
 	if (!req->more) {
-		c->listed = (struct place){0};
+		c->listed = (struct record_place){0};
 	}
 	return rv;
 }

@@ -23,7 +23,7 @@ static void put_big_endian(uint8_t *p, uint64_t value)
 	}
 }
 
-bool place_parse(struct slice bytes, struct place *out)
+bool place_parse(struct slice bytes, struct record_place *out)
 {
 	bool is_delete =
 	    bytes.n == PLACE_SIZE + 1 && bytes.p[PLACE_SIZE] == 't';
@@ -31,13 +31,14 @@ bool place_parse(struct slice bytes, struct place *out)
 	if ((bytes.n != PLACE_SIZE && !is_delete) || bytes.p[8] != '_') {
 		return false;
 	}
-	*out = (struct place){.revision = get_big_endian(bytes.p),
-			      .number = get_big_endian(bytes.p + 9),
-			      .is_delete = is_delete};
+	*out = (struct record_place){.revision = get_big_endian(bytes.p),
+				     .number = get_big_endian(bytes.p + 9),
+				     .is_delete = is_delete};
 	return out->revision <= INT64_MAX;
 }
 
-struct slice place_just_after(struct place place, uint8_t buf[PLACE_SIZE + 1])
+struct slice place_just_after(struct record_place place,
+			      uint8_t buf[PLACE_SIZE + 1])
 {
 	put_big_endian(buf, place.revision);
 	buf[8] = '_';

@@ -10,7 +10,7 @@
 
 #define PLACE_SIZE 17
 
-struct place {
+struct record_place {
 	uint64_t revision, number;
 	bool is_delete;
 };
@@ -25,10 +25,11 @@ struct record {
 };
 
 /* False: the bytes are damaged. */
-bool place_parse(struct slice bytes, struct place *out) KV_MUSTCHECK;
+bool place_parse(struct slice bytes, struct record_place *out) KV_MUSTCHECK;
 bool record_parse(struct slice bytes, struct record *out) KV_MUSTCHECK;
 
 /* Writes a key that comes after this place and before the next one. */
-struct slice place_just_after(struct place place, uint8_t buf[PLACE_SIZE + 1]);
+struct slice place_just_after(struct record_place place,
+			      uint8_t buf[PLACE_SIZE + 1]);
 
 #endif /* KV_RECORD_H */

@@ -365,7 +365,8 @@ void zk_walk_free(struct zk_walk *w)
 	}
 	sched_unpost(&w->task);
 	while ((l = list_pop_front(&w->batches)) != NULL) {
-		struct batch *b = kv_container_of(l, struct batch, link);
+		struct zk_walk_batch *b =
+		    kv_container_of(l, struct zk_walk_batch, link);
 
 		w->p.reader->cancel(w->p.reader, &b->read);
 		kv_free(b);

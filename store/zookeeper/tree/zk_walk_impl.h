@@ -62,7 +62,7 @@ struct path_entry {
 };
 
 /* Entries that are read together. */
-struct batch {
+struct zk_walk_batch {
 	struct zk_read read;
 	struct list link;
 	struct zk_walk *w;

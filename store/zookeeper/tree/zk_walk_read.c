@@ -70,7 +70,8 @@ static void learn_size(struct zk_reader *r, size_t bytes, size_t n)
 
 static void item_cb(struct zk_read *read, size_t i, const struct zk_reply *res)
 {
-	struct batch *b = kv_container_of(read, struct batch, read);
+	struct zk_walk_batch *b =
+	    kv_container_of(read, struct zk_walk_batch, read);
 	struct zk_walk *w = b->w;
 	struct path_entry *e = b->entries[i];
 	bool acl = i > b->probes && b->entries[i] == b->entries[i - 1];
@@ -101,7 +102,8 @@ static void call_moved_later(struct zk_walk *w)
 
 static void done_cb(struct zk_read *read)
 {
-	struct batch *b = kv_container_of(read, struct batch, read);
+	struct zk_walk_batch *b =
+	    kv_container_of(read, struct zk_walk_batch, read);
 	struct zk_walk *w = b->w;
 	size_t n = read->n - b->probes;
 
@@ -219,7 +221,7 @@ static bool wants_probe(struct zk_walk *w, struct path_entry *e)
 	return e->probed;
 }
 
-static void fill_items(struct zk_walk *w, struct batch *b,
+static void fill_items(struct zk_walk *w, struct zk_walk_batch *b,
 		       struct zk_read_item *items, const struct filling *f)
 {
 	struct path_entry *list;
@@ -269,7 +271,7 @@ static bool send_batch(struct zk_walk *w, struct filling *f)
 	bool acls = w->p.acls || w->p.probe != STORE_ACLS_NONE;
 	size_t most = f->n * (acls ? 2 : 1) + f->lists;
 	struct zk_read_item *items;
-	struct batch *b;
+	struct zk_walk_batch *b;
 
 	if (f->n == 0) {
 		return true;

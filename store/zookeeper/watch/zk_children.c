@@ -36,7 +36,7 @@ static bool handle_name(struct zk_watch *zw, struct zk_todo *dir,
 			struct slice name, size_t *armed)
 {
 	struct slice path = child_path(zw, dir, name);
-	const struct zk_node *n;
+	const struct zk_table_node *n;
 	bool watched;
 
 	if (path.p == NULL) {
@@ -73,7 +73,7 @@ static bool add_if_unlisted(void *ctx, struct slice name)
  * This adds todos for the armed children that are not in the list. (Some of
  * them may just be waiting for their own event.) */
 static bool find_silent_deletes(struct zk_watch *zw, struct zk_todo *dir,
-				const struct zk_node *node,
+				const struct zk_table_node *node,
 				const struct zk_reply *list)
 {
 	struct jute_in in = {.p = list->raw.p, .n = list->raw.n};
@@ -100,7 +100,7 @@ bool zk_children_compare(struct zk_watch *zw, struct zk_todo *dir,
 {
 	struct jute_in in = {.p = list->raw.p, .n = list->raw.n};
 	size_t armed = 0, n = list->n_names;
-	const struct zk_node *node;
+	const struct zk_table_node *node;
 
 	while (n-- > 0) {
 		if (!handle_name(zw, dir, jute_get_bytes(&in, NULL), &armed)) {

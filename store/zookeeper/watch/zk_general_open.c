@@ -51,7 +51,8 @@ void zk_general_arming(struct zk_watch *zw)
 bool zk_general_expect(struct zk_watch *zw, struct slice path,
 		       const struct store_pair *known)
 {
-	struct zk_node *n = zk_table_reach(&zw->general->table, zw->root, path);
+	struct zk_table_node *n =
+	    zk_table_reach(&zw->general->table, zw->root, path);
 
 	if (n == NULL) {
 		return false;

@@ -14,7 +14,7 @@ static uint32_t hash_of(struct slice s)
 }
 
 /* Is this the node's path? Compares the segments from the last to the first. */
-static bool is_at(const struct zk_node *n, struct slice path)
+static bool is_at(const struct zk_table_node *n, struct slice path)
 {
 	while (n != NULL && path.n >= n->name_n &&
 	       memcmp(path.p + path.n - n->name_n, n->name, n->name_n) == 0) {
@@ -32,7 +32,7 @@ static bool is_at(const struct zk_node *n, struct slice path)
 
 void zk_table_free(struct zk_table *t)
 {
-	struct zk_node *n;
+	struct zk_table_node *n;
 	size_t i;
 
 	for (i = 0; i < t->n_buckets; i++) {
@@ -45,10 +45,10 @@ void zk_table_free(struct zk_table *t)
 	*t = (struct zk_table){0};
 }
 
-struct zk_node *zk_table_find(const struct zk_table *t, struct slice path)
+struct zk_table_node *zk_table_find(const struct zk_table *t, struct slice path)
 {
 	uint32_t hash = hash_of(path);
-	struct zk_node *n;
+	struct zk_table_node *n;
 
 	if (t->n_buckets == 0) {
 		return NULL;
@@ -65,14 +65,15 @@ struct zk_node *zk_table_find(const struct zk_table *t, struct slice path)
 static bool grow(struct zk_table *t)
 {
 	size_t n = t->n_buckets == 0 ? 64 : t->n_buckets * 2;
-	struct zk_node **fresh = kv_calloc(n, sizeof(struct zk_node *));
+	struct zk_table_node **fresh =
+	    kv_calloc(n, sizeof(struct zk_table_node *));
 	size_t i;
 
 	if (fresh == NULL) {
 		return t->n_buckets > 0;
 	}
 	for (i = 0; i < t->n_buckets; i++) {
-		struct zk_node *node;
+		struct zk_table_node *node;
 
 		while ((node = t->buckets[i]) != NULL) {
 			t->buckets[i] = node->chain;
@@ -88,7 +89,7 @@ static bool grow(struct zk_table *t)
 
 /* The part of the path behind that of the parent: "/name". The whole path for
  * the root. */
-static struct slice last_segment(const struct zk_node *parent,
+static struct slice last_segment(const struct zk_table_node *parent,
 				 struct slice path)
 {
 	size_t n = path.n;
@@ -102,12 +103,12 @@ static struct slice last_segment(const struct zk_node *parent,
 	return slice_of(path.p + n, path.n - n);
 }
 
-static struct zk_node *add(struct zk_table *t, struct zk_node *parent,
-			   struct slice path)
+static struct zk_table_node *
+add(struct zk_table *t, struct zk_table_node *parent, struct slice path)
 {
 	struct slice name = last_segment(parent, path);
-	struct zk_node **bucket;
-	struct zk_node *n;
+	struct zk_table_node **bucket;
+	struct zk_table_node *n;
 
 	if (t->n >= t->n_buckets && !grow(t)) {
 		return NULL;
@@ -142,11 +143,11 @@ struct slice zk_table_above(struct slice path)
 	return slice_of(path.p, n > 1 ? n - 1 : 1);
 }
 
-struct zk_node *zk_table_reach(struct zk_table *t, struct slice root,
-			       struct slice path)
+struct zk_table_node *zk_table_reach(struct zk_table *t, struct slice root,
+				     struct slice path)
 {
-	struct zk_node *n = zk_table_find(t, path);
-	struct zk_node *parent = NULL;
+	struct zk_table_node *n = zk_table_find(t, path);
+	struct zk_table_node *parent = NULL;
 
 	if (n != NULL) {
 		return n;
@@ -160,7 +161,7 @@ struct zk_node *zk_table_reach(struct zk_table *t, struct slice root,
 	return add(t, parent, path);
 }
 
-void zk_table_arm(struct zk_node *n, bool armed)
+void zk_table_arm(struct zk_table_node *n, bool armed)
 {
 	if (n->parent != NULL) {
 		n->parent->armed_below += armed;
@@ -169,10 +170,10 @@ void zk_table_arm(struct zk_node *n, bool armed)
 	n->armed = armed;
 }
 
-bool zk_table_armed(const struct zk_table *t, const struct zk_node *dir,
+bool zk_table_armed(const struct zk_table *t, const struct zk_table_node *dir,
 		    bool (*one)(void *ctx, struct slice name), void *ctx)
 {
-	const struct zk_node *n;
+	const struct zk_table_node *n;
 	size_t i;
 
 	for (i = 0; i < t->n_buckets; i++) {
@@ -186,9 +187,9 @@ bool zk_table_armed(const struct zk_table *t, const struct zk_node *dir,
 	return true;
 }
 
-static void remove_node(struct zk_table *t, struct zk_node *n)
+static void remove_node(struct zk_table *t, struct zk_table_node *n)
 {
-	struct zk_node **p = &t->buckets[n->hash & (t->n_buckets - 1)];
+	struct zk_table_node **p = &t->buckets[n->hash & (t->n_buckets - 1)];
 
 	while (*p != n) {
 		p = &(*p)->chain;
@@ -201,14 +202,14 @@ static void remove_node(struct zk_table *t, struct zk_node *n)
 	kv_free(n);
 }
 
-void zk_table_forget(struct zk_table *t, struct zk_node *n)
+void zk_table_forget(struct zk_table *t, struct zk_table_node *n)
 {
 	n->index = 0;
 	zk_table_arm(n, false);
 	n->is_key = n->is_null = n->was_gone = n->unreadable = false;
 	n->unread = true;
 	while (n != NULL && n->below == 0 && !n->is_key && !n->armed) {
-		struct zk_node *parent = n->parent;
+		struct zk_table_node *parent = n->parent;
 
 		remove_node(t, n);
 		n = parent;

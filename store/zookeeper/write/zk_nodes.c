@@ -109,7 +109,7 @@ static size_t *find_slot(struct zk_plan *p, struct slice path)
 static size_t intern(struct zk_plan *p, struct slice path, size_t parent)
 {
 	size_t *slot = find_slot(p, path);
-	struct zk_node *node;
+	struct zk_plan_node *node;
 	char *text;
 
 	if (*slot != ZK_NO_NODE) {
@@ -148,12 +148,12 @@ static size_t intern_all(struct zk_plan *p, struct slice path)
 }
 
 /* Notes in all nodes above an op what follows from it. */
-static void note_above(const struct zk_plan *p, const struct zk_node *node)
+static void note_above(const struct zk_plan *p, const struct zk_plan_node *node)
 {
 	bool known = node->op->guard != STORE_GUARD_ABSENT;
 	size_t from = node->op->purge_from;
 	size_t prefix = node->path.n - node->op->key.n;
-	struct zk_node *up;
+	struct zk_plan_node *up;
 
 	for (up = parent_of(p, node); up != NULL; up = parent_of(p, up)) {
 		up->purged =
@@ -203,7 +203,7 @@ no_memory:
 	return kv_fail(err, KV_NO_MEMORY, "zookeeper: no memory for a write");
 }
 
-static void forget_node(struct zk_node *node)
+static void forget_node(struct zk_plan_node *node)
 {
 	node->known = ZK_UNREAD;
 	node->data_known = false;
@@ -235,7 +235,7 @@ void zk_plan_forget_above(struct zk_plan *p)
 
 bool zk_plan_failed_above(const struct zk_plan *p, size_t i, bool exists)
 {
-	const struct zk_node *node;
+	const struct zk_plan_node *node;
 
 	if (i >= p->n_steps || p->steps[i].kind != ZK_STEP_CREATE) {
 		return false;
@@ -268,7 +268,7 @@ void zk_plan_prime(struct zk_seen *s, struct slice root, bool there)
 	}
 }
 
-void zk_plan_note_missing(struct zk_plan *p, struct zk_node *node)
+void zk_plan_note_missing(struct zk_plan *p, struct zk_plan_node *node)
 {
 	node->known = ZK_ABSENT;
 	if (node->need_acl) {
@@ -285,7 +285,7 @@ void zk_plan_note_sent(const struct zk_plan *p)
 
 	for (i = 0; i < p->n_steps; i++) {
 		const struct zk_step *s = &p->steps[i];
-		const struct zk_node *up = parent_of(p, s->node);
+		const struct zk_plan_node *up = parent_of(p, s->node);
 
 		if (s->kind != ZK_STEP_CREATE) {
 			continue;

@@ -5,18 +5,18 @@
 
 #include "store/zookeeper/write/zk_plan.h"
 
-static inline struct zk_node *parent_of(const struct zk_plan *p,
-					const struct zk_node *node)
+static inline struct zk_plan_node *parent_of(const struct zk_plan *p,
+					     const struct zk_plan_node *node)
 {
 	return node->parent == ZK_NO_NODE ? NULL : &p->nodes[node->parent];
 }
 
-static inline bool is_put(const struct zk_node *node)
+static inline bool is_put(const struct zk_plan_node *node)
 {
 	return node->op != NULL && node->op->kind == STORE_OP_PUT;
 }
 
-static inline bool is_delete(const struct zk_node *node)
+static inline bool is_delete(const struct zk_plan_node *node)
 {
 	return node->op != NULL && node->op->kind == STORE_OP_DELETE;
 }

@@ -149,7 +149,7 @@ void zk_writing_end_refused(struct zk_writing *x)
 static struct store_op *op_of_step(const struct zk_writing *x, size_t at)
 {
 	const struct zk_plan *p = &x->plan;
-	const struct zk_node *node;
+	const struct zk_plan_node *node;
 	size_t i, up;
 
 	if (at == ZK_NO_NODE) {
@@ -185,7 +185,7 @@ static bool is_of_store(const struct zk_writing *x, const struct zk_step *s)
 }
 
 /* Fails the puts that need a znode which is not created. */
-static void fail_puts_from(struct zk_plan *p, const struct zk_node *top,
+static void fail_puts_from(struct zk_plan *p, const struct zk_plan_node *top,
 			   int status)
 {
 	for (size_t i = 0; i < p->n_nodes; i++) {
@@ -260,7 +260,7 @@ static bool refuses_copied_acl(const struct zk_writing *x)
 }
 
 /* The keys count as denied, so that they are retried soon. */
-static void deny_parent(struct zk_writing *x, const struct zk_node *parent)
+static void deny_parent(struct zk_writing *x, const struct zk_plan_node *parent)
 {
 	char path[SLICE_PRINT_MAX];
 
@@ -370,7 +370,7 @@ bool zk_writing_read_ended(struct zk_writing *x, const struct zk_lib *c,
 
 /* ---- ACLs of znodes that existed before ---------------------------------- */
 
-static void note_acl(const struct zk_node *node, int rc)
+static void note_acl(const struct zk_plan_node *node, int rc)
 {
 	if (rc != ZOK) {
 		LOG_WARN("zookeeper: the ACL of a znode could not be set",
@@ -391,7 +391,7 @@ static void acl_set(struct zk_lib *c)
 }
 
 /* Does the znode have the ACL that the put names? */
-static bool same_acl(struct zk_writing *x, struct zk_node *node,
+static bool same_acl(struct zk_writing *x, struct zk_plan_node *node,
 		     const struct zk_lib *c)
 {
 	struct zk_attrs want = node->attrs, have = c->attrs;
@@ -403,7 +403,7 @@ static bool same_acl(struct zk_writing *x, struct zk_node *node,
 	       zk_attrs_encode(&x->arena, &have, &b) == KV_OK && slice_eq(a, b);
 }
 
-static void set_acl(struct zk_writing *x, struct zk_node *node,
+static void set_acl(struct zk_writing *x, struct zk_plan_node *node,
 		    struct zk_attrs acl, int32_t version)
 {
 	struct zk_lib *c =
@@ -419,7 +419,7 @@ static void set_acl(struct zk_writing *x, struct zk_node *node,
 }
 
 /* Sets the znode's ACL again, until zk_is_own_parent() accepts its version. */
-static void tag_acl(struct zk_writing *x, struct zk_node *node,
+static void tag_acl(struct zk_writing *x, struct zk_plan_node *node,
 		    const struct zk_attrs *read)
 {
 	struct zk_attrs acl;
@@ -442,7 +442,7 @@ static void tag_acl(struct zk_writing *x, struct zk_node *node,
 static void acl_got(struct zk_lib *c)
 {
 	struct zk_writing *x = c->data;
-	struct zk_node *node = c->arg;
+	struct zk_plan_node *node = c->arg;
 
 	x->pending--;
 	if (c->rc != ZOK || c->memory) {
@@ -461,7 +461,8 @@ static void acl_got(struct zk_lib *c)
 
 /* Must the ACL be set after the multi? Yes for a znode that existed and got new
  * data, and for one that is no key any more: its ACL is tagged or opened. */
-static bool gets_acl(const struct zk_writing *x, const struct zk_node *node)
+static bool gets_acl(const struct zk_writing *x,
+		     const struct zk_plan_node *node)
 {
 	const struct zk_plan *p = &x->plan;
 
@@ -486,7 +487,7 @@ void zk_writing_set_acls(struct zk_writing *x)
 
 	x->phase = ZK_WRITE_ACLS;
 	for (i = 0; x->w->zk->copy_acls && i < x->plan.n_steps; i++) {
-		struct zk_node *node = x->plan.steps[i].node;
+		struct zk_plan_node *node = x->plan.steps[i].node;
 
 		if (gets_acl(x, node) && !zk_plan_sets_again(&x->plan, i) &&
 		    zk_writing_is_up(x) &&
@@ -525,7 +526,7 @@ static void outcome_read(struct zk_writing *x)
 	zk_writing_set_acls(x);
 }
 
-static bool same_data(const struct zk_node *node, const struct zk_lib *c)
+static bool same_data(const struct zk_plan_node *node, const struct zk_lib *c)
 {
 	bool put = node->op != NULL && node->op->kind == STORE_OP_PUT;
 
@@ -538,7 +539,7 @@ static bool same_data(const struct zk_node *node, const struct zk_lib *c)
 static void outcome_node_read(struct zk_lib *c)
 {
 	struct zk_writing *x = c->data;
-	struct zk_node *node = c->arg;
+	struct zk_plan_node *node = c->arg;
 
 	if (zk_writing_read_ended(x, c, node->path)) {
 		node->now_there = c->rc == ZOK;
@@ -583,7 +584,7 @@ void zk_writing_check_outcome(struct zk_writing *x)
 
 	x->phase = ZK_WRITE_CHECKING;
 	for (i = 0; ok && i < x->plan.n_nodes; i++) {
-		struct zk_node *node = &x->plan.nodes[i];
+		struct zk_plan_node *node = &x->plan.nodes[i];
 
 		if (node->op != NULL) {
 			ok = zk_writing_start(x, ZK_LIB_GET, node->path,

@@ -27,7 +27,7 @@
 struct new_parent {
 	struct list link; /* in zk_writing.acl_reads */
 	struct zk_writing *x;
-	struct zk_node *node;
+	struct zk_plan_node *node;
 	const struct zk_attrs *key_acl;
 	struct zk_attrs acl; /* the result, and node->copied_acl */
 	struct slice original_path;
@@ -291,7 +291,7 @@ static void ask_original(struct new_parent *parent)
 	zk_query_start(zk_of(original)->session, &parent->query);
 }
 
-static void find_acl(struct zk_writing *x, struct zk_node *node,
+static void find_acl(struct zk_writing *x, struct zk_plan_node *node,
 		     const struct zk_attrs *key_acl)
 {
 	const struct store_original *original = &x->w->zk->original;
@@ -318,7 +318,7 @@ static void find_acl(struct zk_writing *x, struct zk_node *node,
 
 /* For a node above a key. Those above the prefix have no original. */
 static bool needs_original_acl(const struct zk_plan *p,
-			       const struct zk_node *node)
+			       const struct zk_plan_node *node)
 {
 	return node->fate == ZK_CREATED && !is_put(node) &&
 	       node->copied_acl == NULL && node->path.n >= p->root.n;
@@ -332,13 +332,13 @@ static size_t find_above_keys(struct zk_writing *x, bool are_protected)
 	size_t n = 0;
 
 	for (size_t i = 0; i < p->n_nodes; i++) {
-		const struct zk_node *key = &p->nodes[i];
+		const struct zk_plan_node *key = &p->nodes[i];
 
 		if (!is_put(key) || key->op == p->note ||
 		    (key->attrs.n > 0) != are_protected) {
 			continue;
 		}
-		for (struct zk_node *up = parent_of(p, key); up != NULL;
+		for (struct zk_plan_node *up = parent_of(p, key); up != NULL;
 		     up = parent_of(p, up)) {
 			if (needs_original_acl(p, up)) {
 				find_acl(x, up, &key->attrs);

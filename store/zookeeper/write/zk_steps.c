@@ -66,7 +66,7 @@ size_t zk_plan_bound(const struct store_op *ops, const struct slice *paths,
 /* ---- steps --------------------------------------------------------------- */
 
 static struct zk_step *add(struct zk_plan *p, enum zk_step_kind kind,
-			   struct zk_node *node, int32_t version)
+			   struct zk_plan_node *node, int32_t version)
 {
 	struct zk_step *s = &p->steps[p->n_steps++];
 
@@ -78,7 +78,7 @@ static struct zk_step *add(struct zk_plan *p, enum zk_step_kind kind,
 	return s;
 }
 
-static bool carries_value(const struct zk_node *node)
+static bool carries_value(const struct zk_plan_node *node)
 {
 	return node->op != NULL && node->op->kind == STORE_OP_PUT &&
 	       !zk_plan_puts_null(node);
@@ -93,7 +93,7 @@ static void set_data(struct zk_step *s)
 }
 
 /* The data version that the znode must have for a set or a delete; -1: any. */
-static int32_t version_for(const struct zk_node *node)
+static int32_t version_for(const struct zk_plan_node *node)
 {
 	bool guarded = node->op == NULL ||
 		       node->op->guard != STORE_GUARD_NONE ||
@@ -103,8 +103,8 @@ static int32_t version_for(const struct zk_node *node)
 }
 
 /* The first node with this fate. With `parent`, one that gets null data. */
-static struct zk_node *first_of(struct zk_plan *p, enum zk_fate fate,
-				bool parent)
+static struct zk_plan_node *first_of(struct zk_plan *p, enum zk_fate fate,
+				     bool parent)
 {
 	size_t i;
 
@@ -122,9 +122,9 @@ static struct zk_node *first_of(struct zk_plan *p, enum zk_fate fate,
  * additional data version does not matter there. NULL: there is a set, or
  * nothing is created.
  */
-static struct zk_node *choose_twice(struct zk_plan *p)
+static struct zk_plan_node *choose_twice(struct zk_plan *p)
 {
-	struct zk_node *node;
+	struct zk_plan_node *node;
 
 	if (first_of(p, ZK_CHANGED, false) != NULL ||
 	    first_of(p, ZK_EMPTIED, false) != NULL) {
@@ -137,7 +137,7 @@ static struct zk_node *choose_twice(struct zk_plan *p)
 	return node != NULL ? node : first_of(p, ZK_REPLACED, false);
 }
 
-static bool is_leased(const struct zk_node *node)
+static bool is_leased(const struct zk_plan_node *node)
 {
 	return node->op != NULL && node->op->kind == STORE_OP_PUT &&
 	       node->op->leased;
@@ -152,7 +152,7 @@ static void add_fence(struct zk_plan *p)
 
 /* Is it null data that may come to be a mere parent? */
 static bool is_tagged_when_made(const struct zk_plan *p,
-				const struct zk_node *node)
+				const struct zk_plan_node *node)
 {
 	if (carries_value(node) || is_leased(node)) {
 		return false;
@@ -162,12 +162,12 @@ static bool is_tagged_when_made(const struct zk_plan *p,
 
 static void add_creates(struct zk_plan *p)
 {
-	struct zk_node *twice = choose_twice(p);
+	struct zk_plan_node *twice = choose_twice(p);
 	struct zk_step *s;
 	size_t i;
 
 	for (i = 0; i < p->n_nodes; i++) {
-		struct zk_node *node = &p->nodes[i];
+		struct zk_plan_node *node = &p->nodes[i];
 
 		if (node->fate == ZK_REPLACED) {
 			(void)add(p, ZK_STEP_DELETE, node, version_for(node));
@@ -194,7 +194,7 @@ static void add_creates(struct zk_plan *p)
 /* The znode is set to null. Shall it be deleted with its last child? The delete
  * of a key with null data does not say so: its original may just have got a
  * child, and so be no key any more. */
-static bool gets_tag(const struct zk_plan *p, const struct zk_node *node)
+static bool gets_tag(const struct zk_plan *p, const struct zk_plan_node *node)
 {
 	if (node->op == NULL || !node->below || node->path.n > TAG_PATH_MOST) {
 		return false;
@@ -214,7 +214,8 @@ _Static_assert(ZK_TAG == STORE_REMNANT_VERSION &&
 	       "store_is_remnant() must recognize the tag");
 
 /* How often the znode is set, so that it has the tag or does not have it. */
-static uint32_t count_sets(const struct zk_plan *p, const struct zk_node *node)
+static uint32_t count_sets(const struct zk_plan *p,
+			   const struct zk_plan_node *node)
 {
 	uint32_t next = (uint32_t)node->stat.version + 1;
 	uint32_t short_by = (ZK_TAG - next) % ZK_TAG_MOD;
@@ -233,7 +234,7 @@ static void add_sets(struct zk_plan *p)
 	size_t i;
 
 	for (i = 0; i < p->n_nodes; i++) {
-		struct zk_node *node = &p->nodes[i];
+		struct zk_plan_node *node = &p->nodes[i];
 		int32_t version = version_for(node);
 
 		if (node->fate != ZK_CHANGED && node->fate != ZK_EMPTIED) {
@@ -251,7 +252,7 @@ static void add_sets(struct zk_plan *p)
 
 /* The nearest znode above a deleted one that is not deleted itself. */
 static struct slice find_probe(const struct zk_plan *p,
-			       const struct zk_node *node)
+			       const struct zk_plan_node *node)
 {
 	while (node->fate == ZK_DELETED && node->parent != ZK_NO_NODE) {
 		node = &p->nodes[node->parent];
@@ -264,7 +265,7 @@ static void add_deletes(struct zk_plan *p)
 	size_t i;
 
 	for (i = p->n_nodes; i-- > 0;) {
-		struct zk_node *node = &p->nodes[i];
+		struct zk_plan_node *node = &p->nodes[i];
 
 		if (node->fate == ZK_DELETED) {
 			(void)add(p, ZK_STEP_DELETE, node, version_for(node));
@@ -356,8 +357,8 @@ bool zk_plan_add_witness(struct zk_plan *p, struct slice path, int32_t version)
 
 /* ---- results ------------------------------------------------------------- */
 
-static void op_result(const struct zk_node *node, const struct zk_stat *stat,
-		      uint64_t zxid)
+static void op_result(const struct zk_plan_node *node,
+		      const struct zk_stat *stat, uint64_t zxid)
 {
 	struct store_op *op = node->op;
 
@@ -377,7 +378,7 @@ static void note_seen(struct zk_plan *p)
 	size_t i;
 
 	for (i = 0; i < p->n_nodes; i++) {
-		const struct zk_node *node = &p->nodes[i];
+		const struct zk_plan_node *node = &p->nodes[i];
 
 		if (node->fate == ZK_DELETED) {
 			zk_seen_drop(p->seen, node->path);
@@ -395,7 +396,7 @@ static void note_stand_ins(struct zk_plan *p)
 	size_t i;
 
 	for (i = 0; p->stand_ins != NULL && i < p->n_nodes; i++) {
-		const struct zk_node *node = &p->nodes[i];
+		const struct zk_plan_node *node = &p->nodes[i];
 
 		if (node->stands_in) {
 			zk_seen_add(p->stand_ins, node->path);
@@ -408,7 +409,7 @@ static void note_stand_ins(struct zk_plan *p)
 /* Was this another znode than the one that the guard meant? */
 static bool is_another(const struct zk_step *s, const struct zk_stat *stat)
 {
-	const struct zk_node *node = s->node;
+	const struct zk_plan_node *node = s->node;
 
 	return node->fate == ZK_CHANGED && node->op != NULL &&
 	       node->op->guard == STORE_GUARD_VERSION &&
@@ -444,7 +445,7 @@ unsigned zk_plan_done(struct zk_plan *p, const struct zk_stat *stats,
 static bool shows_step(const struct zk_plan *p, size_t i, uint64_t *zxid)
 {
 	const struct zk_step *s = &p->steps[i];
-	const struct zk_node *node = s->node;
+	const struct zk_plan_node *node = s->node;
 	int64_t version = -1, owner = is_leased(node) ? p->owner : 0;
 
 	if (node->op == NULL || zk_plan_sets_again(p, i)) {

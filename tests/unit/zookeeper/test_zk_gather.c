@@ -326,7 +326,7 @@ static void nodes_are_found_by_path(void **state)
 {
 	static const char *const roots[] = {"/", "/app"};
 	struct zk_table t = {0};
-	struct zk_node *n;
+	struct zk_table_node *n;
 	char path[64];
 
 	(void)state;
@@ -357,7 +357,7 @@ static void nodes_are_found_by_path(void **state)
 static void a_node_stays_for_those_below_it(void **state)
 {
 	struct zk_table t = {0};
-	struct zk_node *child, *dir;
+	struct zk_table_node *child, *dir;
 
 	(void)state;
 	child = zk_table_reach(&t, S("/r"), S("/r/d/c"));

@@ -113,7 +113,7 @@ static const struct znode *find(const struct world *w, struct slice path)
 	return NULL;
 }
 
-static void answer(struct world *w, struct zk_node *node)
+static void answer(struct world *w, struct zk_plan_node *node)
 {
 	const struct znode *z = find(w, node->path);
 
@@ -149,7 +149,7 @@ static enum zk_plan_next run(struct world *w)
 	while ((next = zk_plan_make(&w->plan)) == ZK_PLAN_READ) {
 		assert_true(++rounds < 10);
 		for (i = 0; i < w->plan.n_nodes; i++) {
-			struct zk_node *node = &w->plan.nodes[i];
+			struct zk_plan_node *node = &w->plan.nodes[i];
 
 			if (node->need_stat || node->need_data ||
 			    node->need_acl) {
@@ -844,7 +844,7 @@ static void an_outcome_tells_the_owner(void **state)
 {
 	static const struct znode tree[] = {{"/a", 1, 0, 4, 7, 0}};
 	struct world *w = *state;
-	struct zk_node *node;
+	struct zk_plan_node *node;
 	uint64_t zxid;
 
 	w->owner = 5;
@@ -900,7 +900,7 @@ static void as_if_done(struct world *w, int64_t zxid)
 
 	for (i = 0; i < w->plan.n_steps; i++) {
 		const struct zk_step *s = &w->plan.steps[i];
-		struct zk_node *node = s->node;
+		struct zk_plan_node *node = s->node;
 
 		node->now_there = s->kind != ZK_STEP_DELETE;
 		node->now_same = true;
