@@ -61,7 +61,7 @@ static void peer_close(struct peer *peer)
 }
 
 /* The other side may be gone by now. Frees the bytes. */
-static void send_frame(struct peer *peer, struct out *o)
+static void send_frame(struct peer *peer, struct played_bytes *o)
 {
 	uint32_t be = htonl((uint32_t)o->n);
 	uv_buf_t b[2] = {uv_buf_init((char *)&be, 4),
@@ -78,7 +78,7 @@ static void send_frame(struct peer *peer, struct out *o)
 
 void played_tell(struct peer *peer, enum zk_event_type type, const char *path)
 {
-	struct out o = {0};
+	struct played_bytes o = {0};
 
 	put_int(&o, ZK_XID_EVENT);
 	put_long(&o, -1);
@@ -103,7 +103,7 @@ static void skip_acls(struct jute_in *in)
 
 /* One write, alone or of a multi; its answer's body goes to `o`. */
 static int do_write(struct played *p, struct session *s, int op,
-		    struct jute_in *in, struct out *o)
+		    struct jute_in *in, struct played_bytes *o)
 {
 	char *path = played_text(jute_get_bytes(in, NULL)), *name;
 	struct played_node *up;
@@ -157,11 +157,11 @@ static int do_write(struct played *p, struct session *s, int op,
 /* All or nothing: what it did is taken back by a copy. (Watches that fired
  * meanwhile did so for nothing: they only make the client look.) */
 static void do_multi(struct played *p, struct session *s, struct jute_in *in,
-		     struct out *o)
+		     struct played_bytes *o)
 {
 	struct played_node *before = played_copy_nodes(p->nodes);
 	int op, error = ZK_OK, failed = -1, n = 0;
-	struct out results = {0};
+	struct played_bytes results = {0};
 	bool end;
 
 	for (;; n++) {
@@ -177,7 +177,7 @@ static void do_multi(struct played *p, struct session *s, struct jute_in *in,
 			error = do_write(p, s, op, in, &results);
 			failed = error == ZK_OK ? -1 : n;
 		} else {
-			struct out none = {0};
+			struct played_bytes none = {0};
 
 			(void)do_write(p, s, op, in, &none);
 			free(none.p);
@@ -256,7 +256,7 @@ static void greet(struct peer *peer, struct jute_in *in)
 {
 	struct played *p = peer->server;
 	struct session *s = NULL;
-	struct out o = {0};
+	struct played_bytes o = {0};
 	uint8_t password[16];
 	struct slice sent;
 	int64_t id;
@@ -306,7 +306,7 @@ static void do_request(struct played *p, struct session *s, struct jute_in in,
 		       struct peer *answer)
 {
 	int32_t xid = jute_get_int(&in), op = jute_get_int(&in);
-	struct out body = {0}, o = {0};
+	struct played_bytes body = {0}, o = {0};
 	int error = ZK_OK;
 
 	if (is_write(op)) {

@@ -33,13 +33,13 @@ struct played_watch {
 
 /* ---- bytes that are sent ------------------------------------------------- */
 
-struct out {
+struct played_bytes {
 	uint8_t *p;
 	size_t n;
 	size_t cap;
 };
 
-static inline void put_raw(struct out *o, const void *p, size_t n)
+static inline void put_raw(struct played_bytes *o, const void *p, size_t n)
 {
 	if (o->n + n > o->cap) {
 		o->cap = 2 * (o->n + n);
@@ -52,31 +52,31 @@ static inline void put_raw(struct out *o, const void *p, size_t n)
 	o->n += n;
 }
 
-static inline void put_int(struct out *o, int32_t v)
+static inline void put_int(struct played_bytes *o, int32_t v)
 {
 	uint32_t be = htonl((uint32_t)v);
 
 	put_raw(o, &be, 4);
 }
 
-static inline void put_long(struct out *o, int64_t v)
+static inline void put_long(struct played_bytes *o, int64_t v)
 {
 	put_int(o, (int32_t)(v >> 32));
 	put_int(o, (int32_t)(v & 0xffffffff));
 }
 
-static inline void put_bool(struct out *o, bool v)
+static inline void put_bool(struct played_bytes *o, bool v)
 {
 	put_raw(o, v ? "\1" : "", 1);
 }
 
-static inline void put_bytes(struct out *o, const void *p, size_t n)
+static inline void put_bytes(struct played_bytes *o, const void *p, size_t n)
 {
 	put_int(o, (int32_t)n);
 	put_raw(o, p, n);
 }
 
-static inline void put_stat(struct out *o, const struct zk_stat *s)
+static inline void put_stat(struct played_bytes *o, const struct zk_stat *s)
 {
 	put_long(o, s->czxid);
 	put_long(o, s->mzxid);
@@ -91,7 +91,8 @@ static inline void put_stat(struct out *o, const struct zk_stat *s)
 	put_long(o, s->pzxid);
 }
 
-static inline void put_multi_header(struct out *o, int op, bool end, int error)
+static inline void put_multi_header(struct played_bytes *o, int op, bool end,
+				    int error)
 {
 	put_int(o, op);
 	put_bool(o, end);
@@ -105,8 +106,8 @@ void played_tell(struct peer *peer, enum zk_event_type type, const char *path);
 
 /* zk_played_read.c: what is no write. The body goes to `o`; an enum zk_error.
  */
-int played_answer(struct played *p, int op, struct jute_in *in, struct out *o,
-		  struct peer *peer);
+int played_answer(struct played *p, int op, struct jute_in *in,
+		  struct played_bytes *o, struct peer *peer);
 
 /* zk_played_tree.c */
 

@@ -3,10 +3,11 @@
  */
 #include "tests/lib/zk_played_int.h"
 
-static void put_children(struct played *p, const char *path, struct out *o)
+static void put_children(struct played *p, const char *path,
+			 struct played_bytes *o)
 {
 	size_t n = strlen(path);
-	struct out names = {0};
+	struct played_bytes names = {0};
 	int32_t count = 0;
 
 	for (struct played_node *c = p->nodes; c != NULL; c = c->next) {
@@ -26,7 +27,7 @@ static void put_children(struct played *p, const char *path, struct out *o)
 
 /* Of a znode that is there. */
 static void put_read(struct played *p, int op, const struct played_node *n,
-		     struct out *o)
+		     struct played_bytes *o)
 {
 	if (op == ZK_OP_GET_DATA) {
 		if (n->null) {
@@ -42,8 +43,8 @@ static void put_read(struct played *p, int op, const struct played_node *n,
 	}
 }
 
-static int do_read(struct played *p, int op, struct jute_in *in, struct out *o,
-		   struct peer *peer)
+static int do_read(struct played *p, int op, struct jute_in *in,
+		   struct played_bytes *o, struct peer *peer)
 {
 	char *path = played_text(jute_get_bytes(in, NULL));
 	bool watch = jute_get_bool(in);
@@ -70,7 +71,8 @@ static int do_read(struct played *p, int op, struct jute_in *in, struct out *o,
 	return n == NULL ? ZK_NO_NODE : ZK_OK;
 }
 
-static void do_multi_read(struct played *p, struct jute_in *in, struct out *o)
+static void do_multi_read(struct played *p, struct jute_in *in,
+			  struct played_bytes *o)
 {
 	int op, error;
 
@@ -79,7 +81,7 @@ static void do_multi_read(struct played *p, struct jute_in *in, struct out *o)
 	}
 	p->multi = true;
 	for (;;) {
-		struct out body = {0};
+		struct played_bytes body = {0};
 
 		op = jute_get_int(in);
 		if (jute_get_bool(in)) {
@@ -138,7 +140,8 @@ static void do_set_watches(struct played *p, struct jute_in *in,
 }
 
 /* How many znodes are below the path. */
-static int do_count(struct played *p, struct jute_in *in, struct out *o)
+static int do_count(struct played *p, struct jute_in *in,
+		    struct played_bytes *o)
 {
 	char *path = played_text(jute_get_bytes(in, NULL));
 	bool all = strcmp(path, "/") == 0;
@@ -157,8 +160,8 @@ static int do_count(struct played *p, struct jute_in *in, struct out *o)
 }
 
 /* Requests about a path that read nothing. */
-static void do_path(struct played *p, int op, struct jute_in *in, struct out *o,
-		    struct peer *peer)
+static void do_path(struct played *p, int op, struct jute_in *in,
+		    struct played_bytes *o, struct peer *peer)
 {
 	char *path = played_text(jute_get_bytes(in, NULL));
 
@@ -175,8 +178,8 @@ static void do_path(struct played *p, int op, struct jute_in *in, struct out *o,
 	free(path);
 }
 
-int played_answer(struct played *p, int op, struct jute_in *in, struct out *o,
-		  struct peer *peer)
+int played_answer(struct played *p, int op, struct jute_in *in,
+		  struct played_bytes *o, struct peer *peer)
 {
 	switch (op) {
 	case ZK_OP_PING:

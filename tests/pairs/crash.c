@@ -32,7 +32,7 @@ enum {
 
 struct crash {
 	struct suite *s;
-	struct history history;
+	struct source_history history;
 	uint64_t rng;
 	uint32_t stamp;
 	uint32_t *stamps; /* per key: the transaction that has it */

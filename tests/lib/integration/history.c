@@ -21,13 +21,13 @@ static void *must_alloc(void *p)
 	return p;
 }
 
-void history_init(struct history *h, uint32_t n_keys)
+void history_init(struct source_history *h, uint32_t n_keys)
 {
 	h->keys = must_alloc(calloc(n_keys, sizeof *h->keys));
 	h->n_keys = n_keys;
 }
 
-void history_free(struct history *h)
+void history_free(struct source_history *h)
 {
 	for (uint32_t i = 0; i < h->n_keys; i++) {
 		free(h->keys[i].gone);
@@ -57,20 +57,20 @@ static size_t value_of(uint32_t key, uint32_t event,
 	return end;
 }
 
-size_t history_next(const struct history *h, uint32_t key,
+size_t history_next(const struct source_history *h, uint32_t key,
 		    char buf[HISTORY_VALUE_MAX])
 {
 	return value_of(key, h->keys[key].n, buf);
 }
 
-bool history_alive(const struct history *h, uint32_t key)
+bool history_alive(const struct source_history *h, uint32_t key)
 {
 	const struct history_key *k = &h->keys[key];
 
 	return k->n > 0 && !k->gone[k->n - 1];
 }
 
-static void event(struct history *h, uint32_t key, bool gone)
+static void event(struct source_history *h, uint32_t key, bool gone)
 {
 	struct history_key *k = &h->keys[key];
 
@@ -81,12 +81,12 @@ static void event(struct history *h, uint32_t key, bool gone)
 	k->gone[k->n++] = gone;
 }
 
-void history_put(struct history *h, uint32_t key)
+void history_put(struct source_history *h, uint32_t key)
 {
 	event(h, key, false);
 }
 
-void history_gone(struct history *h, uint32_t key)
+void history_gone(struct source_history *h, uint32_t key)
 {
 	PRE(history_alive(h, key));
 	event(h, key, true);
@@ -94,7 +94,7 @@ void history_gone(struct history *h, uint32_t key)
 
 /* ---- the target's view ---------------------------------------------------*/
 
-void view_init(struct history_view *v, const struct history *h)
+void view_init(struct history_view *v, const struct source_history *h)
 {
 	memset(v, 0, sizeof *v);
 	v->h = h;

@@ -25,33 +25,33 @@ struct history_key {
 	uint32_t cap;
 };
 
-struct history {
+struct source_history {
 	struct history_key *keys;
 	uint32_t n_keys;
 };
 
-void history_init(struct history *h, uint32_t n_keys);
-void history_free(struct history *h);
+void history_init(struct source_history *h, uint32_t n_keys);
+void history_free(struct source_history *h);
 
 /* "/d3/k00042" */
 void history_name(uint32_t key, char buf[HISTORY_KEY_MAX]);
 /* The value of a key's next event; its length. */
-size_t history_next(const struct history *h, uint32_t key,
+size_t history_next(const struct source_history *h, uint32_t key,
 		    char buf[HISTORY_VALUE_MAX]);
-bool history_alive(const struct history *h, uint32_t key);
+bool history_alive(const struct source_history *h, uint32_t key);
 /* The event has happened. */
-void history_put(struct history *h, uint32_t key);
-void history_gone(struct history *h, uint32_t key);
+void history_put(struct source_history *h, uint32_t key);
+void history_gone(struct source_history *h, uint32_t key);
 
 /* One target's view of it. */
 struct history_view {
-	const struct history *h;
+	const struct source_history *h;
 	struct history_seen *seen; /* per key */
 	unsigned long puts, deletes, repeats;
 	char error[256]; /* the first thing that was wrong */
 };
 
-void view_init(struct history_view *v, const struct history *h);
+void view_init(struct history_view *v, const struct source_history *h);
 void view_free(struct history_view *v);
 
 /* The target's capture, in its order; names relative to its prefix. False: must

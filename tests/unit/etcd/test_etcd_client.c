@@ -53,7 +53,7 @@ static int call(struct server *s, bool mutates)
 /* ---- the tests ----------------------------------------------------------- */
 
 static const struct {
-	enum act act[2];
+	enum etcd_act act[2];
 	int read, write; /* of a call that meets it */
 	unsigned read_requests, write_requests;
 } rows[] = {
@@ -110,7 +110,7 @@ static void ends_are_told_apart(void **state)
 /* Behind a balancer, the next connection may reach another member. */
 static void an_unavailable_address_is_dialed_again(void **state KV_UNUSED)
 {
-	static const enum act script[] = {ACT_STATUS, ACT_OK};
+	static const enum etcd_act script[] = {ACT_STATUS, ACT_OK};
 	struct server s;
 
 	server_open(&s, script, KV_COUNT(script));
@@ -122,7 +122,7 @@ static void an_unavailable_address_is_dialed_again(void **state KV_UNUSED)
 /* GOAWAY under a request that it was not looked at. */
 static void a_goodbye_moves_calls_to_a_new_connection(void **state)
 {
-	static const enum act script[] = {ACT_OK, ACT_GOAWAY, ACT_OK};
+	static const enum etcd_act script[] = {ACT_OK, ACT_GOAWAY, ACT_OK};
 	struct server s;
 	uint64_t epoch;
 
@@ -141,7 +141,7 @@ static void a_goodbye_moves_calls_to_a_new_connection(void **state)
  * done, and goes out again as a whole. */
 static void half_a_request_is_no_request(void **state)
 {
-	static const enum act script[] = {ACT_OK, ACT_CLOSE};
+	static const enum etcd_act script[] = {ACT_OK, ACT_CLOSE};
 	struct server s;
 	struct one o;
 
@@ -161,7 +161,7 @@ static void half_a_request_is_no_request(void **state)
 
 static void a_call_may_be_bound_to_its_connection(void **state)
 {
-	static const enum act script[] = {ACT_OK, ACT_CLOSE};
+	static const enum etcd_act script[] = {ACT_OK, ACT_CLOSE};
 	struct server s;
 	struct one o;
 	uint64_t epoch;
@@ -187,7 +187,7 @@ static void a_call_may_be_bound_to_its_connection(void **state)
 
 static void silence_ends_at_the_deadline(void **state)
 {
-	static const enum act script[] = {ACT_OK, ACT_SILENT, ACT_SILENT};
+	static const enum etcd_act script[] = {ACT_OK, ACT_SILENT, ACT_SILENT};
 	struct server s;
 
 	(void)state;
@@ -204,7 +204,7 @@ static void silence_ends_at_the_deadline(void **state)
 
 static void a_canceled_call_says_nothing_more(void **state)
 {
-	static const enum act script[] = {ACT_OK, ACT_SILENT};
+	static const enum etcd_act script[] = {ACT_OK, ACT_SILENT};
 	struct server s;
 	struct one o;
 
@@ -269,7 +269,7 @@ static void add_endpoint(struct server *s)
  * has lost its disk. */
 static void an_endpoint_that_hangs_is_left(void **state)
 {
-	static const enum act script[] = {ACT_OK, ACT_SILENT, ACT_OK};
+	static const enum etcd_act script[] = {ACT_OK, ACT_SILENT, ACT_OK};
 	struct server s;
 	struct one o;
 
@@ -294,7 +294,7 @@ static void an_endpoint_that_hangs_is_left(void **state)
 /* A member without a leader cannot authenticate anybody; the next one can. */
 static void who_cannot_authenticate_is_left(void **state)
 {
-	static const enum act script[] = {ACT_STATUS, ACT_STATUS, ACT_OK};
+	static const enum etcd_act script[] = {ACT_STATUS, ACT_STATUS, ACT_OK};
 	struct server s;
 	struct one o;
 
@@ -318,7 +318,7 @@ static void who_cannot_authenticate_is_left(void **state)
  * 3.6 has another code for it than 3.5. */
 static void a_member_that_does_not_serve_is_left(void **state)
 {
-	static const enum act script[] = {ACT_STATUS, ACT_OK};
+	static const enum etcd_act script[] = {ACT_STATUS, ACT_OK};
 	static const char *const codes[] = {"9", "14"};
 	static const char *const texts[] = {
 	    "etcdserver: rpc not supported for learner",

@@ -71,7 +71,7 @@ static void leave(struct rider *x)
 
 static void open_silent(struct server *s, uint32_t max_streams)
 {
-	static enum act silent[4 * RIDERS];
+	static enum etcd_act silent[4 * RIDERS];
 	size_t i;
 
 	for (i = 0; i < KV_COUNT(silent); i++) {
@@ -184,7 +184,7 @@ static void everybody_hears_of_the_end(void **state)
 /* An end without trailers: what stands between us and etcd may say it so. */
 static void a_stream_that_just_ends_is_over(void **state)
 {
-	static const enum act script[] = {ACT_NO_STATUS, ACT_HTTP};
+	static const enum etcd_act script[] = {ACT_NO_STATUS, ACT_HTTP};
 	struct rider x;
 	struct server s;
 

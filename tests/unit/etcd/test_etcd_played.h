@@ -23,7 +23,7 @@
 #include "tests/lib/loop.h"
 
 /* What the server does with one request; one step for each that it gets. */
-enum act {
+enum etcd_act {
 	ACT_OK,		 /* an answer */
 	ACT_TWO,	 /* two messages: the last one counts */
 	ACT_EMPTY,	 /* success without a message */
@@ -66,7 +66,7 @@ struct server {
 	uv_tcp_t tcp;
 	char port[8];
 	struct list conns;
-	const enum act *script;
+	const enum etcd_act *script;
 	size_t n_script;
 	unsigned requests;
 	unsigned accepted;
@@ -442,7 +442,7 @@ static inline void accept_cb(uv_stream_t *listener, int status)
 
 /* ---- the client ---------------------------------------------------------- */
 
-static inline void server_open(struct server *s, const enum act *script,
+static inline void server_open(struct server *s, const enum etcd_act *script,
 			       size_t n)
 {
 	struct sockaddr_in a;

@@ -194,8 +194,8 @@ static void credentials_are_answered_by_nonsense(void **state)
 
 static void replies_find_their_calls(void **state)
 {
-	static const enum act script[] = {ACT_REPLY, ACT_ERROR, ACT_EVENT,
-					  ACT_REPLY, ACT_ERROR};
+	static const enum zk_act script[] = {ACT_REPLY, ACT_ERROR, ACT_EVENT,
+					     ACT_REPLY, ACT_ERROR};
 	struct ask a[3] = {0};
 	struct world w;
 
@@ -234,7 +234,7 @@ static void replies_find_their_calls(void **state)
 
 static void bytes_may_come_one_by_one(void **state)
 {
-	static const enum act script[] = {ACT_REPLY, ACT_EVENT, ACT_EVENT};
+	static const enum zk_act script[] = {ACT_REPLY, ACT_EVENT, ACT_EVENT};
 	struct ask a[3];
 	struct world w;
 	size_t piece;
@@ -259,7 +259,7 @@ static void bytes_may_come_one_by_one(void **state)
 
 static void a_large_reply_comes_whole(void **state)
 {
-	static const enum act script[] = {ACT_BIG, ACT_REPLY};
+	static const enum zk_act script[] = {ACT_BIG, ACT_REPLY};
 	struct ask a[2] = {0};
 	struct world w;
 
@@ -277,7 +277,7 @@ static void a_large_reply_comes_whole(void **state)
 /* A Stat has 68 bytes. */
 static void an_answer_is_no_larger_than_asked_for(void **state)
 {
-	static const enum act script[] = {ACT_BIG};
+	static const enum zk_act script[] = {ACT_BIG};
 	struct ask a = {0};
 	struct world w;
 
@@ -390,8 +390,8 @@ static void a_forgotten_call_is_silent(void **state)
 /* The fifth one waits for an answer, and a read passes it. */
 static void a_few_watches_are_set_at_a_time(void **state)
 {
-	static const enum act script[] = {ACT_EVENT, ACT_REPLY, ACT_REPLY,
-					  ACT_REPLY, ACT_REPLY, ACT_EVENT};
+	static const enum zk_act script[] = {ACT_EVENT, ACT_REPLY, ACT_REPLY,
+					     ACT_REPLY, ACT_REPLY, ACT_EVENT};
 	static const char *const names[] = {"1", "2", "3", "4", "5"};
 	struct ask a[6] = {0};
 	struct world w;
@@ -443,10 +443,10 @@ static void forgotten_watches_let_the_next_pass(void **state)
 /* ---- down ---------------------------------------------------------------- */
 
 /* The second of four requests gets `last`; watches wait, too. */
-static void expect_end(enum act last, int status, const char *text)
+static void expect_end(enum zk_act last, int status, const char *text)
 {
-	const enum act script[] = {ACT_REPLY, last, ACT_SILENT, ACT_SILENT,
-				   ACT_SILENT};
+	const enum zk_act script[] = {ACT_REPLY, last, ACT_SILENT, ACT_SILENT,
+				      ACT_SILENT};
 	struct ask a[6] = {0};
 	struct world w;
 	size_t i;
@@ -491,7 +491,7 @@ static void calls_end_before_down(void **state)
 
 static void a_silent_server_is_left(void **state)
 {
-	static const enum act script[] = {ACT_SILENT};
+	static const enum zk_act script[] = {ACT_SILENT};
 	struct ask a = {0};
 	struct world w;
 
@@ -551,7 +551,8 @@ static void a_rest_of_our_own_is_no_silence(void **state)
 
 static void close_forgets_calls(void **state)
 {
-	static const enum act script[] = {ACT_SILENT, ACT_SILENT, ACT_SILENT};
+	static const enum zk_act script[] = {ACT_SILENT, ACT_SILENT,
+					     ACT_SILENT};
 	struct ask a[5] = {0};
 	struct world w;
 	size_t i;
@@ -586,7 +587,7 @@ static void close_forgets_calls(void **state)
 static void close_while_the_socket_is_full(void **state)
 {
 	static uint8_t body[16 * 1000 * 1000];
-	static const enum act script[] = {ACT_SILENT};
+	static const enum zk_act script[] = {ACT_SILENT};
 	struct ask a = {0};
 	struct world w;
 	uint64_t begun;
@@ -637,7 +638,7 @@ static void close_in_done(struct ask *a)
 
 static void close_from_inside_an_event(void **state)
 {
-	static const enum act script[] = {ACT_EVENT, ACT_EVENT, ACT_CLOSE};
+	static const enum zk_act script[] = {ACT_EVENT, ACT_EVENT, ACT_CLOSE};
 	unsigned where;
 
 	(void)state;
@@ -706,7 +707,7 @@ static bool ended(const struct world *w, const struct ask *a, size_t n)
 /* Connects, asks, is told, closes. */
 static int whole_life(void *ctx)
 {
-	static const enum act script[] = {ACT_EVENT, ACT_REPLY, ACT_EVENT};
+	static const enum zk_act script[] = {ACT_EVENT, ACT_REPLY, ACT_EVENT};
 	struct ask a[4] = {0};
 	struct world w;
 	int rv = KV_NO_MEMORY;

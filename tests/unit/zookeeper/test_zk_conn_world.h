@@ -36,7 +36,7 @@ enum greet {
 };
 
 /* What the server does with one request. */
-enum act {
+enum zk_act {
 	ACT_REPLY, /* its body, sent back */
 	ACT_ERROR, /* an error without body */
 	ACT_EVENT, /* an event, then the reply */
@@ -76,7 +76,7 @@ struct world {
 	int granted_ms;
 	int auth_error;
 	bool auth_other; /* answers the credentials with something else */
-	const enum act *script;
+	const enum zk_act *script;
 	size_t n_script;
 	unsigned requests, pings, goodbyes;
 	bool deaf; /* answers no ping */
@@ -489,7 +489,7 @@ static int world_connect(struct world *w)
 	return zk_conn_open(&p, &w->conn, &w->err);
 }
 
-static void world_open(struct world *w, const enum act *script, size_t n)
+static void world_open(struct world *w, const enum zk_act *script, size_t n)
 {
 	struct sockaddr_in a;
 	int len = sizeof a;
@@ -518,7 +518,7 @@ static void world_open(struct world *w, const enum act *script, size_t n)
 	(void)snprintf(w->name, sizeof w->name, "127.0.0.1:%s", w->port);
 }
 
-static void world_up(struct world *w, const enum act *script, size_t n)
+static void world_up(struct world *w, const enum zk_act *script, size_t n)
 {
 	world_open(w, script, n);
 	assert_int_equal(world_connect(w), KV_OK);
