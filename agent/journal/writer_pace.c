@@ -1,24 +1,48 @@
-/* writer_pace.c: decides what a segment is worth, so that the journal costs the
- * target a bounded share of what the route's own writes cost. README.md has the
- * rules under "When a segment is written". */
+/* writer_pace.c: decides when a leader copies its state to the target, and in
+ * pieces of what size.
+ *
+ * The copy is the journal. It consists of a base, which has the whole state,
+ * and of segments, which have the changes since then. Both are written in
+ * pieces, one key for each.
+ *
+ * A segment after every change would fill an etcd five times as fast as the
+ * data does, so most changes share a segment. Each write of the route earns one
+ * credit, and a segment is written when there are enough credits for it.
+ * "News" does not wait: a change such as a pause or an error, which a new
+ * leader could not rebuild from the route's writes. README.md has all rules
+ * under "When a segment is written". */
 #include "agent/journal/writer.h"
 
 #include "store/internal/packing.h"
 
-/* So many writes of the route pay for a segment, at least. */
-#define PRICE_MIN 32
-/* Writes that are saved up pay for at most so many segments. */
-#define SAVED_SEGMENTS_MAX 4
-/* The position settles this long after news, such as the end of a reconcile. */
+/* The credits that a segment costs, unless the state is large. A higher number
+ * loads the target less, but leaves more writes for a new leader to replay. */
+#define WRITES_PER_SEGMENT_MIN 32
+/* A route can save the credits for this many segments, and a new leader begins
+ * with them. These segments are written without waiting for more writes, so the
+ * number limits how many small ones follow a burst. */
+#define CREDIT_SEGMENTS_MAX 4
+/* This long after news, any change gets a segment without credits. The
+ * checkpoint may still move just after news, such as the end of a full
+ * comparison, and an idle route would otherwise not write it for an hour. */
 #define AFTER_NEWS_MS 1000
+
+/* Larger pieces would need fewer writes. This size is well below what etcd,
+ * Consul and ZooKeeper accept by default. */
 #define PIECE_BYTES_MAX ((size_t)128 * 1024)
-/* For the rest of a piece's write: its key and header, and the journal's head.
- */
+/* Room for the rest of a piece's write: its key and header, and the key `head`,
+ * which may be written with it. */
 #define PIECE_WRITE_ROOM ((size_t)4096)
+/* Halving stops here. If a server refuses even such a piece, its size is not
+ * the reason. */
 #define PIECE_BYTES_MIN ((size_t)256)
-#define ROW_BYTES 48 /* of a base, for each row, as a guess */
-/* ZooKeeper lists at most 1 MB of names in one directory. */
+/* After this many pieces, a new base replaces them. All pieces are in one
+ * directory, and ZooKeeper lists at most 1 MB of names. These take 300 KB,
+ * which leaves room for the journal's other keys. */
 #define PIECES_MAX 10000
+/* A guess, to estimate the size of the next base. If it is too low, a growing
+ * state is rewritten too often. If it is too high, old segments stay longer. */
+#define BASE_BYTES_PER_ROW 48
 
 /* ---- pieces ---- */
 
@@ -59,21 +83,22 @@ bool journal_halve_piece(struct journal *j)
 
 /* ---- segments ---- */
 
-/* PIECES_MAX segments call for a base. At this price, the route has written
- * twice as many keys by then as that base has rows. */
-static uint64_t price_of_segment(const struct journal *j)
+/* A large state makes segments rarer, because every PIECES_MAX of them cause a
+ * new base. By then, the route has written twice as many keys as that base has
+ * rows, so the bases stay cheap compared with the data. */
+static uint64_t writes_per_segment(const struct journal *j)
 {
-	return KV_MAX(PRICE_MIN, 2 * j->pace.rows / PIECES_MAX);
+	return KV_MAX(WRITES_PER_SEGMENT_MIN, 2 * j->pace.rows / PIECES_MAX);
 }
 
 void journal_pace_open(struct journal *j)
 {
-	j->pace.credit = SAVED_SEGMENTS_MAX * price_of_segment(j);
+	j->pace.credit = CREDIT_SEGMENTS_MAX * writes_per_segment(j);
 }
 
 void journal_pace_write(struct journal *j)
 {
-	if (j->pace.credit < SAVED_SEGMENTS_MAX * price_of_segment(j)) {
+	if (j->pace.credit < CREDIT_SEGMENTS_MAX * writes_per_segment(j)) {
 		j->pace.credit++;
 	}
 }
@@ -87,7 +112,7 @@ void journal_pace_segment(struct journal *j, const struct state_segment *s)
 		pace->all_after_ms = now_ms + AFTER_NEWS_MS;
 	} else {
 		pace->all_after_ms = now_ms + JOURNAL_SEGMENT_LATEST_MS;
-		pace->credit -= KV_MIN(pace->credit, price_of_segment(j));
+		pace->credit -= KV_MIN(pace->credit, writes_per_segment(j));
 	}
 	pace->rows = s->rows;
 	pace->written_position = j->job.position;
@@ -102,25 +127,31 @@ void journal_note_position(struct journal *j, uint64_t index,
 	}
 }
 
-/* Other trees of a busy source move the position of a route that writes
- * nothing. Would a new leader soon have to compare instead of resuming? */
+/* Changes outside the route's prefix advance its checkpoint too, but earn no
+ * credits. A new leader can resume only if the journal's checkpoint is at most
+ * resume_max behind the source, and must otherwise compare all keys. Writing
+ * the checkpoint at half of that distance leaves the other half as a margin. */
 static bool is_position_outdated(const struct journal_pace *pace)
 {
 	return pace->resume_max > 0 &&
 	       pace->position > pace->written_position + pace->resume_max / 2;
 }
 
-/* Has the journal grown to twice of what a base would need? */
-static bool is_overgrown(const struct journal *j)
+/* Is the journal twice as large as a new base would be, or has it too many
+ * pieces? The size of one piece is added, so that a tiny state is not rewritten
+ * after every few segments. */
+static bool is_worth_a_new_base(const struct journal *j)
 {
-	uint64_t base = KV_MAX(j->tip.base_bytes, j->pace.rows * ROW_BYTES);
+	uint64_t base =
+	    KV_MAX(j->tip.base_bytes, j->pace.rows * BASE_BYTES_PER_ROW);
 	size_t piece = journal_piece_bytes(j);
 
 	return j->tip.bytes > 2 * (base + piece) ||
 	       j->tip.pieces > PIECES_MAX + base / piece;
 }
 
-/* A base takes long, so it is not begun while the route waits. */
+/* A base takes long to write. While the route waits for a segment, a base is
+ * therefore begun only if the journal cannot do without one. */
 enum state_take journal_what_to_take(const struct journal *j)
 {
 	if (j->needs_base) {
@@ -129,14 +160,14 @@ enum state_take journal_what_to_take(const struct journal *j)
 	if (journal_is_awaited(j)) {
 		return STATE_TAKE_ALL;
 	}
-	if (is_overgrown(j)) {
+	if (is_worth_a_new_base(j)) {
 		return STATE_TAKE_BASE;
 	}
 	if (sched_now(j->place->sched) >= j->pace.all_after_ms ||
 	    is_position_outdated(&j->pace)) {
 		return STATE_TAKE_ALL;
 	}
-	if (j->pace.credit >= price_of_segment(j)) {
+	if (j->pace.credit >= writes_per_segment(j)) {
 		return STATE_TAKE_ROUTINE;
 	}
 	return STATE_TAKE_NEWS;
