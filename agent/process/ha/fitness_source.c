@@ -1,12 +1,15 @@
-/* fitness_source.c: does a source answer, and may it be read?
+/* fitness_source.c: with `ha`, checks that this agent can reach and read the
+ * sources of its routes.
  *
- *   routes --> tree (one open store) --> login (its servers and credentials)
+ * A probe is one small read. An agent may have many routes, so they share their
+ * probes. For example, routes from etcd://a/x and etcd://a/y read two "trees",
+ * /x and /y, with one "login": the server a, and the credentials for it.
  *
- * At each tick, a login probes the tree whose turn it is. Silence and errors of
- * the network count for all its trees, and any other error only for that one.
- * While the servers answer, it also probes the trees that are due. A connection
- * may break at any time, so an error of the network counts only if a probe that
- * is sent after it fails, too.
+ * Each login has a timer that ticks FITNESS_CHECKS_PER_TTL times per TTL. A
+ * tick probes the trees that are due (see is_due), or else the one that has
+ * waited longest. A network error or a missing answer counts against all trees
+ * of the login. Any other error, such as a missing permission, counts only
+ * against the tree that was probed.
  *
  * A probe that gets no answer is not canceled: its timeout is what makes a
  * backend try another server. */
@@ -17,57 +20,68 @@
 #include "agent/route/login_hint.h"
 #include "store/base/log.h"
 
-/* A tree without trouble is due after so long. */
-#define TREE_DUE_MS ((uint64_t)5 * 60 * 1000)
-/* The most probes of one tick, and the most that may be under way. */
-#define BATCH 32
-#define PROBES_MAX (2 * BATCH)
-/* The servers are silent after so many ticks without an answer. */
+/* A healthy tree is probed again after this time, as the manual promises. One
+ * probe per tick shows that the servers answer, so this only decides how soon a
+ * lost permission is noticed. A shorter time costs more reads. */
+#define RECHECK_TREE_MS ((uint64_t)5 * 60 * 1000)
+/* The most trees that are probed together. A higher number checks many routes
+ * sooner after a start, but sends the source a larger burst. */
+#define PROBES_PER_ROUND 32
+/* While the servers are silent, each tick adds a probe, up to this number. It
+ * leaves room for those probes even if a whole round is unanswered. */
+#define OPEN_PROBES_MAX (2 * PROBES_PER_ROUND)
+/* The check fails when a probe has had no answer for this many ticks. One slow
+ * answer should not fail it, but the silence must be noticed within a TTL (see
+ * fitness.unnoticed_ms), which is three ticks. */
 #define SILENT_TICKS 2
 
+/* The servers and credentials that several sources have in common. */
 struct login {
 	struct list link; /* in agent.fitness_logins */
 	struct sched *sched;
-	char *uri;	   /* without what selects a tree */
-	struct list trees; /* the one that was probed last is at the end */
-	struct list probes;
+	char *uri;	    /* without the parts that select a tree */
+	struct list trees;  /* the one that was probed last is at the end */
+	struct list probes; /* those that wait for an answer */
 	size_t n_probes;
 	uint32_t tick_ms;
 	struct sched_timer timer;
-	unsigned unanswered_ticks;
-	uint64_t sent; /* the number of the last probe */
-	/* `sent` when the first of the latest errors came; 0: an answer came.
-	 */
-	uint64_t sent_at_error;
-	bool has_news; /* since the last tick */
-	struct fitness_finding finding;
+	unsigned unanswered_ticks; /* since the last answer */
+	uint64_t last_probe;	   /* its number; the first probe has 1 */
+	/* last_probe at the first network error since the last answer. 0: there
+	 * has been no such error. */
+	uint64_t last_probe_at_error;
+	/* A tree is new, or a result has changed, since the last round. */
+	bool has_changed;
+	struct fitness_finding finding; /* whether the servers answer */
 };
 
+/* One open source, which several routes may share. */
 struct fitness_tree {
 	struct list link;
 	struct login *login;
 	struct store *store; /* its users keep it open */
 	size_t users;
 	uint64_t probed_ms;
-	struct fitness_finding finding;
+	struct fitness_finding finding; /* whether it may be read */
 	char identity[STORE_IDENTITY_MAX];
 };
 
 struct probe {
 	struct list link;
-	struct fitness_tree *tree; /* NULL: it is gone */
+	struct fitness_tree *tree; /* NULL: the probe was canceled */
 	uint64_t number;
 	struct store_scan scan;
 };
 
 /* ---- results ---- */
 
-static bool is_about_servers(const struct kv_err *err)
+static bool is_network_error(const struct kv_err *err)
 {
 	return kv_status_class(err->status) == KV_CLASS_RETRY;
 }
 
-/* The first tick without an answer is the one that has asked. */
+/* For how long the servers have not answered. The first unanswered tick does
+ * not count, because it has only just sent its probe. */
 static uint64_t silence_ms(const struct login *l)
 {
 	if (l->unanswered_ticks == 0) {
@@ -77,8 +91,10 @@ static uint64_t silence_ms(const struct login *l)
 	       l->tick_ms;
 }
 
-static void note(struct fitness_tree *t, struct fitness_finding *f,
-		 const struct kv_err *result)
+/* Saves a result in `f`, which belongs to the tree or to its login. Logs when
+ * the check begins to fail, and when it passes again. */
+static void update_finding(struct fitness_tree *t, struct fitness_finding *f,
+			   const struct kv_err *result)
 {
 	struct kv_err err = *result;
 	bool was_known = f->is_known;
@@ -89,11 +105,11 @@ static void note(struct fitness_tree *t, struct fitness_finding *f,
 		blame_store(&err, COUNT_SOURCE);
 	}
 	if (!finding_set(f, &err, t->login->sched)) {
-		t->login->has_news = t->login->has_news || !was_known;
+		t->login->has_changed = t->login->has_changed || !was_known;
 		return;
 	}
 	f->unnoticed_ms = silence_ms(t->login);
-	t->login->has_news = true;
+	t->login->has_changed = true;
 	if (err.status != KV_OK) {
 		LOG_WARN("a source fails its check",
 			 LOG_S("source", store_uri(t->store)->shown),
@@ -119,35 +135,38 @@ static struct kv_err error_of(const struct store_scan *scan)
 	return err;
 }
 
-/* True: it is the first one. */
-static bool take_network_error(const struct probe *p, const struct kv_err *err)
+/* A healthy connection can break at any time, and then all its open probes
+ * fail. So the check fails only if a probe that was sent after the first error
+ * fails too. Returns true for the first error, to have that probe sent. */
+static bool handle_network_error(const struct probe *p,
+				 const struct kv_err *err)
 {
 	struct login *l = p->tree->login;
 
-	if (l->sent_at_error == 0) {
-		l->sent_at_error = l->sent;
+	if (l->last_probe_at_error == 0) {
+		l->last_probe_at_error = l->last_probe;
 		return true;
 	}
-	if (p->number > l->sent_at_error) {
-		note(p->tree, &l->finding, err);
+	if (p->number > l->last_probe_at_error) {
+		update_finding(p->tree, &l->finding, err);
 	}
 	return false;
 }
 
-/* True: try again at once. */
-static bool take_result(const struct probe *p)
+/* Returns true if the tree should be probed again at once. */
+static bool handle_result(const struct probe *p)
 {
 	struct fitness_tree *t = p->tree;
 	struct login *l = t->login;
 	struct kv_err err = error_of(&p->scan);
 
-	if (is_about_servers(&err)) {
-		return take_network_error(p, &err);
+	if (is_network_error(&err)) {
+		return handle_network_error(p, &err);
 	}
-	l->sent_at_error = 0;
+	l->last_probe_at_error = 0;
 	l->unanswered_ticks = 0;
-	note(t, &l->finding, &(struct kv_err){0});
-	note(t, &t->finding, &err);
+	update_finding(t, &l->finding, &(struct kv_err){0});
+	update_finding(t, &t->finding, &err);
 	if (err.status == KV_OK) {
 		memcpy(t->identity, p->scan.page->origin.identity,
 		       sizeof t->identity);
@@ -178,13 +197,14 @@ static void probe_cb(struct store_scan *scan)
 
 	if (p->tree != NULL) {
 		struct fitness_tree *t = p->tree;
-		bool tries_again = take_result(p);
+		bool tries_again = handle_result(p);
 
 		forget_probe(p);
 		if (tries_again) {
 			probe(t);
-		} else if (t->login->n_probes == 0 && t->login->has_news) {
-			/* What has changed for some trees may have for all. */
+		} else if (t->login->n_probes == 0 && t->login->has_changed) {
+			/* The cause of a change may affect other trees too,
+			 * so go on without waiting for the next tick. */
 			probe_due_trees(t->login);
 		}
 	}
@@ -192,8 +212,9 @@ static void probe_cb(struct store_scan *scan)
 	kv_free(p);
 }
 
-/* Reading the index is enough, except in a tree of nodes: ZooKeeper checks no
- * ACL for that. */
+/* The smallest read that needs the permission to read the tree. Asking for the
+ * store's index is enough, except in ZooKeeper, which checks no ACL for that.
+ * There, the probe reads the znode of the prefix. */
 static struct store_scan cheapest_read(const struct store *st)
 {
 	static const struct slice root = {(const uint8_t *)STORE_PREFIX_KEY,
@@ -215,12 +236,13 @@ static void probe(struct fitness_tree *t)
 	t->probed_ms = sched_now(l->sched);
 	list_remove(&t->link);
 	list_push_back(&l->trees, &t->link);
-	*p = (struct probe){
-	    .tree = t, .number = ++l->sent, .scan = cheapest_read(t->store)};
+	*p = (struct probe){.tree = t,
+			    .number = ++l->last_probe,
+			    .scan = cheapest_read(t->store)};
 	p->scan.cb = probe_cb;
 	p->scan.data = p;
 	if (store_scan(t->store, &p->scan) != KV_OK) {
-		(void)take_result(p); /* the next tick tries again */
+		(void)handle_result(p); /* the next tick tries again */
 		kv_free(p);
 		return;
 	}
@@ -229,6 +251,8 @@ static void probe(struct fitness_tree *t)
 	l->n_probes++;
 }
 
+/* A new tree is due at once, a failing one after a tick, and a healthy one
+ * after RECHECK_TREE_MS. */
 static bool is_due(const struct fitness_tree *t)
 {
 	uint64_t age = sched_now(t->login->sched) - t->probed_ms;
@@ -239,20 +263,22 @@ static bool is_due(const struct fitness_tree *t)
 	if (t->finding.trouble.status != KV_OK) {
 		return age >= t->login->tick_ms;
 	}
-	return age >= TREE_DUE_MS;
+	return age >= RECHECK_TREE_MS;
 }
 
+/* Sends one round of probes. The trees are collected first, because probe()
+ * reorders their list. */
 static void probe_due_trees(struct login *l)
 {
-	struct fitness_tree *due[BATCH];
+	struct fitness_tree *due[PROBES_PER_ROUND];
 	size_t n = 0;
 
-	l->has_news = false;
+	l->has_changed = false;
 	if (!is_reachable(l)) {
 		return;
 	}
-	for (struct list *e = l->trees.next; e != &l->trees && n < BATCH;
-	     e = e->next) {
+	for (struct list *e = l->trees.next;
+	     e != &l->trees && n < PROBES_PER_ROUND; e = e->next) {
 		due[n] = kv_container_of(e, struct fitness_tree, link);
 		n += is_due(due[n]);
 	}
@@ -266,7 +292,7 @@ static void tick(struct sched_timer *timer)
 	struct login *l = kv_container_of(timer, struct login, timer);
 	struct fitness_tree *next =
 	    kv_container_of(list_first(&l->trees), struct fitness_tree, link);
-	uint64_t sent = l->sent;
+	uint64_t last_probe_before = l->last_probe;
 	struct kv_err err = {0};
 
 	sched_timer_start(l->sched, timer, l->tick_ms);
@@ -274,17 +300,19 @@ static void tick(struct sched_timer *timer)
 	    l->finding.trouble.status == KV_OK) {
 		(void)kv_fail(&err, KV_TIMED_OUT,
 			      "its servers do not answer; check the network");
-		note(next, &l->finding, &err);
+		update_finding(next, &l->finding, &err);
 	}
 	if (l->n_probes == 0) {
 		probe_due_trees(l);
 	}
-	if (l->sent == sent && l->n_probes < PROBES_MAX) {
+	/* If no tree was due, still find out whether the servers answer. */
+	if (l->last_probe == last_probe_before &&
+	    l->n_probes < OPEN_PROBES_MAX) {
 		probe(next);
 	}
 }
 
-/* ---- sharing ---- */
+/* ---- routes share trees, and trees share logins ---- */
 
 static struct login *get_login(struct agent *a, const struct store *store)
 {
@@ -327,7 +355,7 @@ struct fitness_tree *fitness_tree_get(struct agent_route *r)
 	*t = (struct fitness_tree){.login = l, .store = r->source, .users = 1};
 	list_init(&t->link);
 	list_push_back(&l->trees, &t->link);
-	l->has_news = true;
+	l->has_changed = true;
 	if (l->unanswered_ticks == 0) {
 		sched_timer_start(l->sched, &l->timer, 0);
 	}
