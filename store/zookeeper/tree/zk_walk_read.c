@@ -1,71 +1,116 @@
-/* zk_walk_read.c: the requests of a walk.
+/* zk_walk_read.c: decides which znodes a walk reads next, and sends the
+ * requests.
  *
  *   zk_walk_go --> request_due: entries near the front --> batches --> reader
  *   answer --> item_cb: zk_walk_take.c --> done_cb --> zk_walk_turn
+ *
+ * A walk is a list of entries in key order: znodes to read (NODE), lists of
+ * children to request (TO_LIST), and lists that have arrived (LISTED). Its
+ * caller takes znodes from the front. To save round trips, the walk reads
+ * ahead, in batches. A batch is one multiRead if the server has that request
+ * (reader->fast), and otherwise one request for each item.
+ *
+ * Reading ahead costs memory, here and at the server, which holds each reply
+ * until it is sent. The size of a value is unknown until it has been read, and
+ * may be 1 MB. Most limits below balance this memory against round trips.
  */
 #include "store/zookeeper/tree/zk_walk_impl.h"
 
 #include "store/zookeeper/client/zk_attrs.h"
 
-/* How many NODEs are made beyond those that may be under way, and how many
- * names without entries may be skipped to reach later folders. */
-#define WINDOW ((size_t)4096)
-#define NAMES_AHEAD ((size_t)128 * 1024)
-/* How many NODEs are made with zk_walk_params.few. */
-#define FEW ((size_t)64)
-/* Data to read ahead. Beyond this, only the front is requested. */
-#define AHEAD_BYTES ((size_t)8 * 1024 * 1024)
+/* ---- limits: how far the walk reads ahead -------------------------------- */
+
+/* The list may have at least this many NODEs besides those in flight, so that
+ * reading goes on while the caller is busy. Each one costs memory. */
+#define EXTRA_NODES ((size_t)4096)
+/* The most NODEs with zk_walk_params.few. The caller then wants at most 16 keys
+ * (see zk_scan.c), but not every znode is a key. */
+#define SHORT_SCAN_NODES ((size_t)64)
+/* While a folder waits for its first answers, the walk skips its other names
+ * and starts on later folders. It stops after this many names, because what it
+ * reads that far ahead stays in memory for long. */
+#define SKIPPED_NAMES_MAX ((size_t)128 * 1024)
+/* The data that has arrived or is expected. Beyond this, only the front is
+ * requested. The size is chosen so that the whole process stays below 64 MiB in
+ * a first copy of large values. */
+#define READ_AHEAD_BYTES ((size_t)8 * 1024 * 1024)
+/* The expected size of all lists of children in flight. A list that is larger
+ * than this is requested alone. */
+#define LISTS_IN_FLIGHT_BYTES ((size_t)4 * 1024 * 1024)
+/* The most lists in flight that were requested before their size was known (see
+ * maybe_list_early). Each saves a round trip, but may have a million names. */
+#define EARLY_LISTS_MAX ((size_t)256)
+
+/* ---- limits: the size of a batch ----------------------------------------- */
+
+/* The expected size of a batch. The server builds the whole reply in memory,
+ * and by default it closes the connection at a request of more than 1 MB. */
 #define BATCH_BYTES ((size_t)256 * 1024)
-/* Expected size of the listings under way. A larger one is requested alone. */
-#define LISTS_BYTES ((size_t)4 * 1024 * 1024)
-/* Items of a batch, and of the first one. Nobody knows the size of a value
- * before it is read, and a server keeps a whole reply in memory: after many
- * small values, a batch of 1 MB values may follow. */
+/* Small values may be followed by values of 1 MB, and the reply then has 64 MB.
+ * Larger batches are not much faster, but their replies can take so long that
+ * the scan times out at every attempt. */
 #define BATCH_ITEMS ((size_t)64)
-#define FIRST_ITEMS ((size_t)16)
-/* Batches under way when only names are read. */
-#define FAST_BATCHES 4
-/* Items of a batch, and items under way, when only names are read. Most lists
- * are empty then; reader->node_size includes the others. */
-#define NAMES_ITEMS ((size_t)512)
-#define NAMES_FLYING ((size_t)2048)
-#define GENERAL_ITEMS ((size_t)64)
-/* How many lists of unknown size may be under way. Each of them may have a
- * million names. */
-#define GUESSES ((size_t)256)
-/* Bytes of a znode in a reply besides its data, and of a name in a list. */
+/* The first batch is small and is sent alone, because nothing is known about
+ * the size of the values yet. */
+#define FIRST_BATCH_ITEMS ((size_t)16)
+/* Without multiRead. More is requested whenever a batch ends, so a batch is
+ * only a quarter of the ZK_AHEAD_SINGLE_FIRST requests in flight. */
+#define SINGLE_READ_ITEMS ((size_t)64)
+/* When only names are read, a batch can be larger: most znodes have no
+ * children, so most answers are empty. Four batches keep a nearby server busy.
+ */
+#define NAME_BATCH_ITEMS ((size_t)512)
+#define NAME_BATCHES_IN_FLIGHT 4
+#define NAME_ITEMS_IN_FLIGHT (NAME_BATCHES_IN_FLIGHT * NAME_BATCH_ITEMS)
+
+/* Estimates for expected_bytes(). Besides its path and data, a znode takes 68
+ * bytes for its Stat, and the rest for headers and lengths. A name in a list
+ * takes 4 bytes for its length, and is guessed to have 20. */
 #define NODE_OVERHEAD ((size_t)96)
 #define NAME_BYTES ((size_t)24)
 
-/* From this size on, values are worth sparing. A Stat needs a request of its
- * own, which costs a server 65 us where a small value in a multiRead costs 3.
- */
-#define SPARE_BYTES ((size_t)2048)
+/* ---- what is read of a znode --------------------------------------------- */
 
-/* The sample of ACLs, see wants_probe. */
-#define PROBE_FIRST ((size_t)1000)
-#define PROBE_FOLDER ((size_t)4)
-#define PROBE_EVERY ((size_t)256)
+/* From this average size on, zk_walk_params.spare_values reads Stats instead of
+ * values. That saves traffic, but a multiRead cannot ask for a Stat alone. A
+ * request of its own costs the server about 65 us, and a small value in a
+ * multiRead only 3 us. */
+#define LARGE_VALUE_BYTES ((size_t)2048)
 
+/* A "probe" reads a znode's ACL, so that the user can be warned if the copy
+ * drops it. Each probe is a request of its own, and probing every znode makes a
+ * copy four times slower. So a walk takes a sample: all znodes of a small tree,
+ * the first few of each folder, and one in 256 of the rest. The manual states
+ * the first and the last figure in what-is-copied.md. */
+#define ACL_SAMPLE_FIRST ((size_t)1000)
+#define ACL_SAMPLE_PER_FOLDER ((size_t)4)
+#define ACL_SAMPLE_EVERY ((size_t)256)
+
+/* The regular sample uses the first thousand probes, and one in 256. The first
+ * znodes of folders may use a second thousand, and znodes with a changed ACL a
+ * third, so that many folders cannot crowd those out. Together, they also get
+ * another one in 256. */
 bool zk_walk_may_probe(const struct zk_walk *w, size_t thousands)
 {
-	return w->probes <
-	       thousands * PROBE_FIRST + 2 * w->candidates / PROBE_EVERY;
+	return w->probes < thousands * ACL_SAMPLE_FIRST +
+			       2 * w->candidates / ACL_SAMPLE_EVERY;
 }
 
-/* Are znodes read without their data at present? */
-static bool is_sparing(const struct zk_walk *w)
+/* Are the values so large that only the Stats of znodes are read? */
+static bool skips_values(const struct zk_walk *w)
 {
-	return w->p.spare_values && w->value_size >= SPARE_BYTES;
+	return w->p.spare_values && w->value_size >= LARGE_VALUE_BYTES;
 }
 
 /* ---- answers ------------------------------------------------------------- */
 
-static void learn_size(struct zk_reader *r, size_t bytes, size_t n)
+/* The estimate rises at once, but falls by at most a quarter for each batch:
+ * one that is too low costs memory, and one that is too high only speed. */
+static void update_node_size(struct zk_reader *r, size_t bytes, size_t n)
 {
-	size_t now = bytes / n;
+	size_t average = bytes / n;
 
-	r->node_size = KV_MAX(now, r->node_size - r->node_size / 4);
+	r->node_size = KV_MAX(average, r->node_size - r->node_size / 4);
 }
 
 static void item_cb(struct zk_read *read, size_t i, const struct zk_reply *res)
@@ -74,10 +119,11 @@ static void item_cb(struct zk_read *read, size_t i, const struct zk_reply *res)
 	    kv_container_of(read, struct zk_walk_batch, read);
 	struct zk_walk *w = b->w;
 	struct path_entry *e = b->entries[i];
-	bool acl = i > b->probes && b->entries[i] == b->entries[i - 1];
+	/* A znode's second item in a row asks for its ACL. */
+	bool is_acl = i > b->probes && b->entries[i] == b->entries[i - 1];
 
 	if (i < b->probes) {
-		/* Only an ACL that is not open can be hidden. */
+		/* If we may not read the ACL, it is not the open one. */
 		e->restricted =
 		    res->error == ZK_NO_AUTH ||
 		    (res->error == ZK_OK && zk_acl_bytes_are_custom(res->raw));
@@ -90,7 +136,7 @@ static void item_cb(struct zk_read *read, size_t i, const struct zk_reply *res)
 	if (e->kind == TO_LIST) {
 		(void)zk_walk_take_list(w, e, res);
 	} else {
-		(void)zk_walk_take_node(w, e, res, acl);
+		(void)zk_walk_take_node(w, e, res, is_acl);
 	}
 }
 
@@ -112,11 +158,11 @@ static void done_cb(struct zk_read *read)
 			w->err = read->err;
 		}
 	} else if (read->bytes > 0) {
-		learn_size(w->p.reader,
-			   is_sparing(w)
-			       ? KV_MAX(read->bytes, n * w->value_size)
-			       : read->bytes,
-			   n);
+		update_node_size(w->p.reader,
+				 skips_values(w)
+				     ? KV_MAX(read->bytes, n * w->value_size)
+				     : read->bytes,
+				 n);
 		zk_ahead_took(&w->ahead, sched_now(w->p.sched) - b->sent_ms, n);
 	}
 	list_remove(&b->link);
@@ -129,43 +175,45 @@ static void done_cb(struct zk_read *read)
 /* ---- requests ------------------------------------------------------------ */
 
 /* The entries of the next batch, before it is sent. */
-struct filling {
+struct next_batch {
 	struct path_entry **entries;
 	size_t n;
-	size_t cap;   /* at most */
-	size_t bytes; /* expected */
-	size_t lists; /* TO_LISTs that are requested with their NODE */
-	size_t blind; /* NODEs of folders without any answer */
+	size_t max;	      /* the limit of n */
+	size_t bytes;	      /* expected */
+	size_t lists;	      /* TO_LISTs that are requested with their NODE */
+	size_t unknown_sizes; /* NODEs in folders with no answer yet */
 };
 
 static size_t max_in_flight(const struct zk_walk *w)
 {
-	if (is_sparing(w)) {
+	if (skips_values(w)) {
 		return KV_MIN(zk_ahead_most(&w->ahead), ZK_AHEAD_SINGLE_MOST);
 	}
-	return w->p.reader->fast && w->p.names_only ? NAMES_FLYING
+	return w->p.reader->fast && w->p.names_only ? NAME_ITEMS_IN_FLIGHT
 						    : zk_ahead_most(&w->ahead);
 }
 
-static size_t window(const struct zk_walk *w)
+/* How many NODEs the list may have. */
+static size_t max_nodes(const struct zk_walk *w)
 {
 	size_t most = max_in_flight(w);
 
-	return w->p.few ? FEW : most + KV_MAX(WINDOW, most / 2);
+	return w->p.few ? SHORT_SCAN_NODES
+			: most + KV_MAX(EXTRA_NODES, most / 2);
 }
 
-static size_t batch_cap(const struct zk_walk *w)
+static size_t max_batch_items(const struct zk_walk *w)
 {
 	const struct zk_reader *r = w->p.reader;
 	size_t values = r->values == 0 ? BATCH_ITEMS : r->values;
 
 	if (r->fast && w->p.names_only && r->node_size > 0) {
-		return NAMES_ITEMS;
+		return NAME_BATCH_ITEMS;
 	}
 	if (r->node_size == 0) {
-		return KV_MIN(FIRST_ITEMS, values);
+		return KV_MIN(FIRST_BATCH_ITEMS, values);
 	}
-	return r->fast ? KV_MIN(BATCH_ITEMS, values) : GENERAL_ITEMS;
+	return r->fast ? KV_MIN(BATCH_ITEMS, values) : SINGLE_READ_ITEMS;
 }
 
 /* Expected size of an entry in the request and its reply. The path counts
@@ -177,7 +225,7 @@ static size_t expected_bytes(const struct zk_walk *w,
 
 	if (e->kind == TO_LIST && !w->p.names_only) {
 		size = e->children * NAME_BYTES;
-	} else if (is_sparing(w)) {
+	} else if (skips_values(w)) {
 		size = 0;
 	} else if (e->folder != NULL) {
 		size = KV_MAX(size, e->folder->largest);
@@ -185,8 +233,8 @@ static size_t expected_bytes(const struct zk_walk *w,
 	return NODE_OVERHEAD + e->path_n + size;
 }
 
-/* Unlike EXISTS, GET_CHILDREN2 is refused by every server if the znode may not
- * be read. */
+/* To get only the Stat of a znode, this uses GET_CHILDREN2. Unlike EXISTS,
+ * every server refuses that if the znode may not be read. */
 static enum zk_op op_for(const struct path_entry *e)
 {
 	if (e->kind != NODE) {
@@ -198,11 +246,10 @@ static enum zk_op op_for(const struct path_entry *e)
 	return e->bare ? ZK_OP_GET_CHILDREN2 : ZK_OP_GET_DATA;
 }
 
-/* Is the entry's ACL to be read? To read them all would make a walk several
- * times slower. The sample has the first znodes of the walk and of each folder
- * (neighbours tend to have the same ACL), those whose ACL was changed, and a
- * few of the rest. */
-static bool wants_probe(struct zk_walk *w, struct path_entry *e)
+/* Decides whether to probe the entry's ACL, and counts it. The sample has the
+ * first znodes of each folder because neighbours tend to have the same ACL. It
+ * also has those whose Stat shows that their ACL was changed (probe_due). */
+static bool choose_for_acl_sample(struct zk_walk *w, struct path_entry *e)
 {
 	if (w->p.probe == STORE_ACLS_NONE || e->kind != NODE || e->probed ||
 	    e->unreadable) {
@@ -210,10 +257,11 @@ static bool wants_probe(struct zk_walk *w, struct path_entry *e)
 	}
 	w->candidates++;
 	e->probed = w->p.probe == STORE_ACLS_ALL || e->probe_due ||
-		    e->folder == NULL || w->candidates <= PROBE_FIRST ||
-		    w->candidates % PROBE_EVERY == 0;
+		    e->folder == NULL || w->candidates <= ACL_SAMPLE_FIRST ||
+		    w->candidates % ACL_SAMPLE_EVERY == 0;
 	if (!e->probed) {
-		bool early_in_folder = e->folder->probed++ < PROBE_FOLDER;
+		bool early_in_folder =
+		    e->folder->probed++ < ACL_SAMPLE_PER_FOLDER;
 
 		e->probed = early_in_folder && zk_walk_may_probe(w, 2);
 	}
@@ -222,27 +270,29 @@ static bool wants_probe(struct zk_walk *w, struct path_entry *e)
 }
 
 static void fill_items(struct zk_walk *w, struct zk_walk_batch *b,
-		       struct zk_read_item *items, const struct filling *f)
+		       struct zk_read_item *items,
+		       const struct next_batch *next)
 {
 	struct path_entry *list;
 	size_t i, n = 0;
 
 	/* Probes come first: they do not split the multiRead, and are answered
 	 * before their entries can be freed. */
-	for (i = 0; i < f->n; i++) {
-		if (wants_probe(w, f->entries[i])) {
-			b->entries[n] = f->entries[i];
+	for (i = 0; i < next->n; i++) {
+		if (choose_for_acl_sample(w, next->entries[i])) {
+			b->entries[n] = next->entries[i];
 			items[n].op = ZK_OP_GET_ACL;
-			items[n++].path = zk_entry_path(f->entries[i]);
+			items[n++].path = zk_entry_path(next->entries[i]);
 		}
 	}
 	b->probes = n;
-	for (i = 0; i < f->n; i++) {
-		struct path_entry *e = f->entries[i];
+	for (i = 0; i < next->n; i++) {
+		struct path_entry *e = next->entries[i];
 		bool node = e->kind == NODE;
 
 		b->entries[n] = e;
-		e->bare = node && is_sparing(w) && !e->empty && !e->unreadable;
+		e->bare =
+		    node && skips_values(w) && !e->empty && !e->unreadable;
 		items[n].op = op_for(e);
 		items[n++].path = zk_entry_path(e);
 		e->requested = true;
@@ -266,14 +316,14 @@ static void fill_items(struct zk_walk *w, struct zk_walk_batch *b,
 }
 
 /* Sends the batch. False: no memory, and the walk has failed. */
-static bool send_batch(struct zk_walk *w, struct filling *f)
+static bool send_batch(struct zk_walk *w, struct next_batch *next)
 {
 	bool acls = w->p.acls || w->p.probe != STORE_ACLS_NONE;
-	size_t most = f->n * (acls ? 2 : 1) + f->lists;
+	size_t most = next->n * (acls ? 2 : 1) + next->lists;
 	struct zk_read_item *items;
 	struct zk_walk_batch *b;
 
-	if (f->n == 0) {
+	if (next->n == 0) {
 		return true;
 	}
 	b = kv_calloc(1, sizeof *b + most * sizeof(struct path_entry *));
@@ -286,10 +336,10 @@ static bool send_batch(struct zk_walk *w, struct filling *f)
 	}
 	b->w = w;
 	b->sent_ms = sched_now(w->p.sched);
-	b->bytes = f->bytes;
+	b->bytes = next->bytes;
 	w->bytes_due += b->bytes;
 	b->entries = (struct path_entry **)(void *)(b + 1);
-	fill_items(w, b, items, f);
+	fill_items(w, b, items, next);
 	b->read.items = items;
 	b->read.item = item_cb;
 	b->read.done = done_cb;
@@ -299,12 +349,12 @@ static bool send_batch(struct zk_walk *w, struct filling *f)
 	w->in_flight += b->read.n - b->probes;
 	w->p.reader->start(w->p.reader, &b->read);
 	kv_free(items);
-	f->n = f->bytes = f->lists = f->blind = 0;
+	next->n = next->bytes = next->lists = next->unknown_sizes = 0;
 	return true;
 }
 
-/* Is the entry waiting to be requested? A TO_LIST is only when its NODE was
- * read and has children. */
+/* Is the entry waiting to be requested? A TO_LIST is due only after its NODE
+ * has been read and has shown that there are children. */
 static bool is_due(const struct path_entry *e)
 {
 	if (e->requested || e->known) {
@@ -313,34 +363,36 @@ static bool is_due(const struct path_entry *e)
 	return e->kind == NODE || (e->kind == TO_LIST && e->partner == NULL);
 }
 
-/* May another entry be requested at all? */
-static bool may_ask(const struct zk_walk *w, const struct filling *f)
+/* Do the limits of the whole walk allow another request? */
+static bool may_request_more(const struct zk_walk *w,
+			     const struct next_batch *next)
 {
 	/* The first answers show how large values are. */
 	size_t most =
-	    w->p.reader->node_size == 0 ? FIRST_ITEMS : max_in_flight(w);
+	    w->p.reader->node_size == 0 ? FIRST_BATCH_ITEMS : max_in_flight(w);
 	const struct path_entry *first;
 	size_t bytes_due;
 
-	if (w->in_flight + f->n >= most ||
+	if (w->in_flight + next->n >= most ||
 	    (w->p.reader->fast && w->p.names_only &&
-	     w->n_batches >= FAST_BATCHES)) {
+	     w->n_batches >= NAME_BATCHES_IN_FLIGHT)) {
 		return false;
 	}
 	bytes_due =
-	    is_sparing(w)
+	    skips_values(w)
 		? w->bytes_due
 		: KV_MAX(w->bytes_due, w->in_flight * w->p.reader->node_size);
-	if (w->bytes + bytes_due + f->bytes < AHEAD_BYTES) {
+	if (w->bytes + bytes_due + next->bytes < READ_AHEAD_BYTES) {
 		return true;
 	}
 	/* The front must be read, however much data waits behind it. */
 	first = zk_walk_first(w);
-	return w->in_flight == 0 && f->bytes < BATCH_BYTES &&
+	return w->in_flight == 0 && next->bytes < BATCH_BYTES &&
 	       (first == NULL || !first->known);
 }
 
-/* Must this entry wait, while others behind it may be requested? */
+/* Has this entry reached the limit of its folder, or that of the lists? Later
+ * entries may still be requested. */
 static bool must_wait(const struct zk_walk *w, const struct path_entry *e)
 {
 	if (!w->p.reader->fast || w->p.names_only || e->unreadable) {
@@ -348,11 +400,12 @@ static bool must_wait(const struct zk_walk *w, const struct path_entry *e)
 	}
 	return e->kind == NODE
 		   ? zk_ahead_room(&w->ahead, e->folder) == 0
-		   : w->lists > 0 &&
-			 w->lists + expected_bytes(w, e) > LISTS_BYTES;
+		   : w->lists > 0 && w->lists + expected_bytes(w, e) >
+					 LISTS_IN_FLIGHT_BYTES;
 }
 
-static void add_list(struct zk_walk *w, struct path_entry *list, size_t bytes)
+static void reserve_list_bytes(struct zk_walk *w, struct path_entry *list,
+			       size_t bytes)
 {
 	list->bytes = bytes;
 	w->lists += bytes;
@@ -360,50 +413,54 @@ static void add_list(struct zk_walk *w, struct path_entry *list, size_t bytes)
 
 /* When the NODE is likely to have children, requests their list in the same
  * batch, instead of a round trip later. */
-static void maybe_guess(struct zk_walk *w, struct filling *f,
-			struct path_entry *e)
+static void maybe_list_early(struct zk_walk *w, struct next_batch *next,
+			     struct path_entry *e)
 {
 	struct path_entry *list = e->partner;
 	size_t bytes;
 
 	if (w->p.careful || e->unreadable || list == NULL || list->guessed ||
-	    w->guesses == GUESSES ||
+	    w->guesses == EARLY_LISTS_MAX ||
 	    !zk_ahead_guess(e->folder, &list->children)) {
 		return;
 	}
 	bytes = expected_bytes(w, list);
-	if (w->lists + bytes > LISTS_BYTES || f->bytes + bytes > BATCH_BYTES) {
+	if (w->lists + bytes > LISTS_IN_FLIGHT_BYTES ||
+	    next->bytes + bytes > BATCH_BYTES) {
 		return;
 	}
 	list->guessed = true;
 	w->guesses++;
-	f->lists++;
-	f->bytes += bytes;
-	add_list(w, list, bytes);
+	next->lists++;
+	next->bytes += bytes;
+	reserve_list_bytes(w, list, bytes);
 }
 
-/* Adds an entry to the batch. Sends the batch before when it is full. */
-static bool add_entry(struct zk_walk *w, struct filling *f,
+/* Adds an entry to the next batch. If that is full, sends it first, and begins
+ * another. False: no memory, and the walk has failed. */
+static bool add_entry(struct zk_walk *w, struct next_batch *next,
 		      struct path_entry *e)
 {
 	size_t bytes = expected_bytes(w, e);
-	bool blind =
+	bool is_size_unknown =
 	    e->kind == NODE && e->folder != NULL && e->folder->answered == 0;
-	bool full =
-	    f->n == f->cap || (f->n > 0 && f->bytes + bytes > BATCH_BYTES);
+	bool full = next->n == next->max ||
+		    (next->n > 0 && next->bytes + bytes > BATCH_BYTES);
 
-	if (full || (blind && f->blind >= zk_ahead_blind_together(&w->ahead))) {
-		if (!send_batch(w, f)) {
+	if (full ||
+	    (is_size_unknown &&
+	     next->unknown_sizes >= zk_ahead_blind_together(&w->ahead))) {
+		if (!send_batch(w, next)) {
 			return false;
 		}
 	}
-	f->entries[f->n++] = e;
-	f->blind += blind ? 1 : 0;
-	f->bytes += bytes;
+	next->entries[next->n++] = e;
+	next->unknown_sizes += is_size_unknown ? 1 : 0;
+	next->bytes += bytes;
 	if (e->kind == TO_LIST) {
-		add_list(w, e, bytes);
+		reserve_list_bytes(w, e, bytes);
 	} else {
-		maybe_guess(w, f, e);
+		maybe_list_early(w, next, e);
 	}
 	if (e->kind == NODE && !e->unreadable) {
 		zk_ahead_asked(&w->ahead, e->folder);
@@ -411,10 +468,10 @@ static bool add_entry(struct zk_walk *w, struct filling *f,
 	return true;
 }
 
-/* How many names of a LISTED may get entries now. 0 while the first znodes of
- * the folder are under way; later folders are requested in the meantime. */
-static size_t due_names(const struct zk_walk *w,
-			const struct path_entry *listed)
+/* How many names of a LISTED may be turned into entries. It is 0 while the
+ * folder has as many znodes in flight as zk_ahead.h allows. */
+static size_t max_new_entries(const struct zk_walk *w,
+			      const struct path_entry *listed)
 {
 	return !w->p.reader->fast || w->p.names_only || w->p.few
 		   ? SIZE_MAX
@@ -440,25 +497,28 @@ static struct list *skip_finished(struct zk_walk *w)
 	return w->finished->next;
 }
 
-/* Goes through the list: makes entries from listings, and requests what is due.
+/* Goes through the list, turns listed names into entries, and requests what is
+ * due. Sets w->again if a limit has made it leave something for later.
  * False: no memory, and the walk has failed. */
-static bool request_due(struct zk_walk *w, struct filling *f)
+static bool request_due(struct zk_walk *w, struct next_batch *next)
 {
 	struct list *l = skip_finished(w), *before;
-	size_t nodes = w->n_finished, passed = 0, most = window(w), due;
+	size_t nodes = w->n_finished, most = max_nodes(w);
+	size_t skipped_names = 0, due;
 
 	w->again = false;
 	w->popped = 0;
-	while (l != &w->entries && nodes < most && passed < NAMES_AHEAD) {
+	while (l != &w->entries && nodes < most &&
+	       skipped_names < SKIPPED_NAMES_MAX) {
 		struct path_entry *e =
 		    kv_container_of(l, struct path_entry, link);
 
 		if (e->kind == LISTED && e->pos < e->n_names) {
 			before = l->prev;
-			due = due_names(w, e);
+			due = max_new_entries(w, e);
 			if (due == 0) {
 				w->again = true;
-				passed += e->n_names - e->pos;
+				skipped_names += e->n_names - e->pos;
 				l = l->next;
 				continue;
 			}
@@ -469,13 +529,13 @@ static bool request_due(struct zk_walk *w, struct filling *f)
 			continue;
 		}
 		if (is_due(e)) {
-			if (!may_ask(w, f)) {
+			if (!may_request_more(w, next)) {
 				w->again = true;
 				return true;
 			}
 			if (must_wait(w, e)) {
 				w->again = true;
-			} else if (!add_entry(w, f, e)) {
+			} else if (!add_entry(w, next, e)) {
 				return false;
 			}
 		}
@@ -487,17 +547,19 @@ static bool request_due(struct zk_walk *w, struct filling *f)
 
 void zk_walk_go(struct zk_walk *w)
 {
-	struct path_entry *entries[NAMES_ITEMS];
-	struct filling f = {.entries = entries, .cap = batch_cap(w)};
+	struct path_entry *entries[NAME_BATCH_ITEMS];
+	struct next_batch next = {.entries = entries,
+				  .max = max_batch_items(w)};
 	bool few_are_new =
-	    w->in_flight > 0 && !w->again && w->popped < WINDOW / 4;
+	    w->in_flight > 0 && !w->again && w->popped < EXTRA_NODES / 4;
 
-	/* Going through the list is not worth it for a few entries. */
+	/* Going through the list takes time, so wait until there is room for
+	 * many requests: a quarter of those in flight, or of EXTRA_NODES. */
 	if (w->err.status != KV_OK || w->in_flight > max_in_flight(w) * 3 / 4 ||
 	    few_are_new) {
 		return;
 	}
-	if (!request_due(w, &f) || !send_batch(w, &f)) {
+	if (!request_due(w, &next) || !send_batch(w, &next)) {
 		call_moved_later(w);
 	}
 }
