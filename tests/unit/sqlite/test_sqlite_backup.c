@@ -162,6 +162,65 @@ static void old_attributes_are_pruned(void **state KV_UNUSED)
 	world_tear_down(&w);
 }
 
+static void put_null_znode(struct world *w, const char *key)
+{
+	static const uint8_t null_data[] = {0, 0, 0,
+					    1}; /* see kvfile_attrs.c */
+	struct store_op op = op_put(key, "");
+
+	op.attrs = slice_of(null_data, sizeof null_data);
+	assert_int_equal(world_op(w, &op), KV_OK);
+}
+
+/* Reads the key by its name, and not in a scan of the tree. */
+static bool view_has(struct world *w, const char *options, const char *key)
+{
+	struct store *other = open_source(w, options);
+	struct slice name = slice_str(key);
+	struct store_page *page;
+	bool has;
+
+	swap(w, &other);
+	page = world_scan(w, &(struct store_scan){.keys = &name, .n_keys = 1});
+	assert_non_null(page);
+	has = page->n == 1;
+	store_page_free(page);
+	leave(w, other);
+	return has;
+}
+
+static void a_null_znode_with_children_is_a_directory(void **state KV_UNUSED)
+{
+	const unsigned flags = STORE_ATTRS | STORE_KEPT_ZNODES
+						 << STORE_KEPT_SHIFT;
+	struct world w;
+
+	begin(&w, "?history=1h");
+	world_close(&w);
+	assert_int_equal(world_try_open(&w, "", flags), KV_OK);
+	put_null_znode(&w, "/dir");
+	(void)world_put(&w, "/dir/a", "1");
+	(void)world_put(&w, "/empty", "");
+	(void)world_put(&w, "/empty/a", "2");
+	put_null_znode(&w, "/leaf");
+	(void)world_delete(&w, "/dir/a");
+
+	/* A plain view shows the keys as they were written. */
+	assert_view(&w, "?at=r3", "/dir= /dir/a=1");
+	assert_view(&w, "?at=r6..", "/dir/a=1 /empty= /empty/a=2 /leaf=");
+	assert_false(view_has(&w, "?at=r6..", "/dir"));
+	assert_true(view_has(&w, "?at=r6..", "/empty"));
+	assert_true(view_has(&w, "?at=r6..", "/leaf"));
+
+	/* The same if the directory was deleted too. */
+	(void)world_delete(&w, "/dir");
+	assert_view(&w, "?at=r6..", "/dir/a=1 /empty= /empty/a=2 /leaf=");
+	assert_false(view_has(&w, "?at=r6..", "/dir"));
+	/* If its child does not come back, it is a key. */
+	assert_view(&w, "?at=r7..", "/dir= /empty= /empty/a=2 /leaf=");
+	world_tear_down(&w);
+}
+
 static bool carries_all(const void *ctx KV_UNUSED, struct slice key KV_UNUSED)
 {
 	return true;
@@ -327,6 +386,7 @@ int main(void)
 	    cmocka_unit_test(undone_deletes_ignore_later_writes),
 	    cmocka_unit_test(or_fail_hides_no_change),
 	    cmocka_unit_test(old_attributes_are_pruned),
+	    cmocka_unit_test(a_null_znode_with_children_is_a_directory),
 	    cmocka_unit_test(parents_have_a_history),
 	    cmocka_unit_test(a_counter_is_raised_in_its_row),
 	    cmocka_unit_test(only_a_needed_parent_is_added),

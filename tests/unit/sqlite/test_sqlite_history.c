@@ -543,6 +543,36 @@ static void a_prefix_has_its_own_history(void **state KV_UNUSED)
 	world_tear_down(&w);
 }
 
+static void page_listed(struct store_history *req)
+{
+	*(bool *)req->data = true;
+}
+
+static void assert_page(struct world *w, uint64_t after, size_t n, bool more)
+{
+	bool done = false;
+	struct store_history req = {
+	    .after = after, .cb = page_listed, .data = &done};
+
+	assert_int_equal(store_history(w->st, &req), KV_OK);
+	test_loop_until(&w->loop, &done);
+	assert_int_equal(req.err.status, KV_OK);
+	assert_int_equal(req.n, n);
+	assert_int_equal(req.more, more);
+}
+
+static void a_large_value_ends_a_page_of_events(void **state KV_UNUSED)
+{
+	struct world w;
+
+	begin(&w, "?history=1h");
+	shell(&w, "INSERT INTO kv VALUES('/a', zeroblob(5000000)), ('/b', 1), "
+		  "('/c', 1)");
+	assert_page(&w, 0, 1, true);
+	assert_page(&w, 2, 2, false);
+	world_tear_down(&w);
+}
+
 static void the_file_stops_growing(void **state KV_UNUSED)
 {
 	int64_t pages = 0;
@@ -572,6 +602,7 @@ int main(void)
 	    cmocka_unit_test(the_setting_stays_in_the_file),
 	    cmocka_unit_test(a_view_is_fixed),
 	    cmocka_unit_test(a_prefix_has_its_own_history),
+	    cmocka_unit_test(a_large_value_ends_a_page_of_events),
 	    cmocka_unit_test(the_file_stops_growing),
 	    cmocka_unit_test(views_match_the_model)};
 

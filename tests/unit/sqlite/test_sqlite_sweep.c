@@ -106,7 +106,38 @@ static int do_history(struct test_loop *l, struct store *st)
 	return wait_for(l, &o, store_history(st, &req));
 }
 
-static int do_all(struct test_loop *l, const char *path)
+static int do_all(struct test_loop *l, struct store *st)
+{
+	int rv = do_write(l, st);
+
+	keep_first(&rv, do_scan(l, st, false));
+	keep_first(&rv, do_scan(l, st, true));
+	keep_first(&rv, do_watch(l, st));
+	keep_first(&rv, do_history(l, st));
+	return rv;
+}
+
+static void both_events_cb(struct store_history *req)
+{
+	assert_true(req->err.status != KV_OK || req->n == 2);
+	note(req->data, req->err.status);
+}
+
+static int list_both_events(struct test_loop *l, struct store *st)
+{
+	struct outcome o = {false, KV_OK};
+	struct store_history req = {.cb = both_events_cb, .data = &o};
+
+	return wait_for(l, &o, store_history(st, &req));
+}
+
+/* What each run of a sweep does, and with which file. */
+struct run {
+	const char *path;
+	int (*act)(struct test_loop *l, struct store *st);
+};
+
+static int open_and_act(struct test_loop *l, const struct run *run)
 {
 	struct store_registry registry = {0};
 	struct kv_err err = {0};
@@ -115,18 +146,15 @@ static int do_all(struct test_loop *l, const char *path)
 	char uri[128];
 	int rv;
 
-	(void)snprintf(uri, sizeof uri, "sqlite:%s?prefix=/p&history=1h", path);
+	(void)snprintf(uri, sizeof uri, "sqlite:%s?prefix=/p&history=1h",
+		       run->path);
 	rv = store_register(&registry, &store_sqlite_ops, &err);
 	if (rv == KV_OK) {
 		rv = store_open(&registry, l->sched, uri, STORE_CREATE, &st,
 				&err);
 	}
 	if (rv == KV_OK) {
-		keep_first(&rv, do_write(l, st));
-		keep_first(&rv, do_scan(l, st, false));
-		keep_first(&rv, do_scan(l, st, true));
-		keep_first(&rv, do_watch(l, st));
-		keep_first(&rv, do_history(l, st));
+		rv = run->act(l, st);
 		store_close(st, set_flag, &closed);
 		test_loop_until(l, &closed);
 	}
@@ -141,7 +169,7 @@ static int one_run(void *ctx)
 
 	test_loop_open(&l);
 	if (l.sched != NULL) {
-		rv = do_all(&l, ctx);
+		rv = open_and_act(&l, ctx);
 	}
 	test_loop_close(&l);
 	return rv;
@@ -153,13 +181,31 @@ static void sweep(void **state)
 
 	(void)state;
 	world_set_up(&w);
-	assert_true(sweep_run(one_run, w.path) > 20);
+	assert_true(sweep_run(one_run, &(struct run){w.path, do_all}) > 20);
+	world_tear_down(&w);
+}
+
+/* The values are so large that each needs an allocation of its own. */
+static void lack_of_memory_shortens_no_history(void **state KV_UNUSED)
+{
+	struct world w;
+
+	world_set_up(&w);
+	world_open(&w, "?history=1h");
+	assert_tree(&w, "");
+	world_close(&w);
+	shell(&w, "INSERT INTO kv VALUES('/p/a', zeroblob(1000000)), "
+		  "('/p/b', zeroblob(1000000))");
+	assert_true(
+	    sweep_run(one_run, &(struct run){w.path, list_both_events}) > 2);
 	world_tear_down(&w);
 }
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(sweep)};
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(sweep),
+	    cmocka_unit_test(lack_of_memory_shortens_no_history)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
