@@ -231,26 +231,25 @@ static int scan_keys(struct kvfile *f, const struct store *st,
 	for (size_t i = 0; i < req->n_keys; i++) {
 		struct slice stored =
 		    store_stored_key(st, &page->arena, req->keys[i]);
+		int rv = KV_OK;
 		int rc;
 
 		if (stored.p == NULL) {
 			return no_memory(&req->err);
 		}
 		rc = kvfile_find(f, stored, &s);
-		if (rc == SQLITE_ROW) {
-			rc = add_pair(f, st, s, !req->names_only, page, &cap,
-				      &req->err);
-			if (rc != KV_OK) {
-				return rc;
-			}
-		} else if (rc != SQLITE_DONE) {
+		if (rc != SQLITE_OK) {
 			return kvfile_fail(f, rc, "reading a key", &req->err);
-		} else if (req->with_gone && !f->view.on) {
-			rc = add_gone(f, req->keys[i], stored, page, &cap,
+		}
+		if (s != NULL) {
+			rv = add_pair(f, st, s, !req->names_only, page, &cap,
 				      &req->err);
-			if (rc != KV_OK) {
-				return rc;
-			}
+		} else if (req->with_gone && !f->view.on) {
+			rv = add_gone(f, req->keys[i], stored, page, &cap,
+				      &req->err);
+		}
+		if (rv != KV_OK) {
+			return rv;
 		}
 	}
 	return KV_OK;
@@ -476,11 +475,11 @@ static int add_present(struct kvfile *f, const struct store *st,
 	struct store_change *change;
 	int rc = kvfile_find(f, key, &s);
 
-	if (rc == SQLITE_DONE) {
-		return KV_OK;
-	}
-	if (rc != SQLITE_ROW) {
+	if (rc != SQLITE_OK) {
 		return kvfile_fail(f, rc, "reading a key", err);
+	}
+	if (s == NULL) {
+		return KV_OK;
 	}
 	change = store_batch_add(b, &cap, store_relative_key(st, key),
 				 stmt_column(s, 2));

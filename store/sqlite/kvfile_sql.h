@@ -89,6 +89,27 @@ int kvfile_oldest(struct kvfile *f, uint64_t *revision) KV_MUSTCHECK;
 /* Removes the attrs that no revision needs any more. */
 int kvfile_prune_attrs(struct kvfile *f) KV_MUSTCHECK;
 
+/* ---- kvfile_span.c ------------------------------------------------------- */
+
+/* What the history covers. */
+struct kvfile_span {
+	struct store_moment oldest; /* the oldest moment that can be read */
+	uint64_t newest_ms;	    /* the time of the last write */
+	uint64_t keep_ms;	    /* the option `history` */
+};
+
+/* Fails if the file keeps no history. */
+int kvfile_read_span(struct kvfile *f, struct kvfile_span *span,
+		     struct kv_err *err) KV_MUSTCHECK;
+/* Sets err to name the oldest moment, and returns `status`. That is
+ * KV_BAD_ARGUMENT if the user has asked for an older one, and KV_HISTORY_LOST
+ * if the history was pruned during a read. */
+int kvfile_fail_too_old(const struct kvfile *f, const struct kvfile_span *span,
+			int status, struct kv_err *err);
+/* Finds the write that made `revision`: its first revision, and its time. */
+int kvfile_find_write(struct kvfile *f, uint64_t revision,
+		      struct store_moment *write) KV_MUSTCHECK;
+
 /* ---- kvfile_times.c ------------------------------------------------------ */
 
 /* The view's revision was chosen by its time. KV_BAD_ARGUMENT: the clock has
