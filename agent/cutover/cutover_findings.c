@@ -269,6 +269,33 @@ void cutover_describe_compared(struct cutover *c)
 			  &found[FINDING_REVISION]);
 }
 
+void cutover_describe_unfit(struct cutover *c)
+{
+	bool rejoins = c->st.order.kind == CUTOVER_REJOIN;
+	/* The values are in the store that the former route copied from. */
+	const char *holder =
+	    rejoins ? cutover_old_label(&c->st) : cutover_new_label(&c->st);
+	const char *other =
+	    rejoins ? cutover_new_label(&c->st) : cutover_old_label(&c->st);
+	struct finding *found = &c->st.found[FINDING_UNFIT];
+	struct cutover_keys keys = {0};
+	char names[KV_ERR_TEXT_MAX];
+
+	*found = (struct finding){0};
+	cutover_take_keys(&c->adopt->kept, &keys);
+	if (keys.n > 0) {
+		finding_add_key(found, keys.key[0]);
+		cutover_find(
+		    c, FINDING_UNFIT, keys.n,
+		    "%s could not hold %" PRIu64
+		    " %s, such as %s: %s at %s, which has the only copy",
+		    other, keys.n, plural(keys.n, "value", "values"),
+		    cutover_name_keys(&keys, names, sizeof names),
+		    plural(keys.n, "it stays", "they stay"), holder);
+	}
+	cutover_clear_keys(&keys);
+}
+
 enum cutover_result cutover_check_findings(struct cutover *c)
 {
 	const struct finding *first = NULL;

@@ -1,35 +1,18 @@
-/* cutover_former.c: what did the route that last read the old store fail to
- * copy? A rejoin and the switch back ask its state, if that is still there. */
-#include <inttypes.h>
-
+/* cutover_former.c: loads the state of the "former" route, which last copied
+ * from the store that a rejoin or a switch back brings back into use.
+ *
+ * That state shows which values and attributes the route did not copy, and how
+ * it named keys. If the state is gone, the command continues without it. */
 #include "agent/cutover/cutover_int.h"
 #include "agent/route/identity/fingerprint.h"
-#include "agent/rules/filter.h"
 #include "state/summary.h"
-#include "store/base/text/shown.h"
-
-static bool can_be_decoded(struct slice name)
-{
-	struct arena arena = {0};
-	struct slice key;
-	int status =
-	    mapping_to_target(MAPPING_DECODE, name, &arena, &key, NULL);
-
-	arena_free(&arena);
-	return status == KV_OK;
-}
 
 void cutover_note_old_key(struct cutover *c, const struct store_pair *old)
 {
-	const struct conf_route *conf = &c->live->conf;
-
 	unfit_note(&c->former.unfit, old);
-	if (conf->escape == CONF_ESCAPE_PERCENT &&
-	    filter_pass(conf, old->key) && !can_be_decoded(old->key)) {
-		c->former.unescaped_names++;
-	}
 }
 
+/* Runs on the state's worker. */
 static void load_work(void *ctx)
 {
 	struct cutover *c = ctx;
@@ -75,6 +58,8 @@ void cutover_begin_former(struct cutover *c)
 		cutover_fail(c, &err);
 		return;
 	}
+	/* After a rejoin, the next route copies in the opposite direction to
+	 * the former one. After a switch back, it is the former route again. */
 	escapes = next.escape == CONF_ESCAPE_PERCENT;
 	old_is_path = is_zookeeper(c, rejoins ? next.target : next.source);
 	new_is_path = is_zookeeper(c, rejoins ? next.source : next.target);
@@ -82,50 +67,4 @@ void cutover_begin_former(struct cutover *c)
 	c->former.name = rejoins ? c->st.from : c->st.to;
 	c->former.mapping = mapping_choose(escapes, old_is_path, new_is_path);
 	cutover_begin_job(c, load_work);
-}
-
-/* A znode such as a%3Ab was copied under that name, but would now be copied
- * back as a%253Ab. Applications that return would read its outdated value. */
-enum cutover_result rejoin_check_escape(struct cutover *c)
-{
-	const struct cutover_former *f = &c->former;
-	bool is_newly_escaped =
-	    f->ran_without_escape && f->mapping == MAPPING_DECODE;
-
-	if (!is_newly_escaped || f->unescaped_names == 0 || c->st.order.force) {
-		return CUTOVER_PROCEED;
-	}
-	return cutover_abort(
-	    c, CUTOVER_ABORTED,
-	    "`escape: percent` was added after the switch, so %" PRIu64
-	    " %s with %% in the name would no longer be updated. Remove the "
-	    "setting, and rename or exclude the keys that ZooKeeper cannot "
-	    "hold. To rejoin anyway, add --force",
-	    f->unescaped_names, plural(f->unescaped_names, "znode", "znodes"));
-}
-
-void cutover_describe_unfit(struct cutover *c)
-{
-	bool rejoins = c->st.order.kind == CUTOVER_REJOIN;
-	const char *holder =
-	    rejoins ? cutover_old_label(&c->st) : cutover_new_label(&c->st);
-	const char *other =
-	    rejoins ? cutover_new_label(&c->st) : cutover_old_label(&c->st);
-	struct finding *found = &c->st.found[FINDING_UNFIT];
-	struct cutover_keys keys = {0};
-	char names[KV_ERR_TEXT_MAX];
-
-	*found = (struct finding){0};
-	cutover_take_keys(&c->adopt->kept, &keys);
-	if (keys.n > 0) {
-		finding_add_key(found, keys.key[0]);
-		cutover_find(
-		    c, FINDING_UNFIT, keys.n,
-		    "%s could not hold %" PRIu64
-		    " %s, such as %s: %s at %s, which has the only copy",
-		    other, keys.n, plural(keys.n, "value", "values"),
-		    cutover_name_keys(&keys, names, sizeof names),
-		    plural(keys.n, "it stays", "they stay"), holder);
-	}
-	cutover_clear_keys(&keys);
 }

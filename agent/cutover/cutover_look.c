@@ -269,6 +269,7 @@ static void note_page(struct cutover *c, const struct store_page *page)
 		}
 		if (c->st.order.kind == CUTOVER_REJOIN) {
 			cutover_note_old_key(c, p);
+			rejoin_count_unescaped(c, p->key);
 		}
 	}
 	forecast_add_page(c->look.forecast, page);
