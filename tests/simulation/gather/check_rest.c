@@ -109,6 +109,17 @@ static bool target_has_won(const struct gather *g, size_t key)
 	       g->keys[key].has_conflicted[winner->number];
 }
 
+/* Has a client changed a key that the winner has no new value for? Then the
+ * winner has no reason to look at the target. */
+static bool is_drift(const struct gather *g, size_t key)
+{
+	const struct gather_route *winner = model_winner(g, key);
+
+	return g->keys[key].is_clients && winner != NULL &&
+	       slice_eq(winner->keys[key].copy.value,
+			source_value(winner, key));
+}
+
 /* If a route accepts a client's change, a later route may write the key. Its
  * value stays until the first route reconciles. */
 static bool has_accepted_change(const struct gather *g,
@@ -142,7 +153,7 @@ static uint64_t *find_excuse(const struct gather *g, size_t key,
 	if (target_has_won(g, key)) {
 		return &g->counts->excused_target_wins;
 	}
-	if (g->keys[key].is_clients && !has_reconciled) {
+	if (is_drift(g, key) && !has_reconciled) {
 		return &g->counts->excused_drift;
 	}
 	if (has_accepted_change(g, model_winner(g, key), key) &&

@@ -107,8 +107,8 @@ struct route_key {
 	size_t written_rev; /* the source's revision that was last put */
 	enum state_row_kind row;
 	uint64_t held_index; /* at which the source lacked it; 0: not held */
-	/* Since the route last wrote the key, it has had a conflict there, or a
-	 * client has deleted the key. */
+	/* Since the route last wrote or adopted the key, it has had a conflict
+	 * there, or a client has deleted the key. */
 	bool has_met_client;
 	struct slice accepted;		/* the value of its last conflict */
 	struct open_write *open_writes; /* see open_writes.c */
@@ -155,7 +155,9 @@ struct gather {
 	size_t n;
 	struct fake_world target;
 	struct target_key keys[KEYS];
-	/* A client has written the key, or a route has excluded it. */
+	/* A client has written the key, or a route has excluded it. That ends
+	 * when a route saves its own write of the key, unless some route still
+	 * excludes it. */
 	bool may_conflict[KEYS];
 	unsigned values; /* how many the users have made up */
 	bool has_new_commit;

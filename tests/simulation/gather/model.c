@@ -234,19 +234,45 @@ void model_read_state(struct gather *g)
 	}
 }
 
+static bool any_excludes(const struct gather *g, size_t key)
+{
+	for (size_t i = 0; i < g->n; i++) {
+		if (g->routes[i].keys[key].is_excluded) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* The route owns the value that the target has, so its conflicts are over. */
+static void end_conflicts(struct gather *g, struct gather_route *r, size_t key)
+{
+	r->keys[key].has_met_client = false;
+	r->keys[key].accepted = slice_of(NULL, 0);
+	g->keys[key].has_conflicted[r->number] = false;
+	if (g->keys[key].writer == r && !any_excludes(g, key)) {
+		g->may_conflict[key] = false;
+	}
+}
+
 /* The route saves that the target has its source's value. */
-static void note_owned(struct gather_route *r, const struct state_row *row)
+static void note_owned(struct gather *g, struct gather_route *r,
+		       const struct state_row *row)
 {
 	const struct fake_key *key = fake_find(&r->source, row->key);
 	const struct fake_rev *rev =
 	    key == NULL ? NULL : fake_at(&r->source, key, row->source_index);
 
 	if (rev != NULL && rev->present) {
-		struct route_key *rk = &r->keys[key_number(row->key)];
+		size_t k = key_number(row->key);
+		struct route_key *rk = &r->keys[k];
 
 		rk->copy = (struct copy){.value = rev->value,
 					 .index = rev->index,
 					 .was_excluded = rk->is_excluded};
+		if (model_is_copy_of(g, r, k)) {
+			end_conflicts(g, r, k);
+		}
 	}
 }
 
@@ -293,7 +319,7 @@ static void note_commit(struct gather *g, struct gather_route *r,
 	}
 	for (size_t i = 0; i < c->n_rows; i++) {
 		if (c->rows[i].kind == STATE_ROW_OWNED) {
-			note_owned(r, &c->rows[i]);
+			note_owned(g, r, &c->rows[i]);
 		}
 	}
 }
