@@ -68,7 +68,11 @@ struct duo_key {
 	size_t base_at[2]; /* the revisions that are that */
 	struct duo_history history[2];
 	unsigned count[2]; /* changes by users of that side */
-	unsigned writes;   /* by kvmirror */
+	/* Each of those changes allows one write of kvmirror. */
+	unsigned writes_allowed;
+	/* An older state was loaded, and no row has said since that both stores
+	 * have the key's present value. */
+	bool has_older_rows;
 	enum duo_fate fate;
 };
 
@@ -128,7 +132,6 @@ struct duo_plan {
 #define DUO_EXCUSE_MAP(X)              \
 	X(excused_extra_write)         \
 	X(excused_row_without_version) \
-	X(excused_row_after_fault)     \
 	X(excused_order_late_write)    \
 	X(excused_order_over_ghost)    \
 	X(excused_order_looks_copied)  \
@@ -214,9 +217,9 @@ struct duo {
 	struct duo_person person;
 	struct state_copy old_state;
 	struct slice fresh_state;
-	/* What went wrong so far does not excuse anything. */
+	/* No faults have been injected since the start or the last rest. */
 	bool strict;
-	bool state_lost;
+	bool was_restored[2]; /* that store, since the last rest */
 	struct fake_faults storm_faults[2]; /* of the worlds, during a rest */
 	uint64_t full_disk_until_ms;
 	uint64_t user_writes, agent_writes;
@@ -234,6 +237,13 @@ static inline struct route *duo_route(const struct duo *d, size_t i)
 static inline size_t duo_preferred(const struct duo *d)
 {
 	return d->plan.prefer_left ? 0 : 1;
+}
+
+/* Has a fault taken away what kvmirror knew of the key's past? */
+static inline bool duo_past_is_lost(const struct duo *d,
+				    const struct duo_key *k)
+{
+	return k->has_older_rows || d->was_restored[0] || d->was_restored[1];
 }
 
 /* duo_steer.c */
@@ -312,6 +322,8 @@ void duo_order_wrote(struct duo *d, size_t side, struct duo_key *k);
 void duo_order_saved(struct duo *d, size_t route, struct duo_key *k,
 		     const struct state_row *row,
 		     const struct state_row *reverse);
+/* A full comparison has found the key equal at both sides. */
+void duo_order_compared(struct duo *d, struct duo_key *k);
 
 /* duo_check.c */
 struct duo_value duo_now(const struct fake_world *w, struct slice key);
@@ -328,5 +340,7 @@ void duo_saved(struct duo *d, size_t route, const struct state_commit *c);
 bool duo_equal(struct duo *d, char *why, size_t cap);
 /* At rest: both rows of each key are the same fact. */
 void duo_check_rows(struct duo *d);
+/* At rest, after a full comparison: earlier faults excuse nothing any more. */
+void duo_end_excuses(struct duo *d);
 
 #endif /* DUO_H */

@@ -148,9 +148,9 @@ void duo_crash(struct duo *d)
 	if (older) {
 		fake_settle(&d->worlds[0]);
 		fake_settle(&d->worlds[1]);
-		d->state_lost = true;
 		d->counts->older_states++;
 		for (size_t i = 0; i < d->n_keys; i++) {
+			d->keys[i].has_older_rows = true;
 			d->keys[i].fate =
 			    DUO_ORDINARY; /* as its lists are lost */
 		}

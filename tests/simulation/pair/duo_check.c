@@ -69,11 +69,11 @@ void duo_user_wrote(struct duo *d, size_t side, struct duo_key *k)
 /* No ping-pong. */
 static void check_number(struct duo *d, struct duo_key *k)
 {
-	k->writes++;
-	if (k->writes > k->count[0] + k->count[1] &&
-	    !EXCUSED(d->counts, extra_write, !d->strict)) {
-		run_fail("%.*s: %u writes of kvmirror, and %u of users", KEY(k),
-			 k->writes, k->count[0] + k->count[1]);
+	if (k->writes_allowed > 0) {
+		k->writes_allowed--;
+	} else if (!EXCUSED(d->counts, extra_write, duo_past_is_lost(d, k))) {
+		run_fail("%.*s: kvmirror has written it more often than users",
+			 KEY(k));
 	}
 }
 
@@ -207,8 +207,7 @@ static void check_row(struct duo *d, size_t route, const struct duo_key *k,
 	} else if ((row->version_a != fake_now(fk)->version.a ||
 		    row->version_b != fake_now(fk)->version.b) &&
 		   !EXCUSED(d->counts, row_without_version,
-			    row->version_a == 0) &&
-		   !EXCUSED(d->counts, row_after_fault, !d->strict)) {
+			    row->version_a == 0)) {
 		run_fail("%.*s: the row of %s has version %llu, not %llu",
 			 KEY(k), d->conf[route].name,
 			 (unsigned long long)row->version_a,
@@ -231,5 +230,19 @@ void duo_check_rows(struct duo *d)
 				check_row(d, i, &d->keys[k], &rows[k]);
 			}
 		}
+	}
+}
+
+void duo_end_excuses(struct duo *d)
+{
+	d->strict = true;
+	d->was_restored[0] = false;
+	d->was_restored[1] = false;
+	for (struct duo_key *k = d->keys; k < d->keys + d->n_keys; k++) {
+		if (!k->outside) {
+			duo_order_compared(d, k);
+		}
+		k->writes_allowed = 0;
+		k->has_older_rows = false;
 	}
 }

@@ -95,9 +95,8 @@ void duo_restore(struct duo *d, size_t side, uint64_t index)
 	w->era_unseen = true;
 	d->counts->eras++;
 	duo_revived_restored(d, side);
-	/* Which of two values is the newer one, nobody can say any more; and an
-	 * older state could not tell the two histories apart. */
-	d->state_lost = true;
+	d->was_restored[side] = true;
+	/* An older state could not tell the two histories apart. */
 	state_copy_clear(&d->old_state);
 	duo_keep_evidence(d);
 }

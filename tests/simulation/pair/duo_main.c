@@ -242,6 +242,7 @@ static void rest_up(struct duo *d)
 	expect_rest(d, "after a reconcile");
 	expect_silence(d, was, "of a reconcile at rest");
 	duo_check_rows(d);
+	duo_end_excuses(d);
 }
 
 static void rest(struct duo *d)

@@ -13,7 +13,7 @@
  *
  * Where kvmirror got no answer to a write, or was killed before it saved that,
  * it cannot know that what came after was put on top of it. So what counts is
- * what it knows: by a row that it saved, and in a run without faults by all
+ * what it knows: by a row that it saved, and while there are no faults by all
  * that it did.
  */
 #include <stdlib.h>
@@ -70,6 +70,7 @@ void duo_order_user(struct duo *d, size_t side, struct duo_key *k)
 	struct duo_history *h = history(d, k, side);
 
 	k->count[side]++;
+	k->writes_allowed++;
 	last(h)->clock[side] = k->count[side];
 	last(h)->known[side] = k->count[side];
 }
@@ -170,7 +171,7 @@ static bool may_misjudge(struct duo *d, const struct duo_key *k, size_t to,
 	       EXCUSED(d->counts, order_over_ghost, over->ghost) ||
 	       EXCUSED(d->counts, order_looks_copied,
 		       looks_carried(d, k, 1 - to, from, over, was)) ||
-	       EXCUSED(d->counts, order_state_lost, d->state_lost);
+	       EXCUSED(d->counts, order_state_lost, duo_past_is_lost(d, k));
 }
 
 /* Revision `from` of the other side has replaced `over`, whose value was `was`.
@@ -279,9 +280,9 @@ void duo_order_wrote(struct duo *d, size_t side, struct duo_key *k)
 
 	last(h)->by_us = true;
 	if (is_backup_over_newer(d, k, side, &over, was) &&
-	    !EXCUSED(d->counts, backup_at_both, d->worlds[side].era > 0) &&
+	    !EXCUSED(d->counts, backup_at_both, d->was_restored[side]) &&
 	    !EXCUSED(d->counts, backup_late_write, d->worlds[side].late) &&
-	    !EXCUSED(d->counts, backup_older_state, d->plan.older_state)) {
+	    !EXCUSED(d->counts, backup_older_state, k->has_older_rows)) {
 		run_fail("%.*s: a restored backup won at the %s", KEY(k),
 			 d->worlds[side].name);
 	}
@@ -298,6 +299,9 @@ void duo_order_wrote(struct duo *d, size_t side, struct duo_key *k)
 		d->counts->excused_ghost++;
 		last(h)->ghost = true;
 		duo_order_user(d, side, k);
+		if (!d->strict) {
+			k->writes_allowed++; /* one for it, one for its copy */
+		}
 		return;
 	}
 	judge(d, k, side, from, &over, was);
@@ -387,5 +391,16 @@ void duo_order_saved(struct duo *d, size_t route, struct duo_key *k,
 	note_base(d, k, gone, at);
 	if (at[0] != SIZE_MAX && at[1] != SIZE_MAX) {
 		join(d, k, at);
+		if (at[0] == k->history[0].n - 1 &&
+		    at[1] == k->history[1].n - 1) {
+			k->has_older_rows = false;
+		}
 	}
+}
+
+void duo_order_compared(struct duo *d, struct duo_key *k)
+{
+	size_t at[2] = {history(d, k, 0)->n - 1, history(d, k, 1)->n - 1};
+
+	join(d, k, at);
 }

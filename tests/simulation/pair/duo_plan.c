@@ -365,6 +365,7 @@ void duo_unrest(struct duo *d)
 	for (size_t i = 0; i < 2; i++) {
 		d->worlds[i].faults = d->storm_faults[i];
 	}
+	d->strict = false;
 	/* Busy users would soon have changed every key that waits. */
 	d->plan.act_one_in = pick(d, 10, 60);
 }

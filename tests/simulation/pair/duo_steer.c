@@ -45,12 +45,13 @@ bool duo_awaits_release(const struct duo *d, size_t i)
 {
 	const struct route_status *s = &d->agent.status[i];
 
-	if (s->phase != ROUTE_HELD ||
-	    d->worlds[0].era + d->worlds[1].era == 0) {
+	if (s->phase != ROUTE_HELD) {
 		return false;
 	}
-	return s->held_for == WAIT_TARGET_WENT_BACK ||
-	       s->held_for == WAIT_SOURCE_WENT_BACK;
+	if (s->held_for == WAIT_TARGET_WENT_BACK) {
+		return d->was_restored[1 - i];
+	}
+	return s->held_for == WAIT_SOURCE_WENT_BACK && d->was_restored[i];
 }
 
 void duo_steer_release(struct duo *d)
