@@ -149,7 +149,7 @@ if(KVMIRROR_TSAN_DIR)
     "TSAN_OPTIONS=second_deadlock_stack=1:halt_on_error=1:suppressions=${CMAKE_CURRENT_SOURCE_DIR}/fixtures/tsan_zookeeper.supp")
 endif()
 
-foreach(name test_fail test_summary test_sets test_other_systems)
+foreach(name test_fail test_summary test_sets test_other_systems test_chosen_etcd)
   kv_test(runner/${name} runner
     bash ${CMAKE_CURRENT_SOURCE_DIR}/runner/${name}.sh ${CMAKE_BINARY_DIR})
 endforeach()

@@ -13,6 +13,8 @@ JOBS=$(nproc)
 . "$ROOT/tests/runner/packages.bash"
 # shellcheck source=tests/runner/builds.bash
 . "$ROOT/tests/runner/builds.bash"
+# shellcheck source=tests/fixtures/chosen_etcd.bash
+. "$ROOT/tests/fixtures/chosen_etcd.bash"
 
 usage() {
 	cat <<-END
@@ -25,6 +27,7 @@ usage() {
 		  -L LABEL      the basic and extended tests with that label
 		  -N            only list the selected tests
 
+		KVTEST_ETCD and KVTEST_CONSUL name programs to use instead of Debian's.
 		See tests/README.md.
 	END
 }
@@ -168,6 +171,14 @@ prepare() {
 	[ "$SET" != extended ] || read_with_clang
 }
 
+# Names the etcd of all tests that do not ask for a particular version.
+name_etcd() (
+	[ -n "${KVTEST_ETCD:-}" ] || PATH=${XDG_CACHE_HOME:-$HOME/.cache}/kvmirror-tests/bin:$PATH
+	if [[ $NEEDS = *get:etcd* ]] && type -P etcd >/dev/null; then
+		say "using etcd $(etcd_version), $(type -P etcd)"
+	fi
+)
+
 run_tests() {
 	local log=$ASAN/ctest.log code=0
 
@@ -195,6 +206,7 @@ run_tests() {
 
 trap 'exit 130' INT
 read_options "$@"
+use_chosen_etcd || exit 2
 install_build_packages
 check_options
 configure_asan
@@ -207,5 +219,6 @@ elif [ "$ONLY_LIST" = yes ]; then
 else
 	find_needs
 	prepare
+	name_etcd
 	run_tests
 fi

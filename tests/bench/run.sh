@@ -114,7 +114,8 @@
 # GROW_KINDS (etcd zk consul sqlite), GROW_KEYS (100000 1000000; for Consul a
 # tenth); MANY_ROUTES (10000; the peer has a quarter); HA_KINDS (etcd zk
 # consul), HA_KEYS (100000), HA_TTL (15 seconds); HISTORY_KEYS (100000);
-# KVTEST_CONSUL (a consul; default: get-consul.sh fetches).
+# KVTEST_CONSUL (a consul; default: get-consul.sh fetches), KVTEST_ETCD (an etcd;
+# default: Debian's).
 # shellcheck disable=SC2034
 ROOT=$(cd "$(dirname "$0")/../.." && pwd)
 BUILD=${BUILD_ROOT:-$ROOT}/build-bench
@@ -242,7 +243,7 @@ print_table() {
 	printf '%s\n' "${ROWS[@]}"
 	printf '(%s processors; load %s at the end; etcd %s)\n' "$(nproc)" \
 		"$(cut -d' ' -f1 /proc/loadavg)" \
-		"$(etcd --version | sed -n 's/^etcd Version: //p')"
+		"$(etcd_version)"
 }
 
 # ---- etcd to etcd ------------------------------------------------------------

@@ -26,12 +26,9 @@ snapshot_make() {
 
 # snapshot_through_server TARGET
 snapshot_through_server() {
-	local began=$EPOCHREALTIME ports
+	local began=$EPOCHREALTIME
 
-	read -r -a ports <<<"${ETCD_PORTS[snapshot-source]}"
-	check "restore" etcdctl snapshot restore "$T/snapshot.db" --name snapshot-source \
-		--data-dir "$T/data-snapshot-source" --initial-cluster "${ETCD_CLUSTER[snapshot-source]}" \
-		--initial-advertise-peer-urls "http://127.0.0.1:${ports[1]}"
+	etcd_restore snapshot-source "$T/snapshot.db"
 	etcd_restart snapshot-source
 	check "copy" "$KVMIRROR" sync --stateless "$(etcd_uri snapshot-source /tree0)" "$1"
 	calc "$EPOCHREALTIME - $began" >>"$T/snapshot-server.n"

@@ -223,9 +223,14 @@ static void *etcd_set_up(void)
 	return etcd_start(&(struct etcd_options){.nodes = 1});
 }
 
+static const char *etcd35_missing(void)
+{
+	return etcd_server_missing(ETCD_3_5);
+}
+
 static void *etcd35_set_up(void)
 {
-	return etcd_start(&(struct etcd_options){.next = true});
+	return etcd_start(&(struct etcd_options){.release = ETCD_3_5});
 }
 
 /* Its client has a certificate, and so may have a user. Loose writes are then
@@ -483,7 +488,7 @@ static const struct backend etcd3_backend =
 static const struct backend etcd_proxy_backend =
     ETCD_ROW("etcd_proxy", etcd_missing, etcd_proxy_set_up, .proxied = true);
 static const struct backend etcd35_backend =
-    ETCD_ROW("etcd35", etcd_server_next_missing, etcd35_set_up);
+    ETCD_ROW("etcd35", etcd35_missing, etcd35_set_up);
 
 /* ---- consul: a shared server, one prefix a test --------------------------*/
 

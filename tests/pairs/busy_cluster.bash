@@ -63,7 +63,7 @@ source_takes_writes() { "${KIND}_apply" s1 <<<"put /probe x"; }
 
 node_leads() {
 	case $KIND in
-	etcd) ectl "$1" endpoint status | awk -F ', ' '{ exit $5 != "true" }' ;;
+	etcd) etcd_leads "$1" ;;
 	zk) zk_leads "$1" ;;
 	consul) consul_call "$1" GET /v1/agent/self | jq -e '.Stats.consul.leader == "true"' ;;
 	esac

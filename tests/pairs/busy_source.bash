@@ -119,16 +119,12 @@ consul_snapshot() {
 }
 
 # restore_snapshot NODE: into a single running server.
-ETCD_RESTORE=(etcdctl snapshot restore)
+ETCD_RESTORE_OPTIONS=()
 restore_snapshot() {
 	case $KIND in
 	etcd)
 		proc_kill "$1"
-		rm -r "data-$1"
-		check "restore" "${ETCD_RESTORE[@]}" snapshot --name "$1" --data-dir "data-$1" \
-			--initial-cluster "${ETCD_CLUSTER[$1]}" \
-			--initial-cluster-token "${ETCD_TOKEN[$1]}" \
-			--initial-advertise-peer-urls "${ETCD_CLUSTER[$1]#*=}"
+		etcd_restore "$1" snapshot "${ETCD_RESTORE_OPTIONS[@]}"
 		etcd_restart "$1"
 		;;
 	zk)

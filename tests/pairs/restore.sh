@@ -15,8 +15,8 @@ KIND=${1%-bumped}
 . "$FIXTURES/../pairs/busy_agents.bash"
 
 if [ "$1" = etcd-bumped ]; then
-	use_etcd_next
-	ETCD_RESTORE=(etcdutl snapshot restore --bump-revision 1000000 --mark-compacted)
+	use_etcd 3.5
+	ETCD_RESTORE_OPTIONS=(--bump-revision 1000000 --mark-compacted)
 fi
 
 AGENTS=(running frozen paused stopped replaced)

@@ -16,12 +16,8 @@ restore_released() {
 	cp "$1"/*.yaml .
 	for server in old new; do
 		proc_kill $server
-		rm -rf data-$server
 		gzip -dc "$1/$server.snapshot.gz" >snapshot
-		check "restore" etcdctl snapshot restore snapshot --data-dir data-$server \
-			--name $server --initial-cluster "${ETCD_CLUSTER[$server]}" \
-			--initial-cluster-token "${ETCD_TOKEN[$server]}" \
-			--initial-advertise-peer-urls "${ETCD_CLUSTER[$server]#*=}"
+		etcd_restore $server snapshot
 		etcd_launch $server
 	done
 	etcd_healthy old

@@ -42,10 +42,7 @@ latest=$(store_dump first /app)
 note "the reverse route waits"
 etcd_stop first
 etcd_stop second
-rm -r data-second
-check "restore" etcdctl snapshot restore snapshot.db --name second --data-dir data-second \
-	--initial-cluster "${ETCD_CLUSTER[second]}" \
-	--initial-advertise-peer-urls "${ETCD_CLUSTER[second]#*=}"
+etcd_restore second snapshot.db --initial-cluster-token another
 etcd_restart second
 write_migration_to second none
 check "reload" kv_here ctl reload

@@ -54,9 +54,7 @@ store_del e /copy/theirs
 source_del /k7
 check "delete" sync_pass
 etcd_stop e
-rm -r "$T/data-e"
-check "restore" etcdctl snapshot restore "$T/snapshot" --data-dir "$T/data-e" --name e \
-	--initial-cluster "${ETCD_CLUSTER[e]}" --initial-advertise-peer-urls "${ETCD_CLUSTER[e]#*=}"
+etcd_restore e "$T/snapshot" --initial-cluster-token another
 etcd_restart e
 refuse "dry run" 1 sync_pass --dry-run
 said "the target was restored"

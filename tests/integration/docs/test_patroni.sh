@@ -100,10 +100,7 @@ patroni_works 4MB
 app_has_caught_up app
 patroni_stop
 proc_kill src
-rm -r data-src
-check "restore" etcdctl snapshot restore snapshot --data-dir data-src --name src \
-	--initial-cluster "${ETCD_CLUSTER[src]}" --initial-cluster-token "${ETCD_TOKEN[src]}" \
-	--initial-advertise-peer-urls "${ETCD_CLUSTER[src]#*=}"
+etcd_restore src snapshot
 etcd_restart src
 patroni_start src
 patroni_works 3MB

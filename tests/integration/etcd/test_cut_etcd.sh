@@ -50,7 +50,7 @@ end_start() {
 		--initial-advertise-peer-urls http://127.0.0.1:2380 \
 		--initial-cluster "$1=http://127.0.0.1:2380" \
 		--logger zap --log-outputs stderr \
-		--experimental-watch-progress-notify-interval 1s
+		"$(etcd_experimental_option watch-progress-notify-interval)" 1s
 	await 60 etcdctl_in "$1" endpoint health
 }
 
@@ -59,8 +59,7 @@ etcdctl_in() {
 	local end=$1
 
 	shift
-	ip netns exec "kvt$$$end" env ETCDCTL_API=3 etcdctl \
-		--endpoints 127.0.0.1:2379 "$@"
+	ip netns exec "kvt$$$end" etcdctl --endpoints 127.0.0.1:2379 "$@"
 }
 
 # cut NAME N both|answers

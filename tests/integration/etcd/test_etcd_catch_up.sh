@@ -30,11 +30,7 @@ lose_keys_in_a_restore() {
 	follow_app restored second
 	proc_kill second
 	proc_kill e
-	rm -r data-e
-	check "restore" etcdctl snapshot restore snapshot --name e --data-dir data-e \
-		--initial-cluster "${ETCD_CLUSTER[e]}" \
-		--initial-cluster-token "${ETCD_TOKEN[e]}" \
-		--initial-advertise-peer-urls "${ETCD_CLUSTER[e]#*=}"
+	etcd_restore e snapshot
 	etcd_restart e
 }
 

@@ -163,7 +163,7 @@ copied=$(keys_below full /full)
 check "the counts" conf_shows app ".keys == $copied and .quarantine == $((3 * KEYS - copied))"
 
 note "a cluster of etcd 3.5"
-use_etcd_next
+use_etcd 3.5
 etcd_cluster_start next 3
 make_copy "$(etcd_uri next /tiny)"
 equal "at a cluster" 512 "$(most_keys_in_a_write next /tiny)"

@@ -70,10 +70,7 @@ proc_kill e
 # A direct connection to etcd 3.3 gets the same text, so it names no proxy.
 await 2 grep -q 'the cluster is not reachable' agent.log
 proc_freeze proxy
-rm -r data-e
-check "restore" etcdctl snapshot restore snapshot.db --name e --data-dir data-e \
-	--initial-cluster "${ETCD_CLUSTER[e]}" --initial-cluster-token "${ETCD_TOKEN[e]}" \
-	--initial-advertise-peer-urls "${ETCD_CLUSTER[e]#*=}"
+etcd_restore e snapshot.db
 etcd_restart e
 put_singly < <(yes /m/beat | head -n 5)
 proc_thaw proxy

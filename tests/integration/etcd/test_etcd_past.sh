@@ -230,7 +230,8 @@ test_past() {
 }
 
 note "etcd 3.4"
+use_etcd 3.4
 test_past
 note "etcd 3.5"
-use_etcd_next
+use_etcd 3.5
 test_past

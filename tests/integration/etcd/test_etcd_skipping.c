@@ -186,21 +186,23 @@ static void expect_no_loss(const struct etcd_options *o)
 
 static void a_fixed_server_delivers_its_queue(void **state KV_UNUSED)
 {
-	const char *missing = etcd_server_next_missing();
+	const char *missing = etcd_server_missing(ETCD_3_5);
 
 	if (missing != NULL) {
 		fprintf(stderr, "SKIP: etcd 3.5: %s\n", missing);
 		return;
 	}
-	expect_no_loss(&(struct etcd_options){.next = true, .auth = true});
-	expect_no_loss(&(struct etcd_options){.next = true, .proxy = true});
+	expect_no_loss(
+	    &(struct etcd_options){.release = ETCD_3_5, .auth = true});
+	expect_no_loss(
+	    &(struct etcd_options){.release = ETCD_3_5, .proxy = true});
 }
 
 static int start_old_server(void **state)
 {
 	static struct ew w;
 
-	ew_open(&w, &(struct etcd_options){.auth = true});
+	ew_open(&w, &(struct etcd_options){.release = ETCD_3_4, .auth = true});
 	*state = &w;
 	return setenv("KVTEST_PASSWORD", "mpw", 1);
 }
@@ -219,9 +221,10 @@ int main(int argc, char **argv)
 	    cmocka_unit_test(a_gap_is_found_if_nothing_follows),
 	    cmocka_unit_test(a_fixed_server_delivers_its_queue),
 	};
+	const char *missing = etcd_server_missing(ETCD_3_4);
 
-	if (!etcd_server_available()) {
-		fprintf(stderr, "SKIP: no etcd and etcdctl to start\n");
+	if (missing != NULL) {
+		fprintf(stderr, "SKIP: etcd 3.4: %s\n", missing);
 		return 77;
 	}
 	if (argc > 1) {

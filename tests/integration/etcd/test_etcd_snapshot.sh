@@ -163,15 +163,8 @@ damage_is_refused() {
 }
 
 a_bumped_revision_is_read() {
-	local ports
-
 	etcd_stop e
-	rm -rf data-e
-	read -r -a ports <<<"${ETCD_PORTS[e]}"
-	check "restore" etcdutl snapshot restore full.db --data-dir data-e --name e \
-		--initial-cluster "${ETCD_CLUSTER[e]}" \
-		--initial-advertise-peer-urls "http://127.0.0.1:${ports[1]}" \
-		--bump-revision 1000000 --mark-compacted
+	etcd_restore e full.db --bump-revision 1000000 --mark-compacted
 	etcd_restart e
 	same_as_server "a bumped revision" "$(server_revision e)"
 	put_many e /app/bumped 10
@@ -191,10 +184,11 @@ test_snapshots() {
 }
 
 note "etcd 3.4"
+use_etcd 3.4
 test_snapshots
 etcd_stop e
 rm -rf data-e state ./*.sqlite*
 note "etcd 3.5"
-use_etcd_next
+use_etcd 3.5
 test_snapshots
 a_bumped_revision_is_read

@@ -9,7 +9,7 @@ bin=$("$FIXTURES/../deploy/get-kubernetes.sh" --path 2>&1) || skip "$bin"
 cd "$T" || exit 1
 export XDG_STATE_HOME=$T/state HOME=$T
 
-use_etcd_next
+use_etcd 3.5
 etcd_start e
 free_ports 1
 API_PORT=${PORTS[0]}

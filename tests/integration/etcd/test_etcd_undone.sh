@@ -34,11 +34,7 @@ done
 await 30 conf_shows quiet ".seen >= $(source_revision)"
 
 proc_kill e
-rm -r data-e
-check "restore" etcdctl snapshot restore snapshot --name e --data-dir data-e \
-	--initial-cluster "${ETCD_CLUSTER[e]}" \
-	--initial-cluster-token "${ETCD_TOKEN[e]}" \
-	--initial-advertise-peer-urls "${ETCD_CLUSTER[e]#*=}"
+etcd_restore e snapshot
 etcd_restart e
 for key in a b c; do
 	check "put" ectl e put "/quiet/later/$key" 1

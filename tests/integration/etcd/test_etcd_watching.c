@@ -1,6 +1,7 @@
 /* test_etcd_watching.c: watches against real servers: huge transactions, nobody
  * who pulls, positions that are asked for; and memory that runs out anywhere.
- */
+ * etcd's own progress reports come every ten minutes by default, so they cannot
+ * answer in place of what is tested. */
 #include "store/base/mem.h"
 #include "store/etcd/client/etcd_impl.h"
 #include "store/internal/allowance.h"
@@ -8,10 +9,6 @@
 #include "tests/lib/sweep.h"
 
 #define V slice_str("v")
-
-/* Progress reports of the server must not answer in place of what is tested. */
-static const char *const no_progress[] = {
-    "--experimental-watch-progress-notify-interval=10m", NULL};
 
 /* ---- huge transactions --------------------------------------------------- */
 
@@ -84,15 +81,14 @@ static void delete_many(const char *const *more, size_t keys)
 static void a_huge_delete_comes_in_parts(void **state)
 {
 	(void)state;
-	delete_many(no_progress, 4000);
+	delete_many(NULL, 4000);
 }
 
 /* The parts do not depend on the server's limit for requests. */
 static void a_huge_delete_ignores_the_request_limit(void **state)
 {
-	static const char *const more[] = {
-	    "--experimental-watch-progress-notify-interval=10m",
-	    "--max-request-bytes=10485760", NULL};
+	static const char *const more[] = {"--max-request-bytes=10485760",
+					   NULL};
 
 	(void)state;
 	delete_many(more, 8000);
@@ -112,7 +108,7 @@ static void a_large_delete_comes_whole(void **state)
 	size_t n = 0;
 
 	(void)state;
-	ew_open(&w, &(struct etcd_options){.more = no_progress});
+	ew_open(&w, &(struct etcd_options){0});
 	st = ew_store(&w, "etcd", "/t");
 	ew_fill(&w, st, "/a/name/that/is/neither/short/nor/quite/as/long", KEYS,
 		1);
@@ -252,7 +248,7 @@ static void a_huge_response_stays_at_the_server(void **state)
 
 	(void)state;
 	kv_mem_set_hooks(&hooks);
-	ew_open(&w, &(struct etcd_options){.more = no_progress});
+	ew_open(&w, &(struct etcd_options){0});
 	st = ew_store(&w, "etcd", "/t");
 	for (size_t i = 0; i < WRITES; i++) {
 		CHECK_STATUS(ew_put(&w, st, "/a", slice_of(value, MB)), KV_OK);
@@ -378,7 +374,7 @@ static void positions_are_exact(void **state)
 	unsigned round;
 
 	(void)state;
-	ew_open(&w, &(struct etcd_options){.more = no_progress});
+	ew_open(&w, &(struct etcd_options){0});
 	st = ew_store(&w, "etcd", "/t");
 	beside = ew_store(&w, "etcd", "/u");
 	wa = ew_watch_now(&w, st, "", 0, &position);
@@ -414,7 +410,7 @@ static void a_quiet_large_tree_is_proven(void **state)
 	uint64_t position, want;
 
 	(void)state;
-	ew_open(&w, &(struct etcd_options){.more = no_progress});
+	ew_open(&w, &(struct etcd_options){0});
 	st = ew_store(&w, "etcd", "/t");
 	beside = ew_store(&w, "etcd", "/u");
 	ew_fill(&w, st, "", 12000, 10);
@@ -586,9 +582,8 @@ static int live_with_failures(void *ctx)
  * time they become half as many, until it bears them. */
 static void a_server_may_want_fewer_pings(void **state)
 {
-	static const char *const more[] = {
-	    "--grpc-keepalive-min-time=500ms",
-	    "--experimental-watch-progress-notify-interval=1h", NULL};
+	static const char *const more[] = {"--grpc-keepalive-min-time=500ms",
+					   NULL};
 	struct ew w;
 	struct store *st;
 	struct store_watch *wa;

@@ -7,6 +7,7 @@ need jq curl
 
 cd "$T" || exit 1
 export XDG_STATE_HOME=$T/states
+use_etcd 3.4 # 3.6 has no v2 API
 etcd_start e --enable-v2
 consul_start c
 E=$(etcd_uri e) C=$(consul_uri c)

@@ -7,10 +7,9 @@ need sqlite3 jq curl
 . "$(dirname "$0")/../../lib/shell/stores.bash"
 . "$(dirname "$0")/../../lib/shell/strays.bash"
 
-OLD_PATH=$PATH
-use_etcd_next
+use_etcd 3.5
 NEW_PATH=$PATH
-PATH=$OLD_PATH
+use_etcd 3.4
 export PASSWORD=mpw
 
 etcd_cluster_start e 3

@@ -26,7 +26,7 @@ struct place_etcd {
 static const char *etcd_missing(void)
 {
 	if (place_is_next()) {
-		return etcd_server_next_missing();
+		return etcd_server_missing(ETCD_3_5);
 	}
 	return etcd_server_available() ? NULL : "no etcd and etcdctl here";
 }
@@ -34,7 +34,8 @@ static const char *etcd_missing(void)
 static void etcd_start(struct place *p, const char *tag, bool killed)
 {
 	struct etcd_options o = {.fsync = killed,
-				 .next = place_is_next(),
+				 .release =
+				     place_is_next() ? ETCD_3_5 : ETCD_ANY,
 				 .proxy = getenv("KVTEST_ETCD_PROXY") != NULL};
 	struct place_etcd *e = calloc(1, sizeof *e);
 
@@ -183,16 +184,11 @@ static bool etcd_any(struct place *p, const char *prefix)
 static void etcd_capture(struct place *p)
 {
 	struct place_etcd *e = p->own;
-	char endpoints[300];
-	const char *argv[] = {"etcdctl", endpoints, "watch", "--prefix",
-			      "--rev=1", p->prefix, NULL};
 
 	PRE(e->watch == 0);
-	(void)snprintf(endpoints, sizeof endpoints, "--endpoints=%s",
-		       etcd_server_endpoints(e->server));
 	(void)snprintf(e->capture, sizeof e->capture, "%s/record-%u", p->dir,
 		       e->captures++);
-	e->watch = process_start(argv, e->capture);
+	e->watch = etcd_server_record(e->server, p->prefix, e->capture);
 	if (e->watch <= 0) {
 		place_give_up("etcdctl watch cannot be started");
 	}
