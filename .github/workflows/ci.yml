@@ -54,12 +54,12 @@ jobs:
           apt-get update
           apt-get install -y --no-install-recommends git ca-certificates
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
           persist-credentials: false
       # All three caches are keyed by content, so those of any commit are safe to use.
-      - uses: actions/cache/restore@v4
+      - uses: actions/cache/restore@v6
         id: caches
         with:
           path: ${{ env.CACHES }}
@@ -70,7 +70,7 @@ jobs:
       - name: Build and test
         timeout-minutes: ${{ inputs.long && 300 || 180 }}
         run: .ci/run
-      - uses: actions/cache/save@v4
+      - uses: actions/cache/save@v6
         if: ${{ !cancelled() }}
         with:
           path: ${{ env.CACHES }}

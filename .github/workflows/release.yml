@@ -36,7 +36,7 @@ jobs:
       image: ${{ steps.names.outputs.image }}
       contact: ${{ steps.contact.outputs.contact }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Stop without a licence
@@ -80,7 +80,7 @@ jobs:
           apt-get update
           apt-get install -y --no-install-recommends git ca-certificates
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Build the files
@@ -89,7 +89,7 @@ jobs:
           IMAGE: ${{ needs.check.outputs.image }}
           CONTACT: ${{ needs.check.outputs.contact }}
         run: deploy/make-release.sh --image "$IMAGE" --contact "$CONTACT" --sources build-dist
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: files
           path: build-dist/
@@ -107,7 +107,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Build and try the image
@@ -116,7 +116,7 @@ jobs:
             --label org.opencontainers.image.source="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" .
           docker run --rm kvmirror version
           docker save -o image.tar kvmirror
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: image-${{ matrix.arch }}
           path: image.tar
@@ -149,7 +149,7 @@ jobs:
               "If it has no files because you made it by hand, delete it and run this job again."
             exit 1
           fi
-      - uses: actions/download-artifact@v4 # each into a folder of its name
+      - uses: actions/download-artifact@v8 # each into a folder of its name, as there are several
       - name: Check the files
         run: env -C files sha256sum -c SHA256SUMS
       # This comes first, so that nothing is pushed if provenance is not available.
