@@ -1,5 +1,5 @@
-# Looks for faults that the fixed samples of every CI run do not reach. tests/README.md
-# says what to do when a fresh seed fails.
+# Looks for faults that the fixed samples and the servers of every CI run do not reach.
+# tests/README.md says what to do when a fresh seed fails.
 # This file passes actionlint, but it has not yet run on GitHub or any other host.
 name: Weekly
 
@@ -17,6 +17,30 @@ jobs:
     with:
       long: true
 
+  # This job has not run anywhere, and the basic tests have not run with these servers.
+  # Its first failure may therefore be in the tests, and not in kvmirror.
+  newest-servers:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container:
+      image: debian:12
+      # Some tests create network namespaces. --init reaps the processes that tests kill.
+      options: --privileged --init
+    steps:
+      # Without git, the checkout is not a repository.
+      - name: Install tools
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends git ca-certificates curl unzip
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - name: Download etcd and Consul
+        run: tests/fixtures/get-newest-servers.sh /opt/servers >>"$GITHUB_ENV"
+      - run: tests/run.sh
+
   fresh-seeds:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -26,7 +50,7 @@ jobs:
       matrix:
         simulation: [sim, ha, duo, gather, walk]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: tests/runner/fresh-seeds.sh ${{ matrix.simulation }} 2000

@@ -161,6 +161,7 @@ needs_of() {
 			libseccomp2 libsubid4 netavark aardvark-dns catatonit iptables
 		echo get:podman
 		[ "$name" != test_archive ] || echo get:consul release:zkhand apt:dnsmasq-base
+		[ "$name" != test_workflows ] || apt unzip
 		[ "$name" != test_release ] || echo get:release-tools
 		[ "$name" != test_release_folder ] || echo get:kubernetes
 		[ "$name" != test_cluster ] || echo get:containerd apt:dnsmasq-base
