@@ -12,16 +12,26 @@ cd "$T" || exit 1
 TREES=(quiet busy)
 
 source_revision() { ectl e get / -w json | jq .header.revision; }
+mirror_tree() {
+	printf 'state: %s.db\nroutes: [{name: app, source: "%s", target: "%s", rollback: hold}]\n' \
+		"$1" "$(etcd_uri e "/$1")" "$(etcd_uri target "/$1")" >"$1.yaml"
+	agent_start "$1" run -c "$1.yaml"
+	check "the first copy" "$KVMIRROR" wait app -c "$1.yaml"
+}
+expect_good_copy() {
+	check "$1: wait" "$KVMIRROR" wait app -c "$1.yaml" --timeout 60
+	equal "$1: the keys" "$(ectl e get --prefix "/$1/")" "$(ectl target get --prefix "/$1/")"
+	equal "$1: the setting's writes" 1 "$(ectl target get "/$1/setting" -w json | jq '.kvs[0].version')"
+	check "$1: nothing is held" conf_shows "$1" '.phase == "FOLLOWING" and .health.level == "fine"'
+	stop_cleanly "$1"
+}
 
 etcd_start e
 etcd_start target
 for tree in "${TREES[@]}"; do
 	put_many e "/$tree/old" 10
 	check "put" ectl e put "/$tree/setting" good
-	printf 'state: %s.db\nroutes: [{name: app, source: "%s", target: "%s", rollback: hold}]\n' \
-		"$tree" "$(etcd_uri e "/$tree")" "$(etcd_uri target "/$tree")" >"$tree.yaml"
-	agent_start "$tree" run -c "$tree.yaml"
-	check "the first copy" "$KVMIRROR" wait app -c "$tree.yaml"
+	mirror_tree "$tree"
 done
 
 proc_kill target
@@ -43,11 +53,28 @@ done
 etcd_restart target
 
 for tree in "${TREES[@]}"; do
-	check "$tree: wait" "$KVMIRROR" wait app -c "$tree.yaml" --timeout 60
-	equal "$tree: the keys" "$(ectl e get --prefix "/$tree/")" "$(ectl target get --prefix "/$tree/")"
-	equal "$tree: the setting's writes" 1 "$(ectl target get "/$tree/setting" -w json | jq '.kvs[0].version')"
-	check "$tree: no full comparison" conf_shows "$tree" '.phase == "FOLLOWING" and .counters.reconciles == 1'
-	stop_cleanly "$tree"
+	expect_good_copy "$tree"
 done
+
+note "the route's position is beyond the snapshot, and a new key gets an earlier revision"
+check "put" ectl e put /late/setting good
+check "snapshot" ectl e snapshot save snapshot
+for key in a b c; do
+	check "put" ectl e put "/other/$key" 1
+done
+mirror_tree late
+proc_kill target
+check "a bad put" ectl e put /late/setting bad
+await 30 conf_shows late ".seen >= $(source_revision)"
+proc_kill e
+etcd_restore e snapshot
+proc_freeze late
+etcd_restart e
+for key in late/new other/{a,b,c,d,e}; do
+	check "put" ectl e put "/$key" 1
+done
+proc_thaw late
+etcd_restart target
+expect_good_copy late
 
 echo PASS

@@ -8,10 +8,14 @@
 #define HOLDS APP_WITH("rollback: hold")
 #define DELETES 100
 
-/* Returns the index of a backup that has all that the target has. */
+/* Returns the index of a backup that has all that the target has. The source's
+ * last write is the route's, so the route can resume from there. */
 static uint64_t mirror_until_target_fails(void)
 {
 	begin_mirror(HOLDS);
+	put(east, "/app/c", "1");
+	run(host_a, "wait app", 0, "");
+	pass_time(10 * SECONDS);
 	take_down(west);
 	return east->index;
 }
@@ -144,6 +148,76 @@ static void a_compacted_restore_is_compared(void **state KV_UNUSED)
 	assert_true(has(west, "/app/b", "1"));
 }
 
+/* Writes to another tree move the checkpoint beyond the backup. After the
+ * restore, a key of the route gets one of their indexes. */
+static void restore_to_before_checkpoint(void)
+{
+	uint64_t backup;
+
+	put_many(east, "/app/k", DELETES);
+	put_many(east, "/app/staying", 2 * DELETES);
+	begin_mirror(HOLDS);
+	backup = east->index;
+	pass_old_index();
+	run(host_a, "wait app", 0, "");
+	pass_time(60 * SECONDS);
+	take_down(west);
+	put(east, "/app/a", "bad");
+	restore(backup);
+	put(east, "/app/new", "good");
+	pass_old_index();
+	pass_old_index();
+}
+
+static void catches_up_with_new_key(void)
+{
+	repair(west);
+	pass_time(60 * SECONDS);
+	run(host_a, "wait app", 0, "");
+	run(host_a, "status --json", 0, "\"fine\"");
+	assert_true(has(west, "/app/new", "good") && has(west, "/app/a", "1"));
+}
+
+static void a_write_before_the_checkpoint_is_found(void **state KV_UNUSED)
+{
+	restore_to_before_checkpoint();
+	catches_up_with_new_key();
+}
+
+static void also_in_consul(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	restore_to_before_checkpoint();
+	catches_up_with_new_key();
+}
+
+static void also_in_zookeeper(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	east->kind.caps.resumable = east->kind.runs = true;
+	restore_to_before_checkpoint();
+	catches_up_with_new_key();
+}
+
+static void erase_many(void)
+{
+	for (unsigned i = 0; i < DELETES; i++) {
+		char key[32];
+
+		(void)snprintf(key, sizeof key, "/app/k%05u", i);
+		erase(east, key);
+	}
+}
+
+/* As the replay would, the comparison applies them without a release. */
+static void later_deletes_are_not_held(void **state KV_UNUSED)
+{
+	restore_to_before_checkpoint();
+	erase_many();
+	catches_up_with_new_key();
+	assert_int_equal(count_keys(west, "/app/k", ""), 0);
+}
+
 static unsigned starts;
 
 static void count_start(void *ctx, const char *line, size_t n)
@@ -160,12 +234,7 @@ static void delete_while_target_is_down(const char *conf)
 	put_many(east, "/app/staying", 2 * DELETES);
 	begin_mirror(conf);
 	take_down(west);
-	for (unsigned i = 0; i < DELETES; i++) {
-		char key[32];
-
-		(void)snprintf(key, sizeof key, "/app/k%05u", i);
-		erase(east, key);
-	}
+	erase_many();
 	put(east, "/app/a", "2");
 	pass_time(10 * SECONDS);
 }
@@ -229,6 +298,10 @@ int main(int argc, char **argv)
 	    STORY(or_the_undone_delete_of_a_rewritten_key),
 	    STORY(or_a_job_that_neither_history_has_kept),
 	    STORY(a_compacted_restore_is_compared),
+	    STORY(a_write_before_the_checkpoint_is_found),
+	    STORY(also_in_consul),
+	    STORY(also_in_zookeeper),
+	    STORY(later_deletes_are_not_held),
 	    STORY(a_restart_keeps_waiting_deletes),
 	    STORY(so_does_one_of_consul),
 	    STORY(and_one_of_zookeeper),
