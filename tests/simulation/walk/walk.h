@@ -41,8 +41,8 @@
  *      killed, both stores end with that. It replaces check 1 meanwhile.
  *
  * Checks 1 and 3 are waived once faults have left a machine without any trace
- * of the last switch. Check 2 never is. Once two agents have run without `ha`,
- * only a full comparison has to make the stores equal.
+ * of the last switch. Check 2 never is. A key that is copied while two agents
+ * run without `ha` may differ until its next change, or a full comparison.
  */
 #ifndef WALK_H
 #define WALK_H
@@ -163,6 +163,9 @@ struct tree_key {
 				  mirror */
 	size_t left_alone;     /* the value that a cutover does not copy back */
 	bool is_delete_due; /* a route that knows the copy has to delete it */
+	/* Two agents ran without `ha` when it was last copied. Each takes the
+	 * other's writes for a client's (undetected.md). */
+	bool had_two_agents;
 };
 
 /* The last successful switch, as the operator saw it. */
@@ -199,6 +202,7 @@ struct tree {
 		size_t key;
 	} last_delete;		  /* of a route, at the mirror */
 	uint64_t ledger_lost_ms;  /* the last time, on any machine */
+	uint64_t two_writers_ms;  /* when two agents last ran it; 0: never */
 	uint64_t told_generation; /* `newest` when the primary was last set */
 };
 
@@ -328,7 +332,6 @@ struct walk {
 	/* The last command that may have switched was a cutover of both trees,
 	 * which had the same primary before. */
 	bool switched_together;
-	bool had_two_writers;	 /* of one tree, at the same time */
 	bool checks_only_values; /* check 2, as a planted bug breaks others */
 };
 
@@ -374,11 +377,13 @@ static inline bool walk_has_new_address(const struct walk *w)
 	return w->has_new_address[SITE_EAST] || w->has_new_address[SITE_WEST];
 }
 
-/* Have two agents run at once without `ha`? Each takes the other's writes for a
- * client's, so the mirror need not converge (kubernetes.md). */
-static inline bool walk_had_two_agents(const struct walk *w)
+/* Did two agents run its route at once, at most `margin_ms` before `time_ms`,
+ * or later? */
+static inline bool tree_had_two_writers(const struct tree *t, uint64_t time_ms,
+					uint64_t margin_ms)
 {
-	return w->had_two_writers && !w->has_ha;
+	return t->two_writers_ms != 0 &&
+	       t->two_writers_ms + margin_ms >= time_ms;
 }
 
 static inline bool node_has_agent(const struct node *n)

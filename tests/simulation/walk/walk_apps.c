@@ -176,6 +176,7 @@ void apps_write(struct walk *w, struct tree *t, size_t key, bool deletes)
 	if (!deletes || tree_rev(w, t, key, t->primary) != NULL) {
 		t->keys[key].unnoticed = EXCUSE_NONE;
 		t->keys[key].has_drifted = false;
+		t->keys[key].had_two_agents = false;
 	}
 	supersede(w, t, key, t->primary);
 	change(w, t, key, t->primary, deletes ? 0 : new_value(w, t, key));

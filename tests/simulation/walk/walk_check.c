@@ -64,7 +64,8 @@ static bool is_late_change(const struct walk *w, const struct write *x)
 {
 	const struct tree *t = x->tree;
 	const struct fake_key *old = tree_key(w, t, x->key, tree_mirror(t));
-	bool has_waited = !t->last.was_failover && !w->had_two_writers;
+	bool has_waited = !t->last.was_failover &&
+			  !tree_had_two_writers(t, t->last.time_ms, LATE_MS);
 
 	if (has_waited || walk_now(w) > t->last.time_ms + LATE_MS ||
 	    x->old_value >= t->last.first_value) {

@@ -87,7 +87,7 @@ static enum excuse key_excuse(const struct walk *w, const struct tree_key *k,
 	if (k->unnoticed != EXCUSE_NONE) {
 		return k->unnoticed;
 	}
-	return walk_had_two_agents(w) ? EXCUSE_TWO_AGENTS : EXCUSE_NONE;
+	return k->had_two_agents ? EXCUSE_TWO_AGENTS : EXCUSE_NONE;
 }
 
 bool key_differs(const struct walk *w, const struct tree *t, size_t key)

@@ -91,6 +91,9 @@ void copy_note_written(const struct node *n, struct tree *t, size_t key)
 {
 	t->keys[key].unnoticed = EXCUSE_NONE;
 	t->keys[key].has_drifted = false;
+	t->keys[key].had_two_agents =
+	    !n->w->has_ha &&
+	    tree_had_two_writers(t, walk_now(n->w), IN_FLIGHT_MS);
 	if (tree_rev(n->w, t, key, tree_mirror(t)) == NULL) {
 		t->last_delete.has_happened = true;
 		t->last_delete.key = key;
@@ -114,7 +117,7 @@ void copy_note_deleted(const struct node *n, struct tree *t, size_t key)
  * second agent has made equal. */
 static bool may_be_overlooked(const struct node *n, const struct tree_key *k)
 {
-	return walk_had_two_agents(n->w) &&
+	return k->had_two_agents &&
 	       k->unknown[n - n->w->nodes] == EXCUSE_OTHER_LEDGER;
 }
 
@@ -139,6 +142,7 @@ void copies_note_compared(struct walk *w, struct tree *t, uint64_t since_ms)
 	for (size_t key = 0; key < w->n_keys; key++) {
 		if (t->keys[key].changed_ms < since_ms) {
 			t->keys[key].unnoticed = EXCUSE_NONE;
+			t->keys[key].had_two_agents = false;
 		}
 	}
 }

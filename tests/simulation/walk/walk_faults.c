@@ -473,8 +473,6 @@ static void rename_route(struct node *n)
 	n->setup.names[tree] = (n->setup.names[tree] + 1) % 3;
 	copies_lose_ledger(n, &w->trees[tree], EXCUSE_RENAMED);
 	if (walk_one_in(w, 2)) {
-		/* With `ha`, each name has a lock of its own. */
-		w->had_two_writers = w->had_two_writers || w->has_ha;
 		node_reload(n);
 	} else {
 		roll_out(w, n);

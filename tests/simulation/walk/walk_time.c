@@ -10,21 +10,11 @@
 
 /* ---- supervisors ---- */
 
-static void note_second_writer(struct walk *w)
-{
-	for (size_t i = 0; !w->has_ha && i < w->n_nodes; i++) {
-		if (node_has_agent(&w->nodes[i])) {
-			w->had_two_writers = true;
-		}
-	}
-}
-
 static void restart_fire(struct sim_event *e)
 {
 	struct node *n = kv_container_of(e, struct node, restart);
 
 	if (n->wants_agent && !node_has_agent(n)) {
-		note_second_writer(n->w);
 		n->was_told_to_stop = false;
 		n->agent = site_spawn(n->machine, "run");
 		n->w->trouble_ms = walk_now(n->w);
@@ -175,9 +165,33 @@ static void maybe_spring_trap(struct walk *w)
 
 /* ---- time ---- */
 
+/* With `ha`, each name of a route has a lock of its own. */
+static bool has_two_writers(const struct walk *w, size_t tree)
+{
+	const struct node *first = NULL;
+
+	for (const struct node *n = w->nodes; n < w->nodes + w->n_nodes; n++) {
+		if (!node_has_agent(n)) {
+			continue;
+		}
+		if (first == NULL) {
+			first = n;
+		} else if (!w->has_ha ||
+			   n->setup.names[tree] != first->setup.names[tree]) {
+			return true;
+		}
+	}
+	return false;
+}
+
 void walk_step(struct walk *w, uint64_t limit_ms)
 {
 	site_step(&w->site, limit_ms);
+	for (size_t i = 0; i < w->n_trees; i++) {
+		if (has_two_writers(w, i)) {
+			w->trees[i].two_writers_ms = walk_now(w);
+		}
+	}
 	for (size_t i = 0; i < w->n_nodes; i++) {
 		supervise(&w->nodes[i]);
 	}
