@@ -197,6 +197,10 @@ struct tree {
 	enum excuse waiver;	       /* checks 1 and 3 */
 	bool primary_is_wiped;	       /* so the applications are down */
 	bool mirror_is_damaged;
+	/* Both end with a switch at which all machines have the same
+	 * addresses. */
+	bool has_new_address[2]; /* on any machine, by site_world */
+	bool had_alias;		 /* on one machine only */
 	struct {
 		bool has_happened;
 		size_t key;
@@ -326,9 +330,7 @@ struct walk {
 
 	uint64_t trouble_ms;	  /* the last fault, start or switch */
 	bool has_switched;	  /* or has tried to */
-	bool has_new_address[2];  /* on any machine, by site_world */
 	uint32_t identity_era[2]; /* in which each store got its identity */
-	bool had_alias;		  /* on one machine only */
 	/* The last command that may have switched was a cutover of both trees,
 	 * which had the same primary before. */
 	bool switched_together;
@@ -372,9 +374,9 @@ static inline enum excuse tree_waiver(const struct tree *t)
 	return t->is_undecided ? EXCUSE_UNDECIDED : t->waiver;
 }
 
-static inline bool walk_has_new_address(const struct walk *w)
+static inline bool tree_has_new_address(const struct tree *t)
 {
-	return w->has_new_address[SITE_EAST] || w->has_new_address[SITE_WEST];
+	return t->has_new_address[SITE_EAST] || t->has_new_address[SITE_WEST];
 }
 
 /* Did two agents run its route at once, at most `margin_ms` before `time_ms`,

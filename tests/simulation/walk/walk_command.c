@@ -258,12 +258,31 @@ void tree_set_primary(struct walk *w, struct tree *t, enum site_world side,
 	}
 }
 
+static bool have_same_addresses(const struct walk *w)
+{
+	const struct setup *first = &w->nodes[0].setup;
+
+	for (size_t i = 1; i < w->n_nodes; i++) {
+		if (memcmp(w->nodes[i].setup.ports, first->ports,
+			   sizeof first->ports) != 0) {
+			return false;
+		}
+	}
+	return true;
+}
+
 static void take_switch(struct walk *w, const struct command *c, struct tree *t)
 {
 	enum site_world side =
 	    c->back || c->verb == VERB_FORGET ? SITE_EAST : SITE_WEST;
 	bool is_sure = !t->is_undecided && !c->overlaps && !c->saw_restore;
 
+	/* The records of a new switch have the addresses of this moment. */
+	if (is_sure && side != t->primary && have_same_addresses(w)) {
+		t->has_new_address[SITE_EAST] = false;
+		t->has_new_address[SITE_WEST] = false;
+		t->had_alias = false;
+	}
 	if (c->verb == VERB_CUTOVER) {
 		check_cutover(w, c, t);
 		copies_note_compared(w, t, c->process->started_ms);

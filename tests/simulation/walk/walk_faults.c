@@ -441,8 +441,10 @@ static void move_store(struct node *n)
 	enum site_world side = any_side(w);
 	bool is_alias = walk_one_in(w, 3);
 
-	w->has_new_address[side] = true;
-	w->had_alias = w->had_alias || is_alias;
+	for (struct tree *t = w->trees; t < w->trees + w->n_trees; t++) {
+		t->has_new_address[side] = true;
+		t->had_alias = t->had_alias || is_alias;
+	}
 	check_traces(w);
 	w->counts->stores_moved++;
 	note_move(w, side);

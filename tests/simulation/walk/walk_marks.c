@@ -178,11 +178,11 @@ bool tree_has_trace(const struct walk *w, const struct tree *t)
 	enum site_world primary = t->newest.primary;
 	/* Such a cut row does not stay with a route that changes. */
 	bool is_new_route =
-	    w->has_new_address[other_side(primary)] && has_ended(w, t);
+	    t->has_new_address[other_side(primary)] && has_ended(w, t);
 	bool all_have_cut_row = true;
 
 	/* A notice about another address does not replace a machine's own. */
-	if (w->had_alias && t->newest.way == WAY_FORGOTTEN &&
+	if (t->had_alias && t->newest.way == WAY_FORGOTTEN &&
 	    t->notices[SITE_WEST].generation < t->newest.generation) {
 		return false;
 	}
@@ -192,7 +192,7 @@ bool tree_has_trace(const struct walk *w, const struct tree *t)
 		return false;
 	}
 	/* Notices and cut rows name the primary by its address. */
-	if (w->has_new_address[primary] || is_new_route) {
+	if (t->has_new_address[primary] || is_new_route) {
 		return newer(t->marks[primary], t->notices[primary])
 			   .generation >= t->newest.generation;
 	}

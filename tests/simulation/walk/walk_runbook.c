@@ -54,7 +54,7 @@ static void take_primary(struct walk *w, struct tree *t, enum site_world side)
 {
 	/* A backup may bring back a switch that was lost. A paused route with
 	 * other addresses learns of one only when it runs. */
-	bool may_not_know = tree_is_waived(t) || walk_has_new_address(w);
+	bool may_not_know = tree_is_waived(t) || tree_has_new_address(t);
 	bool stays_waived = may_not_know && t->newest.primary != side;
 	enum excuse waiver =
 	    tree_is_waived(t) ? t->waiver : EXCUSE_WAIVED_ADDRESS;

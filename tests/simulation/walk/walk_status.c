@@ -111,29 +111,30 @@ static bool is_disabled(const struct node *n, const struct view *v)
 
 /* An agent may rightly wait if it has another name for a route, or an address
  * at which it cannot recognize a store. */
-static bool has_same_routes(const struct walk *w)
+static bool has_same_route(const struct walk *w, const struct tree *t)
 {
-	const struct setup *first = &w->nodes[0].setup;
+	size_t tree = (size_t)(t - w->trees);
 
 	for (size_t i = 1; i < w->n_nodes; i++) {
-		if (memcmp(w->nodes[i].setup.names, first->names,
-			   sizeof first->names) != 0) {
+		if (w->nodes[i].setup.names[tree] !=
+		    w->nodes[0].setup.names[tree]) {
 			return false;
 		}
 	}
-	return !walk_has_new_address(w);
+	return !tree_has_new_address(t);
 }
 
 /* Why may a standby be unfit, or a route have no leader? */
-static enum excuse excuse_standby(const struct walk *w)
+static enum excuse excuse_standby(const struct walk *w, const struct tree *t)
 {
 	if (!walk_is_settled(w)) {
 		return EXCUSE_NOT_SETTLED;
 	}
-	return has_same_routes(w) ? EXCUSE_NONE : EXCUSE_OTHER_ROUTES;
+	return has_same_route(w, t) ? EXCUSE_NONE : EXCUSE_OTHER_ROUTES;
 }
 
-static void check_standby(const struct node *n, const struct view *v)
+static void check_standby(const struct node *n, const struct tree *t,
+			  const struct view *v)
 {
 	struct walk *w = n->w;
 
@@ -145,7 +146,7 @@ static void check_standby(const struct node *n, const struct view *v)
 		walk_fail(w, 4, "the standby on %s is fine, but could not work",
 			  n->machine->name);
 	}
-	if (v->is_unfit && !walk_excuses(w, excuse_standby(w))) {
+	if (v->is_unfit && !walk_excuses(w, excuse_standby(w, t))) {
 		walk_fail(w, 4,
 			  "the standby on %s could work, but denies it: %s",
 			  n->machine->name, v->trouble);
@@ -154,10 +155,11 @@ static void check_standby(const struct node *n, const struct view *v)
 
 /* A machine with other names or addresses may stand by for a switched route,
  * and so has no next leader. It must not call that fine. */
-static bool shows_former_leader(struct walk *w, const struct view *v)
+static bool shows_former_leader(struct walk *w, const struct tree *t,
+				const struct view *v)
 {
 	return strcmp(v->phase, "CLOSED") == 0 &&
-	       (v->is_fine || !walk_excuses(w, excuse_standby(w)));
+	       (v->is_fine || !walk_excuses(w, excuse_standby(w, t)));
 }
 
 /* Why may `status` name another primary than the operator was told? */
@@ -169,7 +171,7 @@ static enum excuse excuse_direction(const struct walk *w, const struct tree *t,
 	}
 	/* A machine with other addresses may not learn of a switch. That does
 	 * no harm as long as it copies nothing. */
-	if (walk_has_new_address(w) && copies_nothing(v)) {
+	if (tree_has_new_address(t) && copies_nothing(v)) {
 		return EXCUSE_IDLE_AT_NEW_ADDRESS;
 	}
 	return tree_waiver(t);
@@ -208,7 +210,7 @@ static void check_view(struct node *n, const struct tree *t,
 	      n->machine->name, t->name, v->phase,
 	      w->site.worlds[v->primary].name, (int)v->way,
 	      v->is_fine ? "fine" : "not fine: ", v->trouble);
-	if (shows_former_leader(w, v)) {
+	if (shows_former_leader(w, t, v)) {
 		walk_fail(w, 4, "status on %s shows a former leader of %s",
 			  n->machine->name, t->name);
 	}
@@ -238,7 +240,7 @@ void status_look(struct node *n, struct view views[WALK_TREES])
 		    read_view(status, node_route_name(n, &w->trees[i], name));
 		if (views[i].is_known) {
 			check_view(n, &w->trees[i], &views[i]);
-			check_standby(n, &views[i]);
+			check_standby(n, &w->trees[i], &views[i]);
 			check_caught_up(n, &w->trees[i], &views[i]);
 		}
 	}
