@@ -66,9 +66,7 @@ static void take_primary(struct walk *w, struct tree *t, enum site_world side)
 		copies_lose_ledgers(w, t, EXCUSE_UNSEEN_SWITCH);
 		copies_note_left_alone(w, t, EXCUSE_UNSEEN_SWITCH);
 	}
-	if (stays_waived) {
-		t->waiver = waiver;
-	}
+	t->waiver = stays_waived ? waiver : EXCUSE_NONE;
 	check_traces(w); /* only this machine may know of the switch */
 }
 
