@@ -255,6 +255,8 @@ void tree_set_primary(struct walk *w, struct tree *t, enum site_world side,
 	t->waiver = EXCUSE_NONE;
 	for (size_t key = 0; key < w->n_keys; key++) {
 		t->keys[key].changed_ms = walk_now(w);
+		t->keys[key].has_drifted = false;
+		t->keys[key].left_alone = 0;
 	}
 }
 

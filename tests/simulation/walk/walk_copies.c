@@ -91,6 +91,7 @@ void copy_note_written(const struct node *n, struct tree *t, size_t key)
 {
 	t->keys[key].unnoticed = EXCUSE_NONE;
 	t->keys[key].has_drifted = false;
+	t->keys[key].left_alone = 0;
 	t->keys[key].had_two_agents =
 	    !n->w->has_ha &&
 	    tree_had_two_writers(t, walk_now(n->w), IN_FLIGHT_MS);
@@ -133,6 +134,7 @@ void copies_note_adopted(const struct node *n, struct tree *t,
 		if (k->changed_ms < since_ms && !key_differs(n->w, t, key) &&
 		    !may_be_overlooked(n, k)) {
 			note_known(n, t, key);
+			t->keys[key].unnoticed = EXCUSE_NONE;
 		}
 	}
 }

@@ -33,7 +33,8 @@
 	X(UNSEEN_SWITCH, unseen_switch)
 
 /* A route may not notice that a key differs. These end when an application or
- * the route writes the key, or with a full comparison. */
+ * the route writes the key, with a full comparison, or when a route that has
+ * caught up has the key equal. */
 #define UNNOTICED_MAP(X)                                               \
 	/* kvmirror does not watch the target (conflicts.md). */       \
 	X(DRIFT, drift)                                                \
@@ -51,7 +52,7 @@
 
 /* A route leaves a key different on purpose. */
 #define INTENDED_MAP(X)                                                   \
-	/* After a cutover, until the key changes (cutover.md). */        \
+	/* After a cutover, until it is copied (cutover.md). */           \
 	X(LEFT_ALONE, left_alone)                                         \
 	/* While an agent has that setting (deletes.md, conflicts.md). */ \
 	X(DELETE_NEVER, delete_never)                                     \
