@@ -188,6 +188,7 @@ struct tree {
 	bool is_undecided;
 	bool writers_stopped; /* for a command that is running */
 	bool is_being_refilled;
+	bool may_be_finished; /* the operator has typed --finish */
 	bool has_local_pause; /* its agent takes the lead as soon as it may */
 
 	/* What has happened to it. */

@@ -181,6 +181,9 @@ static void note_start(struct walk *w, const struct command *c)
 	if (c->verb == VERB_REJOIN && !c->dry_run) {
 		copies_note_new_ledger(c->node, t);
 	}
+	if (c->verb == VERB_FINISH && !c->dry_run) {
+		t->may_be_finished = true;
+	}
 }
 
 struct process *command_start(struct walk *w, const struct command *typed)

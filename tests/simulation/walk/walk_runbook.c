@@ -293,7 +293,8 @@ static bool recover(struct node *n, struct tree *t, const struct view *v)
 	if (tree_is_waived(t) && v->primary != t->primary) {
 		take_primary(w, t, v->primary);
 	}
-	if (v->way == WAY_FINISHED && !t->primary_is_wiped) {
+	if (t->may_be_finished && v->way == WAY_FINISHED &&
+	    !t->primary_is_wiped) {
 		/* The operator has given up the mirror. */
 		return walk_excuses(w, EXCUSE_FINISHED);
 	}
