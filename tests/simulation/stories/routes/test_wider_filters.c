@@ -5,6 +5,10 @@
 #define EXCLUDE "exclude: ['/in/**']"
 #define LIVE "/app/in/live"
 #define MANY 3000
+/* The primary has a new address. */
+#define MOVED(conflict)                                        \
+	"routes:\n- {name: app, source: 'fake://east:1/app', " \
+	"target: 'fake://west:2/app', conflict: " conflict "}\n"
 
 /* west keeps the copies that were made before the exclude. */
 static void switch_without_tree(const char *whole, const char *narrow)
@@ -141,6 +145,27 @@ static void other_keys_are_overwritten(void **state KV_UNUSED)
 	assert_true(has(east, "/app/both", "primary"));
 }
 
+/* The reverse route has no ledger, so a key without a row was not left out. */
+static void an_unfinished_first_copy_left_nothing_out(void **state KV_UNUSED)
+{
+	begin_mirror(APP_WITH("conflict: stop"));
+	run(host_a, "cutover app", 0, "");
+	stop_agent(host_a);
+	lose_state(host_a);
+	put(west, "/app/a", "2");
+	start_agent(host_a);
+	pass_time(30 * SECONDS);
+	run(host_a, "status", 0, "conflict at key /a");
+	stop_agent(host_a);
+	machine_write_conf(host_a, MOVED("stop"));
+	start_agent(host_a);
+	pass_time(30 * SECONDS);
+	stop_agent(host_a);
+	machine_write_conf(host_a, MOVED("source-wins"));
+	start_agent(host_a);
+	AWAIT(has(east, "/app/a", "2"));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -154,6 +179,7 @@ int main(int argc, char **argv)
 	    STORY(another_agent_ends_the_comparison),
 	    STORY(a_change_during_the_comparison_is_copied),
 	    STORY(other_keys_are_overwritten),
+	    STORY(an_unfinished_first_copy_left_nothing_out),
 	};
 
 	story_take_arguments(argc, argv);
