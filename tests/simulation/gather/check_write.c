@@ -38,8 +38,8 @@ static bool find_revision(const struct fake_key *k, struct slice value,
 }
 
 /* Returns the copy that the put makes. */
-static struct copy check_put(struct gather *g, struct gather_route *r,
-			     size_t key, struct slice value)
+static struct written_copy check_put(struct gather *g, struct gather_route *r,
+				     size_t key, struct slice value)
 {
 	const struct fake_key *k =
 	    fake_find(&r->source, slice_str(key_names[key]));
@@ -51,7 +51,7 @@ static struct copy check_put(struct gather *g, struct gather_route *r,
 			run_fail(
 			    "%s puts a value of %s that its source never had",
 			    r->name, key_names[key]);
-			return (struct copy){0};
+			return (struct written_copy){0};
 		}
 		/* No guard can stop a late create once a client has deleted the
 		 * key. */
@@ -62,9 +62,9 @@ static struct copy check_put(struct gather *g, struct gather_route *r,
 			report_finding(g, PUTS_OLD_VALUE, r, key);
 		}
 	}
-	return (struct copy){.value = value,
-			     .index = k->revs[rk->written_rev].index,
-			     .was_excluded = rk->is_excluded};
+	return (struct written_copy){.value = value,
+				     .index = k->revs[rk->written_rev].index,
+				     .was_excluded = rk->is_excluded};
 }
 
 static void check_saved(struct gather *g, const struct gather_route *writer,
@@ -75,7 +75,7 @@ static void check_saved(struct gather *g, const struct gather_route *writer,
 
 	for (size_t i = 0; i < g->n; i++) {
 		const struct gather_route *r = &g->routes[i];
-		const struct copy *copy = &r->keys[key].copy;
+		const struct written_copy *copy = &r->keys[key].copy;
 
 		if (!model_is_copy_of(g, r, key)) {
 			continue;
@@ -191,7 +191,7 @@ void check_applied(struct fake_world *w, struct fake_key *key,
 {
 	struct gather *g = ctx;
 	struct gather_route *r = &g->routes[w->sender];
-	struct copy copy = {0};
+	struct written_copy copy = {0};
 	size_t k;
 
 	if (key == NULL) {

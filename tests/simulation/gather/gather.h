@@ -92,7 +92,7 @@ struct gather_plan {
 
 /* The value that a route last wrote or adopted. Values are never empty, so an
  * empty slice stands for "none" throughout. */
-struct copy {
+struct written_copy {
 	struct slice value;
 	uint64_t index;	   /* at which its source had the value */
 	bool was_held;	   /* the route has held its delete since */
@@ -103,7 +103,7 @@ struct copy {
 /* One key of one route. */
 struct route_key {
 	bool is_excluded;
-	struct copy copy;
+	struct written_copy copy;
 	size_t written_rev; /* the source's revision that was last put */
 	enum state_row_kind row;
 	uint64_t held_index; /* at which the source lacked it; 0: not held */

@@ -88,7 +88,7 @@ void model_note_write(struct gather *g, const struct gather_route *writer,
 		}
 		/* An owner recognizes its value if that comes back. */
 		if (r == writer || !model_owns(r, key)) {
-			r->keys[key].copy = (struct copy){0};
+			r->keys[key].copy = (struct written_copy){0};
 		}
 	}
 }
@@ -267,9 +267,10 @@ static void note_owned(struct gather *g, struct gather_route *r,
 		size_t k = key_number(row->key);
 		struct route_key *rk = &r->keys[k];
 
-		rk->copy = (struct copy){.value = rev->value,
-					 .index = rev->index,
-					 .was_excluded = rk->is_excluded};
+		rk->copy =
+		    (struct written_copy){.value = rev->value,
+					  .index = rev->index,
+					  .was_excluded = rk->is_excluded};
 		if (model_is_copy_of(g, r, k)) {
 			end_conflicts(g, r, k);
 		}

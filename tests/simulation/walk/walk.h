@@ -130,19 +130,19 @@ struct walk_counts {
 	uint64_t excused[EXCUSE_END - 1]; /* without EXCUSE_NONE */
 };
 
-enum way { WAY_RUNNING, WAY_WAITING, WAY_FINISHED, WAY_FORGOTTEN };
+enum walk_way_state { WAY_RUNNING, WAY_WAITING, WAY_FINISHED, WAY_FORGOTTEN };
 
 /* A mark or a notice in a store, or a cut row in a state file. */
 struct trace_of_switch {
 	uint64_t generation; /* 0: there is none, and the source is primary */
 	enum site_world primary;
-	enum way way;
+	enum walk_way_state way;
 };
 
 /* A value that an application has written. Its text is "v" and its number.
  * The number 0 stands for no value, and is never owed. */
 struct value {
-	struct tree *tree;
+	struct walk_tree *tree;
 	size_t key;
 	bool is_owed;		    /* check 2 applies to it */
 	bool is_replaced_at_mirror; /* by a client */
@@ -177,7 +177,7 @@ struct told_switch {
 };
 
 /* The keys of one route, in both stores. */
-struct tree {
+struct walk_tree {
 	const char *name; /* its prefix is "/NAME", and route names begin so */
 	struct tree_key keys[WALK_KEYS];
 
@@ -219,13 +219,13 @@ struct setup {
 };
 
 /* A copy of a state file. */
-struct backup {
+struct state_backup {
 	struct slice state;
 	struct fake_moment stores[2]; /* at that time, by site_world */
 };
 
 /* A machine, with the supervisor that restarts its agent. */
-struct node {
+struct walk_node {
 	struct walk *w;
 	struct machine *machine;
 	struct setup setup;
@@ -234,10 +234,10 @@ struct node {
 	struct process *agent; /* the last one, or NULL */
 	bool was_told_to_stop;
 	struct sim_event restart;
-	struct backup *backups;
+	struct state_backup *backups;
 	size_t n_backups, cap_backups;
 	/* The last replacement of its state file; empty if that was a loss. */
-	struct backup restored;
+	struct state_backup restored;
 };
 
 enum verb {
@@ -257,8 +257,8 @@ enum verb {
 
 struct command {
 	enum verb verb;
-	struct node *node;
-	struct tree *trees[WALK_TREES]; /* several only for a cutover */
+	struct walk_node *node;
+	struct walk_tree *trees[WALK_TREES]; /* several only for a cutover */
 	size_t n_trees;
 	bool back, force, accept, dry_run;
 	bool of_way_back; /* it names ROUTE-back */
@@ -276,13 +276,13 @@ struct command {
 
 /* A fault that waits for a certain moment of a command. */
 struct trap {
-	struct node *node; /* NULL: none is set */
-	const char *point; /* only points that begin so count */
-	unsigned points;   /* that the switch has yet to reach */
-	unsigned steps;	   /* to wait after that */
-	bool strikes_hard; /* see fault_strike_hard */
-	bool kills;	   /* see refill_kill */
-	bool fails_point;  /* the fault is that the point fails */
+	struct walk_node *node; /* NULL: none is set */
+	const char *point;	/* only points that begin so count */
+	unsigned points;	/* that the switch has yet to reach */
+	unsigned steps;		/* to wait after that */
+	bool strikes_hard;	/* see fault_strike_hard */
+	bool kills;		/* see refill_kill */
+	bool fails_point;	/* the fault is that the point fails */
 };
 
 /* See walk_members.c. */
@@ -317,8 +317,8 @@ struct walk {
 	bool renames;		/* routes, which excludes cutovers of several */
 	unsigned fault_percent; /* of the operator's turns */
 
-	struct tree trees[WALK_TREES];
-	struct node nodes[SITE_MACHINES];
+	struct walk_tree trees[WALK_TREES];
+	struct walk_node nodes[SITE_MACHINES];
 	struct command commands[WALK_COMMANDS];
 	struct trap trap;
 	struct walk_members members;
@@ -359,37 +359,37 @@ static inline enum site_world other_side(enum site_world side)
 	return side == SITE_EAST ? SITE_WEST : SITE_EAST;
 }
 
-static inline enum site_world tree_mirror(const struct tree *t)
+static inline enum site_world tree_mirror(const struct walk_tree *t)
 {
 	return other_side(t->primary);
 }
 
-static inline bool tree_is_waived(const struct tree *t)
+static inline bool tree_is_waived(const struct walk_tree *t)
 {
 	return t->waiver != EXCUSE_NONE;
 }
 
 /* Why may the primary be another store than the operator believes? */
-static inline enum excuse tree_waiver(const struct tree *t)
+static inline enum excuse tree_waiver(const struct walk_tree *t)
 {
 	return t->is_undecided ? EXCUSE_UNDECIDED : t->waiver;
 }
 
-static inline bool tree_has_new_address(const struct tree *t)
+static inline bool tree_has_new_address(const struct walk_tree *t)
 {
 	return t->has_new_address[SITE_EAST] || t->has_new_address[SITE_WEST];
 }
 
 /* Did two agents run its route at once, at most `margin_ms` before `time_ms`,
  * or later? */
-static inline bool tree_had_two_writers(const struct tree *t, uint64_t time_ms,
-					uint64_t margin_ms)
+static inline bool tree_had_two_writers(const struct walk_tree *t,
+					uint64_t time_ms, uint64_t margin_ms)
 {
 	return t->two_writers_ms != 0 &&
 	       t->two_writers_ms + margin_ms >= time_ms;
 }
 
-static inline bool node_has_agent(const struct node *n)
+static inline bool node_has_agent(const struct walk_node *n)
 {
 	return !process_has_ended(n->agent);
 }
@@ -399,14 +399,14 @@ static inline bool node_has_agent(const struct node *n)
 void plan_draw(struct walk *w);
 /* The settings of a route; NULL is never returned. */
 const char *plan_draw_settings(struct walk *w);
-void node_write_conf(struct node *n);
-const char *node_route_name(const struct node *n, const struct tree *t,
-			    char name[WALK_WORD]);
+void node_write_conf(struct walk_node *n);
+const char *node_route_name(const struct walk_node *n,
+			    const struct walk_tree *t, char name[WALK_WORD]);
 
 /* ---- walk_members.c ---- */
 
 /* The servers in that machine's URIs of the store. */
-const char *members_list(const struct node *n, enum site_world side,
+const char *members_list(const struct walk_node *n, enum site_world side,
 			 char list[WALK_SERVERS]);
 /* Makes a server of the store a stray, if it has several and there is none. */
 void members_split(struct walk *w, enum site_world side, uint64_t until_ms);
@@ -418,11 +418,11 @@ void walk_step(struct walk *w, uint64_t limit_ms);
 void walk_wait(struct walk *w, uint64_t ms);
 void walk_await(struct walk *w, const struct process *p);
 /* Has the supervisor keep an agent running, from `delay_ms` on. */
-void node_start(struct node *n, uint64_t delay_ms);
+void node_start(struct walk_node *n, uint64_t delay_ms);
 /* Both end the agent; with n->wants_agent it is restarted after some time. */
-void node_kill(struct node *n);
-void node_stop(struct node *n);
-void node_keep_backup(struct node *n);
+void node_kill(struct walk_node *n);
+void node_stop(struct walk_node *n);
+void node_keep_backup(struct walk_node *n);
 /* For site.reached. The points of a switch bring a trap closer. */
 bool walk_reached(void *ctx, const char *point);
 /* Since when nothing has disturbed the agents; SITE_FOREVER if it still does.
@@ -451,12 +451,12 @@ void commands_await(struct walk *w);
 /* Call this after each step: takes the results of commands that have ended. */
 void commands_reap(struct walk *w);
 /* The running command of this kind that names the tree, and is no dry run. */
-const struct command *command_on(const struct walk *w, const struct tree *t,
-				 enum verb verb);
+const struct command *command_on(const struct walk *w,
+				 const struct walk_tree *t, enum verb verb);
 /* Does a command run that can change the tree's primary? */
-bool tree_is_switching(const struct walk *w, const struct tree *t);
+bool tree_is_switching(const struct walk *w, const struct walk_tree *t);
 /* The operator now takes that store for the primary. */
-void tree_set_primary(struct walk *w, struct tree *t, enum site_world side,
+void tree_set_primary(struct walk *w, struct walk_tree *t, enum site_world side,
 		      bool was_failover);
 /* For site.freeze. */
 bool command_freeze(void *ctx, const char *text);
@@ -467,7 +467,7 @@ bool command_freeze(void *ctx, const char *text);
 struct view {
 	bool is_known; /* the agent has answered, and has the route */
 	enum site_world primary;
-	enum way way;
+	enum walk_way_state way;
 	bool is_fine;
 	/* Of the route that runs, which may be ROUTE-back. */
 	bool is_way_back, is_paused, is_leader, is_standby;
@@ -480,21 +480,21 @@ struct view {
 };
 
 /* Runs `status`, fills in a view for each tree, and applies check 3. */
-void status_look(struct node *n, struct view views[WALK_TREES]);
+void status_look(struct walk_node *n, struct view views[WALK_TREES]);
 /* Lets some minutes pass, and applies check 4. */
 void status_watch(struct walk *w);
 /* The views of all nodes at about the same time, by node and tree. */
 void leaders_check(struct walk *w,
 		   struct view views[SITE_MACHINES][WALK_TREES]);
 /* Runs `wait`, and applies check 3. */
-void status_wait(struct node *n);
+void status_wait(struct walk_node *n);
 /* Does one of the things that the text of `status` advises, if there is any. */
-void status_follow_advice(struct node *n);
+void status_follow_advice(struct walk_node *n);
 
 /* ---- walk_runbook.c ---- */
 
 /* A node that has an agent, or will soon. */
-struct node *runbook_ensure_agent(struct walk *w);
+struct walk_node *runbook_ensure_agent(struct walk *w);
 /* Repairs everything, and finds out which stores are primary. */
 void runbook_decide(struct walk *w);
 /* Check 5. */
@@ -509,17 +509,17 @@ void rollback_run(struct walk *w);
 
 /* Stops the applications, and repeats the command after each kill. False: it is
  * refused, or the route still waits. */
-bool refill_try(struct node *n, struct tree *t);
+bool refill_try(struct walk_node *n, struct walk_tree *t);
 /* The same where it must succeed: the mirror was complete before the loss.
  * `lost` has the primary's values from that time, see refill_note_values. */
-void refill_run(struct node *n, struct tree *t, const size_t *lost);
+void refill_run(struct walk_node *n, struct walk_tree *t, const size_t *lost);
 /* Fills in the number of each key's value. */
-void refill_note_values(const struct walk *w, const struct tree *t,
+void refill_note_values(const struct walk *w, const struct walk_tree *t,
 			enum site_world side, size_t *values);
 /* Kills the command, or the agent. */
-void refill_kill(struct node *n);
+void refill_kill(struct walk_node *n);
 /* `value` is written at the primary; 0: the key is deleted. */
-void refill_check_write(struct walk *w, const struct tree *t, size_t key,
+void refill_check_write(struct walk *w, const struct walk_tree *t, size_t key,
 			size_t value);
 
 /* ---- walk_drills.c ---- */
@@ -535,13 +535,13 @@ void names_repoint(struct walk *w);
 /* ---- walk_apps.c ---- */
 
 /* What a key holds now; NULL: it is absent. */
-const struct fake_rev *tree_rev(const struct walk *w, const struct tree *t,
+const struct fake_rev *tree_rev(const struct walk *w, const struct walk_tree *t,
 				size_t key, enum site_world side);
 /* NULL: the key has never existed there. */
-const struct fake_key *tree_key(const struct walk *w, const struct tree *t,
+const struct fake_key *tree_key(const struct walk *w, const struct walk_tree *t,
 				size_t key, enum site_world side);
 /* The tree and the number of a stored key. NULL: it is in no tree. */
-struct tree *tree_of_key(struct walk *w, struct slice stored, size_t *key);
+struct walk_tree *tree_of_key(struct walk *w, struct slice stored, size_t *key);
 /* The number of a revision's value; 0 for NULL or a delete. */
 size_t value_number(const struct fake_rev *r);
 bool value_is_saved(const struct walk *w, size_t number);
@@ -549,44 +549,44 @@ bool value_exists(const struct walk *w, size_t number);
 /* Sets value.is_lost_unseen, after such a restore. */
 void values_note_rewind(struct walk *w, enum site_world side);
 /* From now on, a route may take the mirror's clients for applications. */
-void tree_waive(struct walk *w, struct tree *t, enum excuse why);
+void tree_waive(struct walk *w, struct walk_tree *t, enum excuse why);
 /* Values that a fault has destroyed are owed no longer. */
 void values_write_off(struct walk *w);
 
 /* Writes a new value, or deletes the key, at the primary. */
-void apps_write(struct walk *w, struct tree *t, size_t key, bool deletes);
+void apps_write(struct walk *w, struct walk_tree *t, size_t key, bool deletes);
 /* The applications whose primary is that store write all their heartbeats. */
 void apps_beat(struct walk *w, enum site_world side);
 /* The applications make some writes from now on. */
 void apps_wake(struct walk *w);
-void apps_end_sessions(struct walk *w, const struct tree *t);
+void apps_end_sessions(struct walk *w, const struct walk_tree *t);
 /* Is it the key that clients hold on a lease? No check applies to it. */
 bool is_session_key(struct slice key);
 /* A client that was overlooked writes at a mirror. */
 void apps_stray(struct walk *w);
-void apps_put_stray(struct walk *w, struct tree *t, size_t key);
+void apps_put_stray(struct walk *w, struct walk_tree *t, size_t key);
 /* A client writes a value to both stores, and then another to the mirror. */
-void apps_straddle(struct walk *w, struct tree *t);
+void apps_straddle(struct walk *w, struct walk_tree *t);
 
 /* ---- walk_faults.c ---- */
 
 /* One fault, which is likely to hit this node. */
-void fault_strike(struct node *n);
+void fault_strike(struct walk_node *n);
 /* The node loses its agent, perhaps with its state file, or loses both stores
  * for longer than a command waits. */
-void fault_strike_hard(struct node *n);
+void fault_strike_hard(struct walk_node *n);
 /* Freezes the agents of all other nodes. */
-void fault_freeze_others(const struct node *n);
+void fault_freeze_others(const struct walk_node *n);
 void fault_outage(struct walk *w, enum site_world side, uint64_t until_ms);
 /* The store is wiped, or goes back to a backup. */
 void fault_restore(struct walk *w, enum site_world side);
 void fault_restore_to(struct walk *w, enum site_world side,
 		      struct fake_moment to, bool gets_identity);
 /* Gives the agent the configuration of n->setup. */
-void node_reload(struct node *n);
+void node_reload(struct walk_node *n);
 /* Writes that configuration, for the next start of the agent. */
-void node_set_up(struct node *n, struct setup setup);
-void fault_lose_state(struct node *n);
+void node_set_up(struct walk_node *n, struct setup setup);
+void fault_lose_state(struct walk_node *n);
 /* Ends all outages, cuts and freezes. */
 void faults_heal(struct walk *w);
 
@@ -597,32 +597,35 @@ bool is_mark_key(struct slice key);
 /* Call this when a store's marks or notices may have changed. */
 void marks_refresh(struct walk *w, enum site_world side);
 /* The mark or notice that wins. */
-struct trace_of_switch tree_mark(const struct tree *t);
+struct trace_of_switch tree_mark(const struct walk_tree *t);
 /* Can every machine still learn of the newest switch or --forget? */
-bool tree_has_trace(const struct walk *w, const struct tree *t);
+bool tree_has_trace(const struct walk *w, const struct walk_tree *t);
 /* Are the node's clock, its cut row and the store at `side` all behind that
  * switch? Without the other store, it cannot choose a higher generation. */
-bool node_is_behind(const struct node *n, const struct tree *t,
+bool node_is_behind(const struct walk_node *n, const struct walk_tree *t,
 		    enum site_world side);
 /* The newest cut row of the tree in a copy of a state file. */
-struct trace_of_switch cut_row_in(struct slice state, const struct tree *t);
-struct trace_of_switch node_cut_row(const struct node *n, const struct tree *t);
+struct trace_of_switch cut_row_in(struct slice state,
+				  const struct walk_tree *t);
+struct trace_of_switch node_cut_row(const struct walk_node *n,
+				    const struct walk_tree *t);
 /* Does an agent run that takes the other store for the primary? */
-bool tree_has_unaware_agent(const struct walk *w, const struct tree *t);
+bool tree_has_unaware_agent(const struct walk *w, const struct walk_tree *t);
 
 /* ---- walk_limits.c ---- */
 
 /* Is the key older at `source` than the copy that a route has made of it? */
-bool key_went_back(const struct walk *w, const struct tree *t, size_t key,
+bool key_went_back(const struct walk *w, const struct walk_tree *t, size_t key,
 		   enum site_world source);
 /* Call this right after a restore that has kept the identity. */
 void limits_note_restore(struct walk *w, enum site_world side);
 /* Call this after the node's state file has gone back to n->restored. */
-void limits_note_old_state(const struct node *n);
+void limits_note_old_state(const struct walk_node *n);
 /* Call this after an application has put the key at the primary. */
-void limits_note_put(const struct walk *w, struct tree *t, size_t key);
+void limits_note_put(const struct walk *w, struct walk_tree *t, size_t key);
 /* Call this before a client puts a new value at the mirror's key. */
-void limits_note_stray_put(const struct walk *w, struct tree *t, size_t key);
+void limits_note_stray_put(const struct walk *w, struct walk_tree *t,
+			   size_t key);
 /* Call this after a restore, and after each step. */
 void limits_follow_recent(struct walk *w);
 /* May the copy of `value` be replaced unsaved, as nothing shows the restore? */
@@ -632,26 +635,31 @@ enum excuse limits_excuse_loss(const struct walk *w, size_t value,
 /* ---- walk_copies.c ---- */
 
 /* No ledger may know what the mirror has at that key. */
-void copy_note_unknown(struct tree *t, size_t key, enum excuse why);
+void copy_note_unknown(struct walk_tree *t, size_t key, enum excuse why);
 /* The ledger of that node, or of every node, may be gone or outdated. */
-void copies_lose_ledger(const struct node *n, struct tree *t, enum excuse why);
-void copies_lose_ledgers(struct walk *w, struct tree *t, enum excuse why);
+void copies_lose_ledger(const struct walk_node *n, struct walk_tree *t,
+			enum excuse why);
+void copies_lose_ledgers(struct walk *w, struct walk_tree *t, enum excuse why);
 /* Call this after a cutover: the keys that differ stay as they are. */
-void copies_note_left_alone(struct walk *w, struct tree *t, enum excuse why);
+void copies_note_left_alone(struct walk *w, struct walk_tree *t,
+			    enum excuse why);
 /* The node makes a ledger for a new direction, which the others lack. */
-void copies_note_new_ledger(const struct node *n, struct tree *t);
+void copies_note_new_ledger(const struct walk_node *n, struct walk_tree *t);
 /* A route of that node has written the key at the mirror. */
-void copy_note_written(const struct node *n, struct tree *t, size_t key);
+void copy_note_written(const struct walk_node *n, struct walk_tree *t,
+		       size_t key);
 /* The primary has deleted the key while the route on `n` was following. The
  * ledgers and settings of other machines do not excuse that route. */
-void copy_note_deleted(const struct node *n, struct tree *t, size_t key);
+void copy_note_deleted(const struct walk_node *n, struct walk_tree *t,
+		       size_t key);
 /* Since that time, the route has caught up, has compared both stores in full,
  * or has rejoined. This ends excuses of keys that have not changed meanwhile.
  */
-void copies_note_adopted(const struct node *n, struct tree *t,
+void copies_note_adopted(const struct walk_node *n, struct walk_tree *t,
 			 uint64_t since_ms);
-void copies_note_compared(struct walk *w, struct tree *t, uint64_t since_ms);
-void copies_note_rejoin(const struct node *n, struct tree *t,
+void copies_note_compared(struct walk *w, struct walk_tree *t,
+			  uint64_t since_ms);
+void copies_note_rejoin(const struct walk_node *n, struct walk_tree *t,
 			uint64_t since_ms);
 
 /* ---- walk_compare.c ---- */
@@ -668,13 +676,13 @@ struct verdict {
 	enum excuse excuses[WALK_KEYS];
 };
 
-bool key_differs(const struct walk *w, const struct tree *t, size_t key);
+bool key_differs(const struct walk *w, const struct walk_tree *t, size_t key);
 /* Why may the ledger of an agent in service not know the mirror's copy? */
 enum excuse copy_why_unknown(const struct walk *w, const struct tree_key *k);
-struct verdict tree_compare(const struct walk *w, const struct tree *t,
+struct verdict tree_compare(const struct walk *w, const struct walk_tree *t,
 			    struct comparison how);
 /* Is a full comparison accepted? This counts no excuse. */
-bool tree_is_mirrored(const struct walk *w, const struct tree *t);
+bool tree_is_mirrored(const struct walk *w, const struct walk_tree *t);
 /* Adds a key that differs. */
 void verdict_add(struct verdict *v, size_t key, enum excuse why);
 /* Returns v->is_accepted, and if so counts the excuses. */
@@ -691,10 +699,10 @@ void check_each_write(struct fake_world *world, struct fake_key *key,
 		      const struct store_op *op, void *ctx);
 /* A cutover has exited with 0. Call this before tree_set_primary. */
 void check_cutover(struct walk *w, const struct command *c,
-		   const struct tree *t);
+		   const struct walk_tree *t);
 /* The same for a failover to `side`. */
 void check_failover(struct walk *w, const struct command *c,
-		    const struct tree *t, enum site_world side);
+		    const struct walk_tree *t, enum site_world side);
 /* Call this after a fault: waives checks if no trace of a switch is left. */
 void check_traces(struct walk *w);
 

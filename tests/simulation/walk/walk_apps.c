@@ -9,14 +9,14 @@
 
 /* ---- keys and values ---- */
 
-static struct slice key_text(const struct tree *t, size_t key,
+static struct slice key_text(const struct walk_tree *t, size_t key,
 			     char text[WALK_WORD])
 {
 	(void)snprintf(text, WALK_WORD, "/%s/%c", t->name, (char)('a' + key));
 	return slice_str(text);
 }
 
-const struct fake_key *tree_key(const struct walk *w, const struct tree *t,
+const struct fake_key *tree_key(const struct walk *w, const struct walk_tree *t,
 				size_t key, enum site_world side)
 {
 	char text[WALK_WORD];
@@ -24,7 +24,7 @@ const struct fake_key *tree_key(const struct walk *w, const struct tree *t,
 	return fake_find(&w->site.worlds[side], key_text(t, key, text));
 }
 
-const struct fake_rev *tree_rev(const struct walk *w, const struct tree *t,
+const struct fake_rev *tree_rev(const struct walk *w, const struct walk_tree *t,
 				size_t key, enum site_world side)
 {
 	const struct fake_key *k = tree_key(w, t, key, side);
@@ -32,7 +32,7 @@ const struct fake_rev *tree_rev(const struct walk *w, const struct tree *t,
 	return k != NULL && fake_now(k)->present ? fake_now(k) : NULL;
 }
 
-struct tree *tree_of_key(struct walk *w, struct slice stored, size_t *key)
+struct walk_tree *tree_of_key(struct walk *w, struct slice stored, size_t *key)
 {
 	char text[WALK_WORD];
 
@@ -103,7 +103,7 @@ void values_write_off(struct walk *w)
 }
 
 /* Numbers begin at 1. */
-static size_t new_value(struct walk *w, struct tree *t, size_t key)
+static size_t new_value(struct walk *w, struct walk_tree *t, size_t key)
 {
 	size_t number = KV_MAX(w->n_values, (size_t)1);
 
@@ -116,7 +116,7 @@ static size_t new_value(struct walk *w, struct tree *t, size_t key)
 }
 
 /* Puts that value; 0: deletes the key. */
-static void change(struct walk *w, struct tree *t, size_t key,
+static void change(struct walk *w, struct walk_tree *t, size_t key,
 		   enum site_world side, size_t number)
 {
 	struct fake_world *world = &w->site.worlds[side];
@@ -146,7 +146,7 @@ static void change(struct walk *w, struct tree *t, size_t key,
 /* ---- at the primary ---- */
 
 /* A client replaces the key at that side, and so gives up its values there. */
-static void supersede(struct walk *w, const struct tree *t, size_t key,
+static void supersede(struct walk *w, const struct walk_tree *t, size_t key,
 		      enum site_world side)
 {
 	for (size_t i = 1; i < w->n_values; i++) {
@@ -158,7 +158,7 @@ static void supersede(struct walk *w, const struct tree *t, size_t key,
 	}
 }
 
-void tree_waive(struct walk *w, struct tree *t, enum excuse why)
+void tree_waive(struct walk *w, struct walk_tree *t, enum excuse why)
 {
 	t->waiver = why;
 	for (size_t key = 0; key < w->n_keys; key++) {
@@ -171,7 +171,7 @@ void tree_waive(struct walk *w, struct tree *t, enum excuse why)
 	}
 }
 
-void apps_write(struct walk *w, struct tree *t, size_t key, bool deletes)
+void apps_write(struct walk *w, struct walk_tree *t, size_t key, bool deletes)
 {
 	if (!deletes || tree_rev(w, t, key, t->primary) != NULL) {
 		t->keys[key].unnoticed = EXCUSE_NONE;
@@ -188,7 +188,7 @@ static bool is_down(const struct walk *w, enum site_world side)
 	return walk_now(w) < w->site.worlds[side].outage_until_ms;
 }
 
-static bool may_write(const struct walk *w, const struct tree *t)
+static bool may_write(const struct walk *w, const struct walk_tree *t)
 {
 	return !t->is_undecided && !t->writers_stopped &&
 	       !is_down(w, t->primary);
@@ -196,7 +196,7 @@ static bool may_write(const struct walk *w, const struct tree *t)
 
 /* ---- heartbeats ---- */
 
-static void beat(struct walk *w, struct tree *t, size_t key)
+static void beat(struct walk *w, struct walk_tree *t, size_t key)
 {
 	size_t value = value_number(tree_rev(w, t, key, t->primary));
 	bool is_constant = key >= w->n_keys - w->n_constant;
@@ -215,7 +215,7 @@ static void beat(struct walk *w, struct tree *t, size_t key)
 
 void apps_beat(struct walk *w, enum site_world side)
 {
-	for (struct tree *t = w->trees; t < w->trees + w->n_trees; t++) {
+	for (struct walk_tree *t = w->trees; t < w->trees + w->n_trees; t++) {
 		if (t->primary != side || t->primary_is_wiped ||
 		    !may_write(w, t)) {
 			continue;
@@ -238,7 +238,7 @@ bool is_session_key(struct slice key)
 	return key.n > n && memcmp(key.p + key.n - n, SESSION_KEY, n) == 0;
 }
 
-static void set_session(struct walk *w, const struct tree *t,
+static void set_session(struct walk *w, const struct walk_tree *t,
 			enum site_world side, bool is_open)
 {
 	static const char leased[] = {'s', FAKE_LEASED, '\0'};
@@ -263,7 +263,7 @@ static void set_session(struct walk *w, const struct tree *t,
 	w->counts->sessions += is_open;
 }
 
-void apps_end_sessions(struct walk *w, const struct tree *t)
+void apps_end_sessions(struct walk *w, const struct walk_tree *t)
 {
 	set_session(w, t, SITE_EAST, false);
 	set_session(w, t, SITE_WEST, false);
@@ -274,7 +274,7 @@ void apps_end_sessions(struct walk *w, const struct tree *t)
 static void write_fire(struct sim_event *e)
 {
 	struct walk *w = kv_container_of(e, struct walk, next_write);
-	struct tree *t = &w->trees[walk_pick(w, w->n_trees)];
+	struct walk_tree *t = &w->trees[walk_pick(w, w->n_trees)];
 	size_t key = walk_pick(w, w->n_keys - w->n_heartbeats);
 
 	if (w->has_sessions && walk_one_in(w, 6)) {
@@ -309,13 +309,13 @@ void apps_wake(struct walk *w)
 
 /* ---- at the mirror ---- */
 
-static bool may_stray(const struct walk *w, const struct tree *t)
+static bool may_stray(const struct walk *w, const struct walk_tree *t)
 {
 	return !t->is_undecided && !tree_is_switching(w, t) &&
 	       !is_down(w, tree_mirror(t));
 }
 
-static void note_replaced_at_mirror(struct walk *w, const struct tree *t,
+static void note_replaced_at_mirror(struct walk *w, const struct walk_tree *t,
 				    size_t key)
 {
 	bool may_run_wrong_way = w->checks_only_values || tree_is_waived(t);
@@ -331,7 +331,7 @@ static void note_replaced_at_mirror(struct walk *w, const struct tree *t,
 	}
 }
 
-static void write_stray(struct walk *w, struct tree *t, size_t key,
+static void write_stray(struct walk *w, struct walk_tree *t, size_t key,
 			size_t number)
 {
 	note_replaced_at_mirror(w, t, key);
@@ -344,12 +344,12 @@ static void write_stray(struct walk *w, struct tree *t, size_t key,
 }
 
 /* An equal value is easily taken for the route's own. */
-static void write_equal_stray(struct walk *w, struct tree *t, size_t key)
+static void write_equal_stray(struct walk *w, struct walk_tree *t, size_t key)
 {
 	write_stray(w, t, key, value_number(tree_rev(w, t, key, t->primary)));
 }
 
-void apps_put_stray(struct walk *w, struct tree *t, size_t key)
+void apps_put_stray(struct walk *w, struct walk_tree *t, size_t key)
 {
 	limits_note_stray_put(w, t, key);
 	write_stray(w, t, key, new_value(w, t, key));
@@ -357,7 +357,7 @@ void apps_put_stray(struct walk *w, struct tree *t, size_t key)
 
 void apps_stray(struct walk *w)
 {
-	struct tree *t = &w->trees[walk_pick(w, w->n_trees)];
+	struct walk_tree *t = &w->trees[walk_pick(w, w->n_trees)];
 	size_t key = walk_pick(w, w->n_keys);
 
 	if (!may_stray(w, t)) {
@@ -372,7 +372,7 @@ void apps_stray(struct walk *w)
 	}
 }
 
-void apps_straddle(struct walk *w, struct tree *t)
+void apps_straddle(struct walk *w, struct walk_tree *t)
 {
 	size_t key = walk_pick(w, w->n_keys);
 

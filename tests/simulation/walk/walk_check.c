@@ -39,7 +39,7 @@ bool walk_excuses(struct walk *w, enum excuse why)
 /* One write of kvmirror to a key of a tree. */
 struct write {
 	enum site_world side;
-	struct tree *tree;
+	struct walk_tree *tree;
 	size_t key;
 	const struct fake_key *stored;
 	const struct fake_rev *before;
@@ -62,7 +62,7 @@ static bool revives_copy(const struct write *x)
  * may still arrive, where no application has written since. */
 static bool is_late_change(const struct walk *w, const struct write *x)
 {
-	const struct tree *t = x->tree;
+	const struct walk_tree *t = x->tree;
 	const struct fake_key *old = tree_key(w, t, x->key, tree_mirror(t));
 	bool has_waited = !t->last.was_failover &&
 			  !tree_had_two_writers(t, t->last.time_ms, LATE_MS);
@@ -80,7 +80,7 @@ static bool is_late_change(const struct walk *w, const struct write *x)
 }
 
 /* The operator has yet to hear of a switch that has happened. */
-static bool is_handing_over(const struct walk *w, const struct tree *t)
+static bool is_handing_over(const struct walk *w, const struct walk_tree *t)
 {
 	const struct command *cutover = command_on(w, t, VERB_CUTOVER);
 
@@ -148,7 +148,7 @@ static void check_not_lost(struct walk *w, const struct write *x)
 	}
 }
 
-static const struct node *node_of(const struct walk *w, unsigned pid)
+static const struct walk_node *node_of(const struct walk *w, unsigned pid)
 {
 	PRE(pid > 0 && pid <= w->site.last_pid);
 	return &w->nodes[w->site.machine_of[pid] - w->site.machines];
@@ -160,7 +160,7 @@ static void count_session_write(struct walk *w, struct slice key,
 {
 	struct slice name = slice_of(key.p + 1, key.n - 1);
 
-	for (struct tree *t = w->trees; t < w->trees + w->n_trees; t++) {
+	for (struct walk_tree *t = w->trees; t < w->trees + w->n_trees; t++) {
 		if (side == t->primary &&
 		    slice_starts(name, slice_str(t->name))) {
 			(void)walk_excuses(w, EXCUSE_SESSION_KEY);
@@ -218,7 +218,8 @@ void check_each_write(struct fake_world *world, struct fake_key *key,
 /* ---- switches ---- */
 
 /* Why may the new primary differ from what the command has seen or said? */
-static enum excuse excuse_command(const struct command *c, const struct tree *t)
+static enum excuse excuse_command(const struct command *c,
+				  const struct walk_tree *t)
 {
 	if (c->accept) {
 		return EXCUSE_ACCEPTED;
@@ -233,7 +234,7 @@ static enum excuse excuse_command(const struct command *c, const struct tree *t)
 }
 
 void check_cutover(struct walk *w, const struct command *c,
-		   const struct tree *t)
+		   const struct walk_tree *t)
 {
 	struct verdict v =
 	    tree_compare(w, t, (struct comparison){.is_full = true});
@@ -248,7 +249,7 @@ void check_cutover(struct walk *w, const struct command *c,
 
 /* Has the store at `side` what the other one had at that moment, or what has
  * replaced it? The command has reported `n_named` keys as exceptions. */
-static bool is_complete(struct walk *w, const struct tree *t,
+static bool is_complete(struct walk *w, const struct walk_tree *t,
 			enum site_world side, struct fake_moment moment,
 			uint64_t n_named)
 {
@@ -275,7 +276,7 @@ static bool is_complete(struct walk *w, const struct tree *t,
 }
 
 /* An index may have been used in several eras. One of them must bear it out. */
-static bool is_true_claim(struct walk *w, const struct tree *t,
+static bool is_true_claim(struct walk *w, const struct walk_tree *t,
 			  enum site_world side, uint64_t index,
 			  uint64_t n_named)
 {
@@ -299,7 +300,7 @@ static uint64_t count_named_keys(const char *output)
 }
 
 void check_failover(struct walk *w, const struct command *c,
-		    const struct tree *t, enum site_world side)
+		    const struct walk_tree *t, enum site_world side)
 {
 	static const char claim[] = "is complete up to index ";
 	const char *at = strstr(c->process->output, claim);
@@ -323,7 +324,7 @@ void check_failover(struct walk *w, const struct command *c,
 void check_traces(struct walk *w)
 {
 	for (size_t i = 0; i < w->n_trees; i++) {
-		struct tree *t = &w->trees[i];
+		struct walk_tree *t = &w->trees[i];
 
 		if (!tree_is_waived(t) && !tree_has_trace(w, t)) {
 			trace("no trace of the last switch of %s is left",

@@ -18,13 +18,13 @@ bool command_switches(const struct command *c)
 		c->verb == VERB_FORGET);
 }
 
-static bool names_tree(const struct command *c, const struct tree *t)
+static bool names_tree(const struct command *c, const struct walk_tree *t)
 {
 	return c->trees[0] == t || (c->n_trees > 1 && c->trees[1] == t);
 }
 
-const struct command *command_on(const struct walk *w, const struct tree *t,
-				 enum verb verb)
+const struct command *command_on(const struct walk *w,
+				 const struct walk_tree *t, enum verb verb)
 {
 	for (size_t i = 0; i < WALK_COMMANDS; i++) {
 		const struct command *c = &w->commands[i];
@@ -37,7 +37,7 @@ const struct command *command_on(const struct walk *w, const struct tree *t,
 	return NULL;
 }
 
-bool tree_is_switching(const struct walk *w, const struct tree *t)
+bool tree_is_switching(const struct walk *w, const struct walk_tree *t)
 {
 	return command_on(w, t, VERB_CUTOVER) != NULL ||
 	       command_on(w, t, VERB_FAILOVER) != NULL ||
@@ -159,7 +159,7 @@ static bool overrules(const struct command *c)
 
 static bool have_one_known_primary(const struct walk *w)
 {
-	const struct tree *t = w->trees;
+	const struct walk_tree *t = w->trees;
 
 	if (walk_is_undecided(w) || tree_is_waived(&t[0]) ||
 	    tree_is_waived(&t[1])) {
@@ -170,7 +170,7 @@ static bool have_one_known_primary(const struct walk *w)
 
 static void note_start(struct walk *w, const struct command *c)
 {
-	struct tree *t = c->trees[0];
+	struct walk_tree *t = c->trees[0];
 
 	w->counts->commands++;
 	w->has_switched = w->has_switched || changes_marks(c);
@@ -236,7 +236,7 @@ void command_run(struct walk *w, const struct command *c)
 
 /* ---- its result ---- */
 
-void tree_set_primary(struct walk *w, struct tree *t, enum site_world side,
+void tree_set_primary(struct walk *w, struct walk_tree *t, enum site_world side,
 		      bool was_failover)
 {
 	const struct fake_world *old = &w->site.worlds[other_side(side)];
@@ -276,7 +276,8 @@ static bool have_same_addresses(const struct walk *w)
 	return true;
 }
 
-static void take_switch(struct walk *w, const struct command *c, struct tree *t)
+static void take_switch(struct walk *w, const struct command *c,
+			struct walk_tree *t)
 {
 	enum site_world side =
 	    c->back || c->verb == VERB_FORGET ? SITE_EAST : SITE_WEST;
@@ -403,7 +404,7 @@ static void take_result(struct walk *w, struct command *c)
 		take_rejoin(w, c);
 	}
 	for (size_t i = 0; command_switches(c) && i < c->n_trees; i++) {
-		struct tree *t = c->trees[i];
+		struct walk_tree *t = c->trees[i];
 
 		if (code == 0) {
 			take_switch(w, c, t);

@@ -2,14 +2,15 @@
  * needs an excuse of its own. */
 #include "walk.h"
 
-static bool is_in_service(const struct node *n)
+static bool is_in_service(const struct walk_node *n)
 {
 	return n->wants_agent || node_has_agent(n);
 }
 
 static bool has_setting(const struct walk *w, const char *setting)
 {
-	for (const struct node *n = w->nodes; n < w->nodes + w->n_nodes; n++) {
+	for (const struct walk_node *n = w->nodes; n < w->nodes + w->n_nodes;
+	     n++) {
 		if (is_in_service(n) &&
 		    strstr(n->setup.settings, setting) != NULL) {
 			return true;
@@ -90,13 +91,13 @@ static enum excuse key_excuse(const struct walk *w, const struct tree_key *k,
 	return k->had_two_agents ? EXCUSE_TWO_AGENTS : EXCUSE_NONE;
 }
 
-bool key_differs(const struct walk *w, const struct tree *t, size_t key)
+bool key_differs(const struct walk *w, const struct walk_tree *t, size_t key)
 {
 	return value_number(tree_rev(w, t, key, SITE_EAST)) !=
 	       value_number(tree_rev(w, t, key, SITE_WEST));
 }
 
-struct verdict tree_compare(const struct walk *w, const struct tree *t,
+struct verdict tree_compare(const struct walk *w, const struct walk_tree *t,
 			    struct comparison how)
 {
 	struct verdict v = {.is_accepted = true};
@@ -114,7 +115,7 @@ struct verdict tree_compare(const struct walk *w, const struct tree *t,
 	return v;
 }
 
-bool tree_is_mirrored(const struct walk *w, const struct tree *t)
+bool tree_is_mirrored(const struct walk *w, const struct walk_tree *t)
 {
 	return tree_compare(w, t, (struct comparison){.is_full = true})
 	    .is_accepted;

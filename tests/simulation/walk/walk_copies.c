@@ -7,8 +7,8 @@
 #define IN_FLIGHT_MS 3500
 
 /* With `ha`, the agents of one route share its journal. */
-static bool share_ledger(const struct node *a, const struct node *b,
-			 const struct tree *t)
+static bool share_ledger(const struct walk_node *a, const struct walk_node *b,
+			 const struct walk_tree *t)
 {
 	const struct walk *w = a->w;
 	size_t tree = (size_t)(t - w->trees);
@@ -23,14 +23,15 @@ static bool share_ledger(const struct node *a, const struct node *b,
 
 /* ---- an excuse begins ---- */
 
-void copy_note_unknown(struct tree *t, size_t key, enum excuse why)
+void copy_note_unknown(struct walk_tree *t, size_t key, enum excuse why)
 {
 	for (size_t i = 0; i < SITE_MACHINES; i++) {
 		t->keys[key].unknown[i] = why;
 	}
 }
 
-void copies_lose_ledger(const struct node *n, struct tree *t, enum excuse why)
+void copies_lose_ledger(const struct walk_node *n, struct walk_tree *t,
+			enum excuse why)
 {
 	const struct walk *w = n->w;
 
@@ -45,14 +46,15 @@ void copies_lose_ledger(const struct node *n, struct tree *t, enum excuse why)
 	}
 }
 
-void copies_lose_ledgers(struct walk *w, struct tree *t, enum excuse why)
+void copies_lose_ledgers(struct walk *w, struct walk_tree *t, enum excuse why)
 {
 	for (size_t i = 0; i < w->n_nodes; i++) {
 		copies_lose_ledger(&w->nodes[i], t, why);
 	}
 }
 
-void copies_note_left_alone(struct walk *w, struct tree *t, enum excuse why)
+void copies_note_left_alone(struct walk *w, struct walk_tree *t,
+			    enum excuse why)
 {
 	for (size_t key = 0; key < w->n_keys; key++) {
 		if (key_differs(w, t, key)) {
@@ -63,7 +65,8 @@ void copies_note_left_alone(struct walk *w, struct tree *t, enum excuse why)
 	}
 }
 
-static void hide_from_others(const struct node *n, struct tree *t, size_t key)
+static void hide_from_others(const struct walk_node *n, struct walk_tree *t,
+			     size_t key)
 {
 	const struct walk *w = n->w;
 
@@ -76,7 +79,8 @@ static void hide_from_others(const struct node *n, struct tree *t, size_t key)
 
 /* ---- it ends ---- */
 
-static void note_known(const struct node *n, struct tree *t, size_t key)
+static void note_known(const struct walk_node *n, struct walk_tree *t,
+		       size_t key)
 {
 	const struct walk *w = n->w;
 
@@ -87,7 +91,8 @@ static void note_known(const struct node *n, struct tree *t, size_t key)
 	}
 }
 
-void copy_note_written(const struct node *n, struct tree *t, size_t key)
+void copy_note_written(const struct walk_node *n, struct walk_tree *t,
+		       size_t key)
 {
 	t->keys[key].unnoticed = EXCUSE_NONE;
 	t->keys[key].has_drifted = false;
@@ -106,7 +111,8 @@ void copy_note_written(const struct node *n, struct tree *t, size_t key)
 	}
 }
 
-void copy_note_deleted(const struct node *n, struct tree *t, size_t key)
+void copy_note_deleted(const struct walk_node *n, struct walk_tree *t,
+		       size_t key)
 {
 	struct tree_key *k = &t->keys[key];
 
@@ -116,13 +122,14 @@ void copy_note_deleted(const struct node *n, struct tree *t, size_t key)
 
 /* A route that was already following has no reason to look at a key that a
  * second agent has made equal. */
-static bool may_be_overlooked(const struct node *n, const struct tree_key *k)
+static bool may_be_overlooked(const struct walk_node *n,
+			      const struct tree_key *k)
 {
 	return k->had_two_agents &&
 	       k->unknown[n - n->w->nodes] == EXCUSE_OTHER_LEDGER;
 }
 
-void copies_note_adopted(const struct node *n, struct tree *t,
+void copies_note_adopted(const struct walk_node *n, struct walk_tree *t,
 			 uint64_t since_ms)
 {
 	if (t->ledger_lost_ms >= since_ms) {
@@ -139,7 +146,8 @@ void copies_note_adopted(const struct node *n, struct tree *t,
 	}
 }
 
-void copies_note_compared(struct walk *w, struct tree *t, uint64_t since_ms)
+void copies_note_compared(struct walk *w, struct walk_tree *t,
+			  uint64_t since_ms)
 {
 	for (size_t key = 0; key < w->n_keys; key++) {
 		if (t->keys[key].changed_ms < since_ms) {
@@ -149,14 +157,15 @@ void copies_note_compared(struct walk *w, struct tree *t, uint64_t since_ms)
 	}
 }
 
-void copies_note_new_ledger(const struct node *n, struct tree *t)
+void copies_note_new_ledger(const struct walk_node *n, struct walk_tree *t)
 {
 	for (size_t key = 0; key < n->w->n_keys; key++) {
 		hide_from_others(n, t, key);
 	}
 }
 
-void copies_note_rejoin(const struct node *n, struct tree *t, uint64_t since_ms)
+void copies_note_rejoin(const struct walk_node *n, struct walk_tree *t,
+			uint64_t since_ms)
 {
 	copies_note_compared(n->w, t, since_ms);
 	for (size_t key = 0; key < n->w->n_keys; key++) {

@@ -14,8 +14,8 @@
 
 struct drill {
 	struct walk *w;
-	struct tree *tree;
-	struct node *first, *second;
+	struct walk_tree *tree;
+	struct walk_node *first, *second;
 	bool is_way_back;
 };
 
@@ -46,7 +46,7 @@ static void await_mirror(const struct drill *d, const char *after)
 		  after);
 }
 
-static const struct process *ctl(const struct drill *d, struct node *n,
+static const struct process *ctl(const struct drill *d, struct walk_node *n,
 				 enum verb verb)
 {
 	struct command c = {.verb = verb,
@@ -60,7 +60,7 @@ static const struct process *ctl(const struct drill *d, struct node *n,
 	return p;
 }
 
-static void pause_at(const struct drill *d, struct node *n)
+static void pause_at(const struct drill *d, struct walk_node *n)
 {
 	const struct process *p = ctl(d, n, VERB_PAUSE);
 
@@ -69,7 +69,7 @@ static void pause_at(const struct drill *d, struct node *n)
 	}
 }
 
-static void end_agent(struct node *n)
+static void end_agent(struct walk_node *n)
 {
 	n->wants_agent = false;
 	node_kill(n);
@@ -158,7 +158,7 @@ static void delete_journals(struct fake_world *world)
 }
 
 /* Has the node's file writes that it knows only from the leader's notes? */
-static bool awaits_segment(const struct drill *d, const struct node *n)
+static bool awaits_segment(const struct drill *d, const struct walk_node *n)
 {
 	const struct process *agent = n->machine->holder;
 	char route[WALK_WORD], name[2 * WALK_WORD];
@@ -211,7 +211,7 @@ static void drill_empty_agent(const struct drill *d)
 	w->counts->ledger_drills++;
 }
 
-static bool deletes_all(const struct node *n)
+static bool deletes_all(const struct walk_node *n)
 {
 	return strstr(n->setup.settings, "delete: all") != NULL;
 }
@@ -250,7 +250,7 @@ static void drill_reused_key(const struct drill *d)
 }
 
 /* Does the node's agent show a route that follows, and that it could lead? */
-static bool is_ready(struct drill *d, struct node *n)
+static bool is_ready(struct drill *d, struct walk_node *n)
 {
 	struct view views[WALK_TREES];
 	const struct view *v = &views[d->tree - d->w->trees];

@@ -25,20 +25,20 @@ static uint64_t draw_end(struct walk *w)
 
 /* ---- processes ---- */
 
-static void kill_agent(struct node *n)
+static void kill_agent(struct walk_node *n)
 {
 	n->w->counts->agents_killed += node_has_agent(n);
 	node_kill(n);
 }
 
 /* The machine is gone, and its agent stays down. */
-static void lose_agent(struct node *n)
+static void lose_agent(struct walk_node *n)
 {
 	n->wants_agent = false;
 	kill_agent(n);
 }
 
-static void stop_agent(struct node *n)
+static void stop_agent(struct walk_node *n)
 {
 	n->w->counts->agents_stopped += node_has_agent(n);
 	node_stop(n);
@@ -51,7 +51,7 @@ static void freeze(struct walk *w, struct process *p)
 	      (unsigned long long)p->frozen_until_ms);
 }
 
-static void freeze_agent(struct node *n)
+static void freeze_agent(struct walk_node *n)
 {
 	if (node_has_agent(n)) {
 		n->w->counts->agents_frozen++;
@@ -59,7 +59,7 @@ static void freeze_agent(struct node *n)
 	}
 }
 
-void fault_freeze_others(const struct node *n)
+void fault_freeze_others(const struct walk_node *n)
 {
 	struct walk *w = n->w;
 
@@ -71,7 +71,7 @@ void fault_freeze_others(const struct node *n)
 	}
 }
 
-static void hit_command(struct node *n)
+static void hit_command(struct walk_node *n)
 {
 	struct process *p = n->w->commands[0].process;
 
@@ -97,14 +97,14 @@ void fault_outage(struct walk *w, enum site_world side, uint64_t until_ms)
 	fake_cut(world);
 }
 
-static void outage(struct node *n)
+static void outage(struct walk_node *n)
 {
 	enum site_world side = any_side(n->w);
 
 	fault_outage(n->w, side, draw_end(n->w));
 }
 
-static void cut_link_until(struct node *n, enum site_world side,
+static void cut_link_until(struct walk_node *n, enum site_world side,
 			   uint64_t until_ms)
 {
 	trace("%s: does not reach %s until %lld ms", n->machine->name,
@@ -113,7 +113,7 @@ static void cut_link_until(struct node *n, enum site_world side,
 	machine_cut_link(n->machine, side, until_ms);
 }
 
-static void cut_link(struct node *n)
+static void cut_link(struct walk_node *n)
 {
 	struct walk *w = n->w;
 	enum site_world side = any_side(w);
@@ -122,7 +122,7 @@ static void cut_link(struct node *n)
 }
 
 /* Only with `ha`, whose agents check their disks. */
-static void fill_disk(struct node *n)
+static void fill_disk(struct walk_node *n)
 {
 	if (n->w->has_ha && node_has_agent(n)) {
 		n->w->counts->disks_filled++;
@@ -172,7 +172,7 @@ void faults_heal(struct walk *w)
 
 /* ---- stores ---- */
 
-static void compact(struct node *n)
+static void compact(struct walk_node *n)
 {
 	struct fake_world *world = &n->w->site.worlds[any_side(n->w)];
 
@@ -180,7 +180,7 @@ static void compact(struct node *n)
 	fake_compact(world, world->index);
 }
 
-static void split_server(struct node *n)
+static void split_server(struct walk_node *n)
 {
 	enum site_world side = any_side(n->w);
 
@@ -211,7 +211,7 @@ static struct fake_moment draw_moment(struct walk *w,
 	return (struct fake_moment){world->txs[i].era, world->txs[i].index};
 }
 
-static void note_restored_copies(const struct walk *w, struct tree *t)
+static void note_restored_copies(const struct walk *w, struct walk_tree *t)
 {
 	for (size_t key = 0; key < w->n_keys; key++) {
 		const struct fake_key *k = tree_key(w, t, key, tree_mirror(t));
@@ -232,7 +232,7 @@ static void note_restore(struct walk *w, enum site_world side, bool is_wipe)
 		w->commands[i].saw_restore = true;
 	}
 	for (size_t i = 0; i < w->n_trees; i++) {
-		struct tree *t = &w->trees[i];
+		struct walk_tree *t = &w->trees[i];
 
 		if (side == t->primary) {
 			t->primary_is_wiped = t->primary_is_wiped || is_wipe;
@@ -322,7 +322,7 @@ void fault_restore(struct walk *w, enum site_world side)
 	fault_restore_to(w, side, to, gets_identity);
 }
 
-static void restore_store(struct node *n)
+static void restore_store(struct walk_node *n)
 {
 	fault_restore(n->w, any_side(n->w));
 }
@@ -330,7 +330,7 @@ static void restore_store(struct node *n)
 /* ---- state files ---- */
 
 /* An empty backup removes the file. */
-static bool replace_state(struct node *n, struct backup backup)
+static bool replace_state(struct walk_node *n, struct state_backup backup)
 {
 	const struct process *holder = n->machine->holder;
 
@@ -347,15 +347,15 @@ static bool replace_state(struct node *n, struct backup backup)
 	return true;
 }
 
-void fault_lose_state(struct node *n)
+void fault_lose_state(struct walk_node *n)
 {
-	if (replace_state(n, (struct backup){0})) {
+	if (replace_state(n, (struct state_backup){0})) {
 		trace("%s: the state file is gone", n->machine->name);
 		n->w->counts->states_lost++;
 	}
 }
 
-static void restore_state(struct node *n)
+static void restore_state(struct walk_node *n)
 {
 	size_t i;
 
@@ -374,7 +374,7 @@ static void restore_state(struct node *n)
 
 /* ---- configurations ---- */
 
-void node_reload(struct node *n)
+void node_reload(struct walk_node *n)
 {
 	node_write_conf(n);
 	if (node_has_agent(n)) {
@@ -382,7 +382,7 @@ void node_reload(struct node *n)
 	}
 }
 
-void node_set_up(struct node *n, struct setup setup)
+void node_set_up(struct walk_node *n, struct setup setup)
 {
 	struct walk *w = n->w;
 
@@ -396,12 +396,12 @@ void node_set_up(struct node *n, struct setup setup)
 }
 
 /* All agents end before any has the new addresses and names of `from`. */
-static void roll_out(struct walk *w, const struct node *from)
+static void roll_out(struct walk *w, const struct walk_node *from)
 {
 	struct setup setup = from->setup;
 
 	for (size_t i = 0; i < w->n_nodes; i++) {
-		struct node *n = &w->nodes[i];
+		struct walk_node *n = &w->nodes[i];
 
 		node_kill(n);
 		setup.settings = n->setup.settings;
@@ -435,13 +435,13 @@ static void note_move(struct walk *w, enum site_world side)
 
 /* The store moves, or is rebuilt elsewhere, or one machine gets another address
  * of it. */
-static void move_store(struct node *n)
+static void move_store(struct walk_node *n)
 {
 	struct walk *w = n->w;
 	enum site_world side = any_side(w);
 	bool is_alias = walk_one_in(w, 3);
 
-	for (struct tree *t = w->trees; t < w->trees + w->n_trees; t++) {
+	for (struct walk_tree *t = w->trees; t < w->trees + w->n_trees; t++) {
 		t->has_new_address[side] = true;
 		t->had_alias = t->had_alias || is_alias;
 	}
@@ -462,7 +462,7 @@ static void move_store(struct node *n)
 	roll_out(w, n);
 }
 
-static void rename_route(struct node *n)
+static void rename_route(struct walk_node *n)
 {
 	struct walk *w = n->w;
 	size_t tree;
@@ -481,7 +481,7 @@ static void rename_route(struct node *n)
 	}
 }
 
-static void change_settings(struct node *n)
+static void change_settings(struct walk_node *n)
 {
 	n->w->counts->settings_changed++;
 	n->w->recent.has_new_settings = true;
@@ -492,7 +492,7 @@ static void change_settings(struct node *n)
 /* ---- one of them ---- */
 
 struct fault {
-	void (*strike)(struct node *n);
+	void (*strike)(struct walk_node *n);
 	unsigned weight, weight_in_command;
 };
 
@@ -510,7 +510,7 @@ static unsigned weight_of(const struct walk *w, const struct fault *f)
 	return has_command(w) ? f->weight_in_command : f->weight;
 }
 
-void fault_strike(struct node *n)
+void fault_strike(struct walk_node *n)
 {
 	struct walk *w = n->w;
 	const struct fault *f = faults;
@@ -529,7 +529,7 @@ void fault_strike(struct node *n)
 	f->strike(n);
 }
 
-void fault_strike_hard(struct node *n)
+void fault_strike_hard(struct walk_node *n)
 {
 	struct walk *w = n->w;
 	uint64_t until_ms = walk_now(w) + 15000 + walk_pick(w, 60000);

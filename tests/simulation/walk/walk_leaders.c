@@ -9,7 +9,7 @@ static enum site_world source_of(const struct view *v)
 	return v->is_way_back ? SITE_WEST : SITE_EAST;
 }
 
-static bool reaches(const struct node *n, enum site_world side,
+static bool reaches(const struct walk_node *n, enum site_world side,
 		    uint64_t since_ms)
 {
 	return n->machine->links_cut_until_ms[side] <= since_ms &&
@@ -17,7 +17,7 @@ static bool reaches(const struct node *n, enum site_world side,
 }
 
 /* Has its agent run, and reached the route's target, all that time? */
-static bool was_present(const struct node *n, const struct view *v,
+static bool was_present(const struct walk_node *n, const struct view *v,
 			uint64_t since_ms)
 {
 	if (!v->is_known || !node_has_agent(n)) {
@@ -28,14 +28,14 @@ static bool was_present(const struct node *n, const struct view *v,
 	       reaches(n, other_side(source_of(v)), since_ms);
 }
 
-static bool could_work(const struct node *n, const struct view *v,
+static bool could_work(const struct walk_node *n, const struct view *v,
 		       uint64_t since_ms)
 {
 	return reaches(n, source_of(v), since_ms) &&
 	       n->machine->disk_full_until_ms <= since_ms;
 }
 
-static bool is_stuck_leader(const struct node *n, const struct view *v)
+static bool is_stuck_leader(const struct walk_node *n, const struct view *v)
 {
 	uint64_t until_ms = KV_MAX(n->machine->links_cut_until_ms[source_of(v)],
 				   n->machine->disk_full_until_ms);
@@ -43,8 +43,8 @@ static bool is_stuck_leader(const struct node *n, const struct view *v)
 	return v->is_leader && !v->is_paused && until_ms > walk_now(n->w);
 }
 
-static void check_pair(struct node *a, const struct view *of_a,
-		       const struct node *b, const struct view *of_b)
+static void check_pair(struct walk_node *a, const struct view *of_a,
+		       const struct walk_node *b, const struct view *of_b)
 {
 	struct walk *w = a->w;
 	uint64_t since_ms = walk_now(w) - HAND_OVER_MS;

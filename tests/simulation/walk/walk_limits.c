@@ -22,8 +22,8 @@ static const struct fake_rev *lost_rev(const struct fake_key *k, size_t value)
 /* The revision that the mirror's other value is a copy of, if a restore has
  * taken it from `source`. NULL otherwise, and if the key is missing there. */
 static const struct fake_rev *lost_original(const struct walk *w,
-					    const struct tree *t, size_t key,
-					    enum site_world source)
+					    const struct walk_tree *t,
+					    size_t key, enum site_world source)
 {
 	const struct fake_rev *now = tree_rev(w, t, key, source);
 	const struct fake_rev *copy = tree_rev(w, t, key, other_side(source));
@@ -35,7 +35,7 @@ static const struct fake_rev *lost_original(const struct walk *w,
 	return lost_rev(tree_key(w, t, key, source), value_number(copy));
 }
 
-bool key_went_back(const struct walk *w, const struct tree *t, size_t key,
+bool key_went_back(const struct walk *w, const struct walk_tree *t, size_t key,
 		   enum site_world source)
 {
 	const struct fake_rev *lost = lost_original(w, t, key, source);
@@ -43,7 +43,7 @@ bool key_went_back(const struct walk *w, const struct tree *t, size_t key,
 	return lost != NULL && tree_rev(w, t, key, source)->index < lost->index;
 }
 
-static size_t count_witnesses(const struct walk *w, const struct tree *t,
+static size_t count_witnesses(const struct walk *w, const struct walk_tree *t,
 			      enum site_world source)
 {
 	size_t n = 0;
@@ -97,7 +97,7 @@ enum excuse limits_excuse_loss(const struct walk *w, size_t value,
 }
 
 /* At a mirror, such a second restore looks like the writes of a client. */
-static void note_newer_copies(const struct walk *w, struct tree *t)
+static void note_newer_copies(const struct walk *w, struct walk_tree *t)
 {
 	for (size_t key = 0; key < w->n_keys; key++) {
 		const struct fake_rev *now =
@@ -110,7 +110,8 @@ static void note_newer_copies(const struct walk *w, struct tree *t)
 	}
 }
 
-static bool is_revived(const struct walk *w, const struct tree *t, size_t key)
+static bool is_revived(const struct walk *w, const struct walk_tree *t,
+		       size_t key)
 {
 	const struct fake_rev *now = tree_rev(w, t, key, t->primary);
 
@@ -120,7 +121,8 @@ static bool is_revived(const struct walk *w, const struct tree *t, size_t key)
 /* A route that resumes from etcd samples its list of deletes, and always reads
  * the newest one. With `ha`, a new leader's list lacks the deletes since the
  * journal's last summary. */
-static bool sample_shows_restore(const struct walk *w, const struct tree *t)
+static bool sample_shows_restore(const struct walk *w,
+				 const struct walk_tree *t)
 {
 	size_t key = t->last_delete.key;
 
@@ -129,7 +131,7 @@ static bool sample_shows_restore(const struct walk *w, const struct tree *t)
 	       tree_rev(w, t, key, tree_mirror(t)) == NULL;
 }
 
-static void note_revived_keys(const struct walk *w, struct tree *t)
+static void note_revived_keys(const struct walk *w, struct walk_tree *t)
 {
 	if (!w->site.worlds[t->primary].kind.at || sample_shows_restore(w, t)) {
 		return;
@@ -143,8 +145,8 @@ static void note_revived_keys(const struct walk *w, struct tree *t)
 
 /* Has a restore given the key the value that the node's restored ledger still
  * has for it? With `ha`, the journal replaces that ledger. */
-static bool matches_old_ledger(const struct node *n, const struct tree *t,
-			       size_t key)
+static bool matches_old_ledger(const struct walk_node *n,
+			       const struct walk_tree *t, size_t key)
 {
 	const struct walk *w = n->w;
 	enum site_world mirror = tree_mirror(t);
@@ -166,7 +168,7 @@ static bool matches_old_ledger(const struct node *n, const struct tree *t,
 
 /* The route sees no change of such a key, and its own later copy looks like a
  * client's write. */
-static void note_old_rows(const struct node *n, struct tree *t)
+static void note_old_rows(const struct walk_node *n, struct walk_tree *t)
 {
 	for (size_t key = 0; key < n->w->n_keys; key++) {
 		if (matches_old_ledger(n, t, key) &&
@@ -176,7 +178,7 @@ static void note_old_rows(const struct node *n, struct tree *t)
 	}
 }
 
-void limits_note_old_state(const struct node *n)
+void limits_note_old_state(const struct walk_node *n)
 {
 	for (size_t i = 0; i < n->w->n_trees; i++) {
 		note_old_rows(n, &n->w->trees[i]);
@@ -202,7 +204,7 @@ static bool clients_have_replaced(const struct fake_key *copy, size_t value)
 
 /* An application's write ends the excuse for a client's edit of the copy. If a
  * restore undoes that write before a route has copied it, the edit stays. */
-static void note_undone_writes(const struct walk *w, struct tree *t)
+static void note_undone_writes(const struct walk *w, struct walk_tree *t)
 {
 	for (size_t key = 0; key < w->n_keys; key++) {
 		const struct fake_rev *now = tree_rev(w, t, key, t->primary);
@@ -223,7 +225,7 @@ static void note_undone_writes(const struct walk *w, struct tree *t)
 
 void limits_note_restore(struct walk *w, enum site_world side)
 {
-	for (struct tree *t = w->trees; t < w->trees + w->n_trees; t++) {
+	for (struct walk_tree *t = w->trees; t < w->trees + w->n_trees; t++) {
 		if (side == t->primary) {
 			note_revived_keys(w, t);
 			note_undone_writes(w, t);
@@ -238,7 +240,7 @@ void limits_note_restore(struct walk *w, enum site_world side)
 
 /* A listing has no values, so a key looks unchanged if an application has
  * rewritten it at the very index of the value that the restore took. */
-void limits_note_put(const struct walk *w, struct tree *t, size_t key)
+void limits_note_put(const struct walk *w, struct walk_tree *t, size_t key)
 {
 	const struct fake_rev *lost = lost_original(w, t, key, t->primary);
 
@@ -251,7 +253,7 @@ void limits_note_put(const struct walk *w, struct tree *t, size_t key)
 /* ---- a restored mirror whose index has caught up ---- */
 
 /* Has a restore taken the mirror's copy of a value that the primary keeps? */
-static bool has_lost_copy(const struct walk *w, const struct tree *t,
+static bool has_lost_copy(const struct walk *w, const struct walk_tree *t,
 			  size_t key)
 {
 	const struct fake_key *copy = tree_key(w, t, key, tree_mirror(t));
@@ -264,7 +266,7 @@ static bool has_lost_copy(const struct walk *w, const struct tree *t,
 }
 
 /* If a mirror has lost just one key, a client may have deleted it. */
-static void note_single_loss(const struct walk *w, struct tree *t)
+static void note_single_loss(const struct walk *w, struct walk_tree *t)
 {
 	size_t n_lost = 0, last = 0;
 
@@ -281,7 +283,7 @@ static void note_single_loss(const struct walk *w, struct tree *t)
 
 /* Has a restore removed the copy, with neither the mirror's identity nor its
  * index left to show that? */
-static bool is_removed_unseen(const struct walk *w, const struct tree *t,
+static bool is_removed_unseen(const struct walk *w, const struct walk_tree *t,
 			      size_t key)
 {
 	enum site_world mirror = tree_mirror(t);
@@ -295,7 +297,8 @@ static bool is_removed_unseen(const struct walk *w, const struct tree *t,
 }
 
 /* If a client puts one of two lost keys, it may have deleted the other. */
-void limits_note_stray_put(const struct walk *w, struct tree *t, size_t key)
+void limits_note_stray_put(const struct walk *w, struct walk_tree *t,
+			   size_t key)
 {
 	size_t n_others = 0, other = 0;
 
@@ -314,7 +317,8 @@ void limits_note_stray_put(const struct walk *w, struct tree *t, size_t key)
 
 /* The comparison after a change of settings leaves clients' changes alone, and
  * its own writes then make the mirror look intact. */
-static void note_losses_at_new_settings(const struct walk *w, struct tree *t)
+static void note_losses_at_new_settings(const struct walk *w,
+					struct walk_tree *t)
 {
 	for (size_t key = 0; key < w->n_keys; key++) {
 		if (has_lost_copy(w, t, key)) {
@@ -325,7 +329,7 @@ static void note_losses_at_new_settings(const struct walk *w, struct tree *t)
 
 static void note_caught_up(struct walk *w, enum site_world side)
 {
-	for (struct tree *t = w->trees; t < w->trees + w->n_trees; t++) {
+	for (struct walk_tree *t = w->trees; t < w->trees + w->n_trees; t++) {
 		if (side != tree_mirror(t)) {
 			continue;
 		}

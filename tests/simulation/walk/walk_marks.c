@@ -24,7 +24,7 @@ bool is_mark_key(struct slice key)
 	       slice_below(key, slice_str("/.kvmirror/primary"));
 }
 
-static bool is_of_tree(const json_t *mark, const struct tree *t)
+static bool is_of_tree(const json_t *mark, const struct walk_tree *t)
 {
 	const char *prefix = json_string_value(json_object_get(mark, "prefix"));
 
@@ -34,7 +34,7 @@ static bool is_of_tree(const json_t *mark, const struct tree *t)
 
 /* `side` is the store that it makes primary. */
 static struct trace_of_switch
-parse_mark(struct slice text, const struct tree *t, enum site_world side)
+parse_mark(struct slice text, const struct walk_tree *t, enum site_world side)
 {
 	json_t *mark = json_loadb((const char *)text.p, text.n, 0, NULL);
 	struct trace_of_switch found = {0};
@@ -62,7 +62,7 @@ static struct trace_of_switch newer(struct trace_of_switch a,
 	return b.generation > a.generation ? b : a;
 }
 
-static void refresh(struct tree *t, const struct fake_world *world,
+static void refresh(struct walk_tree *t, const struct fake_world *world,
 		    enum site_world side)
 {
 	t->marks[side] = t->notices[side] = (struct trace_of_switch){0};
@@ -92,7 +92,7 @@ void marks_refresh(struct walk *w, enum site_world side)
 	}
 }
 
-struct trace_of_switch tree_mark(const struct tree *t)
+struct trace_of_switch tree_mark(const struct walk_tree *t)
 {
 	return newer(newer(t->marks[SITE_WEST], t->marks[SITE_EAST]),
 		     newer(t->notices[SITE_WEST], t->notices[SITE_EAST]));
@@ -118,7 +118,7 @@ static struct trace_of_switch parse_cut_row(const struct state_cut *row)
 }
 
 static struct trace_of_switch read_cut_row(struct state *st,
-					   const struct tree *t)
+					   const struct walk_tree *t)
 {
 	struct trace_of_switch newest = {0};
 	struct arena arena = {0};
@@ -136,7 +136,7 @@ static struct trace_of_switch read_cut_row(struct state *st,
 	return newest;
 }
 
-struct trace_of_switch cut_row_in(struct slice state, const struct tree *t)
+struct trace_of_switch cut_row_in(struct slice state, const struct walk_tree *t)
 {
 	struct trace_of_switch cut_row = {0};
 	struct state *st;
@@ -151,7 +151,8 @@ struct trace_of_switch cut_row_in(struct slice state, const struct tree *t)
 	return cut_row;
 }
 
-struct trace_of_switch node_cut_row(const struct node *n, const struct tree *t)
+struct trace_of_switch node_cut_row(const struct walk_node *n,
+				    const struct walk_tree *t)
 {
 	const struct machine *m = n->machine;
 
@@ -160,7 +161,7 @@ struct trace_of_switch node_cut_row(const struct node *n, const struct tree *t)
 }
 
 /* --finish does not wait for its mark, so only a cut row may show it. */
-static bool has_ended(const struct walk *w, const struct tree *t)
+static bool has_ended(const struct walk *w, const struct walk_tree *t)
 {
 	for (size_t i = 0; i < w->n_nodes; i++) {
 		struct trace_of_switch cut_row = node_cut_row(&w->nodes[i], t);
@@ -173,7 +174,7 @@ static bool has_ended(const struct walk *w, const struct tree *t)
 	return t->newest.way == WAY_FINISHED || t->newest.way == WAY_FORGOTTEN;
 }
 
-bool tree_has_trace(const struct walk *w, const struct tree *t)
+bool tree_has_trace(const struct walk *w, const struct walk_tree *t)
 {
 	enum site_world primary = t->newest.primary;
 	/* Such a cut row does not stay with a route that changes. */
@@ -206,7 +207,7 @@ bool tree_has_trace(const struct walk *w, const struct tree *t)
 	       tree_mark(t).generation >= t->newest.generation;
 }
 
-bool node_is_behind(const struct node *n, const struct tree *t,
+bool node_is_behind(const struct walk_node *n, const struct walk_tree *t,
 		    enum site_world side)
 {
 	uint64_t known = newer(t->marks[side], t->notices[side]).generation;
@@ -220,10 +221,10 @@ bool node_is_behind(const struct node *n, const struct tree *t,
 	return known < newest && machine_wall_ms(n->machine) <= newest;
 }
 
-bool tree_has_unaware_agent(const struct walk *w, const struct tree *t)
+bool tree_has_unaware_agent(const struct walk *w, const struct walk_tree *t)
 {
 	for (size_t i = 0; w->has_switched && i < w->n_nodes; i++) {
-		const struct node *n = &w->nodes[i];
+		const struct walk_node *n = &w->nodes[i];
 
 		if (node_has_agent(n) &&
 		    node_cut_row(n, t).primary != t->primary) {

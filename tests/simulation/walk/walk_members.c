@@ -4,7 +4,7 @@
 
 #include "walk.h"
 
-const char *members_list(const struct node *n, enum site_world side,
+const char *members_list(const struct walk_node *n, enum site_world side,
 			 char list[WALK_SERVERS])
 {
 	const char *name = n->w->site.worlds[side].name;

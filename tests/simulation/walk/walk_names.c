@@ -22,7 +22,7 @@ static void point_name(struct walk *w, enum site_world name, enum site_world at)
 static bool has_one_primary(const struct walk *w)
 {
 	for (size_t i = 0; i < w->n_trees; i++) {
-		const struct tree *t = &w->trees[i];
+		const struct walk_tree *t = &w->trees[i];
 
 		if (t->primary != w->trees[0].primary || tree_is_waived(t) ||
 		    t->is_undecided || t->primary_is_wiped) {
@@ -33,7 +33,7 @@ static bool has_one_primary(const struct walk *w)
 }
 
 /* A key changes faster than a route can read it at both ends. */
-static void write_burst(struct walk *w, struct tree *t)
+static void write_burst(struct walk *w, struct walk_tree *t)
 {
 	size_t key = walk_pick(w, w->n_keys);
 
@@ -43,9 +43,9 @@ static void write_burst(struct walk *w, struct tree *t)
 	}
 }
 
-static void disturb(struct walk *w, struct tree *t)
+static void disturb(struct walk *w, struct walk_tree *t)
 {
-	struct node *n = &w->nodes[walk_pick(w, w->n_nodes)];
+	struct walk_node *n = &w->nodes[walk_pick(w, w->n_nodes)];
 	struct command c = {.node = n, .trees = {t}, .n_trees = 1};
 	enum site_world primary = t->primary;
 
@@ -80,7 +80,7 @@ static void check_wait(struct walk *w)
 
 void names_repoint(struct walk *w)
 {
-	struct tree *t = &w->trees[walk_pick(w, w->n_trees)];
+	struct walk_tree *t = &w->trees[walk_pick(w, w->n_trees)];
 	enum site_world mirror = tree_mirror(t);
 
 	if (!has_one_primary(w)) {

@@ -7,18 +7,18 @@
 /* A cutover reaches about this many points on its way. */
 #define POINTS_MAX 10
 
-static struct node *any_node(struct walk *w)
+static struct walk_node *any_node(struct walk *w)
 {
 	return &w->nodes[walk_pick(w, w->n_nodes)];
 }
 
 /* A machine on which an agent runs, if there is one. */
-static struct node *usual_node(struct walk *w)
+static struct walk_node *usual_node(struct walk *w)
 {
 	size_t first = walk_pick(w, w->n_nodes);
 
 	for (size_t i = 0; i < w->n_nodes; i++) {
-		struct node *n = &w->nodes[(first + i) % w->n_nodes];
+		struct walk_node *n = &w->nodes[(first + i) % w->n_nodes];
 
 		if (node_has_agent(n)) {
 			return n;
@@ -86,7 +86,7 @@ static struct command random_command(struct walk *w)
  */
 static void prepare_failover(struct walk *w, struct command *c)
 {
-	const struct tree *t = c->trees[0];
+	const struct walk_tree *t = c->trees[0];
 
 	c->verb = VERB_FAILOVER;
 	c->force = walk_one_in(w, 3);
@@ -109,7 +109,7 @@ static void prepare_failover(struct walk *w, struct command *c)
 static struct command fitting_command(struct walk *w)
 {
 	struct command c = plain_command(w, VERB_CUTOVER);
-	const struct tree *t = c.trees[0];
+	const struct walk_tree *t = c.trees[0];
 	bool has_moved = t->primary == SITE_WEST;
 
 	if (has_moved && walk_one_in(w, 6)) {
@@ -185,7 +185,7 @@ void operator_interfere(struct walk *w)
 /* Without `ha`, a second agent is usually started only if none runs. */
 static void start_agent(struct walk *w)
 {
-	struct node *n = any_node(w);
+	struct walk_node *n = any_node(w);
 	bool is_needed = !node_has_agent(usual_node(w));
 
 	if (!n->wants_agent && (w->has_ha || is_needed || walk_one_in(w, 3))) {
@@ -197,7 +197,7 @@ static void start_agent(struct walk *w)
 static void look_around(struct walk *w)
 {
 	for (size_t i = 0; i < w->n_trees; i++) {
-		struct tree *t = &w->trees[i];
+		struct walk_tree *t = &w->trees[i];
 
 		if (!t->primary_is_wiped && tree_is_mirrored(w, t)) {
 			t->mirror_is_damaged = false;

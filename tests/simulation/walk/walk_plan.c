@@ -85,8 +85,8 @@ const char *plan_draw_settings(struct walk *w)
 	return odd[walk_pick(w, KV_COUNT(odd))];
 }
 
-const char *node_route_name(const struct node *n, const struct tree *t,
-			    char name[WALK_WORD])
+const char *node_route_name(const struct walk_node *n,
+			    const struct walk_tree *t, char name[WALK_WORD])
 {
 	unsigned number = n->setup.names[t - n->w->trees];
 
@@ -95,7 +95,7 @@ const char *node_route_name(const struct node *n, const struct tree *t,
 	return name;
 }
 
-void node_write_conf(struct node *n)
+void node_write_conf(struct walk_node *n)
 {
 	const struct walk *w = n->w;
 	const struct setup *s = &n->setup;
@@ -109,7 +109,7 @@ void node_write_conf(struct node *n)
 	}
 	at += snprintf(text + at, sizeof text - (size_t)at, "routes:\n");
 	for (size_t i = 0; i < w->n_trees; i++) {
-		const struct tree *t = &w->trees[i];
+		const struct walk_tree *t = &w->trees[i];
 
 		at += snprintf(text + at, sizeof text - (size_t)at,
 			       "- {name: %s, source: 'fake://%s/%s', "
@@ -140,7 +140,7 @@ static void draw_nodes(struct walk *w)
 	const char *settings = plan_draw_settings(w);
 
 	for (size_t i = 0; i < w->n_nodes; i++) {
-		struct node *n = &w->nodes[i];
+		struct walk_node *n = &w->nodes[i];
 
 		n->w = w;
 		n->machine = &w->site.machines[i];

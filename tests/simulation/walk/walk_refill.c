@@ -6,7 +6,7 @@
 /* For an agent to restart and take the lead, and for late writes to land. */
 #define RESTART_MS 60000
 
-void refill_check_write(struct walk *w, const struct tree *t, size_t key,
+void refill_check_write(struct walk *w, const struct walk_tree *t, size_t key,
 			size_t value)
 {
 	size_t copy = value_number(tree_rev(w, t, key, tree_mirror(t)));
@@ -19,7 +19,7 @@ void refill_check_write(struct walk *w, const struct tree *t, size_t key,
 	}
 }
 
-void refill_kill(struct node *n)
+void refill_kill(struct walk_node *n)
 {
 	struct process *command = n->w->commands[0].process;
 
@@ -31,7 +31,7 @@ void refill_kill(struct node *n)
 	}
 }
 
-static int type_refill(struct node *n, struct tree *t, bool dry_run)
+static int type_refill(struct walk_node *n, struct walk_tree *t, bool dry_run)
 {
 	struct command c = {.verb = VERB_REFILL,
 			    .node = n,
@@ -45,7 +45,7 @@ static int type_refill(struct node *n, struct tree *t, bool dry_run)
 	return p->code;
 }
 
-static void type_refill_and_kill(struct node *n, struct tree *t)
+static void type_refill_and_kill(struct walk_node *n, struct walk_tree *t)
 {
 	struct walk *w = n->w;
 
@@ -57,7 +57,7 @@ static void type_refill_and_kill(struct node *n, struct tree *t)
 	walk_wait(w, RESTART_MS);
 }
 
-static bool follows(struct node *n, const struct tree *t)
+static bool follows(struct walk_node *n, const struct walk_tree *t)
 {
 	struct view views[WALK_TREES];
 
@@ -65,7 +65,7 @@ static bool follows(struct node *n, const struct tree *t)
 	return strcmp(views[t - n->w->trees].phase, "FOLLOWING") == 0;
 }
 
-bool refill_try(struct node *n, struct tree *t)
+bool refill_try(struct walk_node *n, struct walk_tree *t)
 {
 	struct walk *w = n->w;
 	bool is_done = false;
@@ -91,7 +91,7 @@ bool refill_try(struct node *n, struct tree *t)
 	return is_done;
 }
 
-void refill_note_values(const struct walk *w, const struct tree *t,
+void refill_note_values(const struct walk *w, const struct walk_tree *t,
 			enum site_world side, size_t *values)
 {
 	for (size_t key = 0; key < w->n_keys; key++) {
@@ -99,7 +99,7 @@ void refill_note_values(const struct walk *w, const struct tree *t,
 	}
 }
 
-void refill_run(struct node *n, struct tree *t, const size_t *lost)
+void refill_run(struct walk_node *n, struct walk_tree *t, const size_t *lost)
 {
 	struct walk *w = n->w;
 	size_t copies[WALK_KEYS] = {0}, restored[WALK_KEYS] = {0};

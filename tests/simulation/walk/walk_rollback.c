@@ -9,7 +9,7 @@
 
 enum gap { GAP_NONE, GAP_PAUSE, GAP_STOP, GAP_KILL, GAPS };
 
-static void ctl(struct node *n, struct tree *t, enum verb verb)
+static void ctl(struct walk_node *n, struct walk_tree *t, enum verb verb)
 {
 	command_run(n->w,
 		    &(struct command){.verb = verb,
@@ -28,7 +28,7 @@ static void hold_at_rollback(struct walk *w)
 	}
 }
 
-static void change_keys(struct walk *w, struct tree *t)
+static void change_keys(struct walk *w, struct walk_tree *t)
 {
 	for (size_t n = 1 + walk_pick(w, CHANGES_MAX); n > 0; n--) {
 		size_t key = walk_pick(w, w->n_keys - w->n_heartbeats);
@@ -41,7 +41,7 @@ static void change_keys(struct walk *w, struct tree *t)
 	}
 }
 
-static void begin_gap(struct node *n, struct tree *t, enum gap gap)
+static void begin_gap(struct walk_node *n, struct walk_tree *t, enum gap gap)
 {
 	if (gap == GAP_PAUSE) {
 		ctl(n, t, VERB_PAUSE);
@@ -54,7 +54,7 @@ static void begin_gap(struct node *n, struct tree *t, enum gap gap)
 }
 
 /* A key that proves the rollback, or WALK_KEYS. */
-static size_t find_witness(const struct walk *w, const struct tree *t)
+static size_t find_witness(const struct walk *w, const struct walk_tree *t)
 {
 	for (size_t key = 0; key < w->n_keys; key++) {
 		if (key_went_back(w, t, key, t->primary)) {
@@ -66,7 +66,7 @@ static size_t find_witness(const struct walk *w, const struct tree *t)
 
 /* The route can detect the restore, so not even the copies of keys that were
  * rewritten since are superseded. */
-static void owe_lost_values(struct walk *w, const struct tree *t,
+static void owe_lost_values(struct walk *w, const struct walk_tree *t,
 			    size_t first_lost)
 {
 	for (size_t key = 0; key < w->n_keys; key++) {
@@ -78,7 +78,8 @@ static void owe_lost_values(struct walk *w, const struct tree *t,
 	}
 }
 
-static void check_held(struct node *n, const struct tree *t, size_t witness)
+static void check_held(struct walk_node *n, const struct walk_tree *t,
+		       size_t witness)
 {
 	struct walk *w = n->w;
 	struct view views[WALK_TREES];
@@ -92,7 +93,7 @@ static void check_held(struct node *n, const struct tree *t, size_t witness)
 	}
 }
 
-static bool is_mirrored(struct node *n, const struct tree *t)
+static bool is_mirrored(struct walk_node *n, const struct walk_tree *t)
 {
 	struct walk *w = n->w;
 	struct view views[WALK_TREES];
@@ -107,9 +108,9 @@ static bool is_mirrored(struct node *n, const struct tree *t)
 
 void rollback_run(struct walk *w)
 {
-	struct tree *t = &w->trees[walk_pick(w, w->n_trees)];
+	struct walk_tree *t = &w->trees[walk_pick(w, w->n_trees)];
 	const struct fake_world *primary = &w->site.worlds[t->primary];
-	struct node *n = runbook_ensure_agent(w);
+	struct walk_node *n = runbook_ensure_agent(w);
 	enum gap gap = (enum gap)walk_pick(w, GAPS);
 	bool holds = walk_one_in(w, 2);
 	struct fake_moment backup;

@@ -10,9 +10,9 @@
 
 /* ---- which store is primary? ---- */
 
-struct node *runbook_ensure_agent(struct walk *w)
+struct walk_node *runbook_ensure_agent(struct walk *w)
 {
-	struct node *n = &w->nodes[walk_pick(w, w->n_nodes)];
+	struct walk_node *n = &w->nodes[walk_pick(w, w->n_nodes)];
 
 	for (size_t i = 0; i < w->n_nodes; i++) {
 		if (w->nodes[i].wants_agent) {
@@ -50,7 +50,8 @@ static void look_everywhere(struct walk *w)
 }
 
 /* The operator goes by what `status` shows. */
-static void take_primary(struct walk *w, struct tree *t, enum site_world side)
+static void take_primary(struct walk *w, struct walk_tree *t,
+			 enum site_world side)
 {
 	/* A backup may bring back a switch that was lost. A paused route with
 	 * other addresses learns of one only when it runs. */
@@ -72,7 +73,7 @@ static void take_primary(struct walk *w, struct tree *t, enum site_world side)
 
 void runbook_decide(struct walk *w)
 {
-	struct node *n = runbook_ensure_agent(w);
+	struct walk_node *n = runbook_ensure_agent(w);
 	struct view views[WALK_TREES];
 	enum excuse waiver =
 	    w->trees[tree_is_waived(&w->trees[0]) ? 0 : 1].waiver;
@@ -81,7 +82,7 @@ void runbook_decide(struct walk *w)
 	await_settled(w);
 	status_look(n, views);
 	for (size_t i = 0; i < w->n_trees && !run_failed(); i++) {
-		struct tree *t = &w->trees[i];
+		struct walk_tree *t = &w->trees[i];
 
 		if (!views[i].is_known) {
 			walk_fail(w, 5, "status does not show %s", t->name);
@@ -103,7 +104,7 @@ void runbook_decide(struct walk *w)
 
 /* All agents get the same configuration, with the default settings. Without
  * `ha`, only one of them goes on. */
-static void tidy_up(struct walk *w, struct node *first)
+static void tidy_up(struct walk *w, struct walk_node *first)
 {
 	struct setup setup = first->setup;
 
@@ -115,7 +116,7 @@ static void tidy_up(struct walk *w, struct node *first)
 		w->site.worlds[side].faults = (struct fake_faults){0};
 	}
 	for (size_t i = 0; i < w->n_nodes; i++) {
-		struct node *n = &w->nodes[i];
+		struct walk_node *n = &w->nodes[i];
 
 		if (n != first && !w->has_ha) {
 			n->wants_agent = false;
@@ -131,14 +132,14 @@ static void tidy_up(struct walk *w, struct node *first)
 
 /* Do keys differ, and only such as the route cannot notice? With any other
  * difference, a reconcile would hide that the route has dropped a change. */
-static bool needs_reconcile(struct walk *w, const struct tree *t)
+static bool needs_reconcile(struct walk *w, const struct walk_tree *t)
 {
 	struct verdict v = tree_compare(w, t, (struct comparison){0});
 
 	return !tree_is_mirrored(w, t) && walk_accepts(w, &v);
 }
 
-static bool is_equal(const struct walk *w, const struct tree *t)
+static bool is_equal(const struct walk *w, const struct walk_tree *t)
 {
 	struct verdict v =
 	    tree_compare(w, t, (struct comparison){.is_full = true});
@@ -151,7 +152,8 @@ static bool is_equal(const struct walk *w, const struct tree *t)
 
 /* A new value and a delete must arrive, too. They are made only once the stores
  * are equal, as they could replace a change that was dropped. */
-static bool follows(struct node *n, struct tree *t, const struct view *v)
+static bool follows(struct walk_node *n, struct walk_tree *t,
+		    const struct view *v)
 {
 	struct walk *w = n->w;
 	uint64_t since_ms = walk_now(w);
@@ -179,7 +181,7 @@ static bool follows(struct node *n, struct tree *t, const struct view *v)
 
 /* By the manual, a rejoin may need --force if the primary is empty, or lacks at
  * least 10 and more than 75% of the old store's keys. */
-static bool primary_looks_wiped(const struct walk *w, const struct tree *t)
+static bool primary_looks_wiped(const struct walk *w, const struct walk_tree *t)
 {
 	enum site_world old = other_side(t->primary);
 	size_t at_primary = 0, at_old = 0, missing = 0;
@@ -199,7 +201,7 @@ static bool primary_looks_wiped(const struct walk *w, const struct tree *t)
 /* The command that the manual gives for what `status` shows. False: none. */
 static bool find_remedy(struct walk *w, const struct view *v, struct command *c)
 {
-	const struct tree *t = c->trees[0];
+	const struct walk_tree *t = c->trees[0];
 	/* If the applications never moved, a release ends a doubt. */
 	bool has_switched = v->way == WAY_WAITING ||
 			    (v->is_in_doubt && v->primary == t->primary);
@@ -226,7 +228,8 @@ static bool find_remedy(struct walk *w, const struct view *v, struct command *c)
 }
 
 /* The node whose agent leads the tree's route, or else `n`. */
-static struct node *find_leader(struct node *n, const struct tree *t)
+static struct walk_node *find_leader(struct walk_node *n,
+				     const struct walk_tree *t)
 {
 	struct walk *w = n->w;
 	struct view views[WALK_TREES];
@@ -245,8 +248,8 @@ static struct node *find_leader(struct node *n, const struct tree *t)
 
 /* If a standby says that it lacks the leader's figures, the operator goes to
  * the leader. Returns the node whose view `v` is then. */
-static struct node *find_figures(struct node *n, const struct tree *t,
-				 struct view *v)
+static struct walk_node *find_figures(struct walk_node *n,
+				      const struct walk_tree *t, struct view *v)
 {
 	struct view views[WALK_TREES];
 
@@ -279,7 +282,8 @@ static void run_remedy(struct walk *w, struct command *c)
 }
 
 /* One round for one tree. True: nothing is left to do. */
-static bool recover(struct node *n, struct tree *t, const struct view *v)
+static bool recover(struct walk_node *n, struct walk_tree *t,
+		    const struct view *v)
 {
 	struct walk *w = n->w;
 	struct command c = {.node = n,
@@ -323,7 +327,7 @@ void runbook_recover(struct walk *w)
 	struct view views[WALK_TREES] = {{0}};
 	bool is_done[WALK_TREES] = {false};
 	size_t left = w->n_trees;
-	struct node *n;
+	struct walk_node *n;
 
 	runbook_decide(w);
 	n = runbook_ensure_agent(w);
@@ -337,7 +341,7 @@ void runbook_recover(struct walk *w)
 		}
 		status_look(n, views);
 		for (size_t i = 0; i < w->n_trees; i++) {
-			struct tree *t = &w->trees[i];
+			struct walk_tree *t = &w->trees[i];
 
 			if (!is_done[i] &&
 			    recover(find_figures(n, t, &views[i]), t,

@@ -97,7 +97,7 @@ static bool copies_nothing(const struct view *v)
 }
 
 /* Has it been unable to work since the last fault, and for long enough? */
-static bool is_disabled(const struct node *n, const struct view *v)
+static bool is_disabled(const struct walk_node *n, const struct view *v)
 {
 	const struct walk *w = n->w;
 	enum site_world source = v->is_way_back ? SITE_WEST : SITE_EAST;
@@ -111,7 +111,7 @@ static bool is_disabled(const struct node *n, const struct view *v)
 
 /* An agent may rightly wait if it has another name for a route, or an address
  * at which it cannot recognize a store. */
-static bool has_same_route(const struct walk *w, const struct tree *t)
+static bool has_same_route(const struct walk *w, const struct walk_tree *t)
 {
 	size_t tree = (size_t)(t - w->trees);
 
@@ -125,7 +125,8 @@ static bool has_same_route(const struct walk *w, const struct tree *t)
 }
 
 /* Why may a standby be unfit, or a route have no leader? */
-static enum excuse excuse_standby(const struct walk *w, const struct tree *t)
+static enum excuse excuse_standby(const struct walk *w,
+				  const struct walk_tree *t)
 {
 	if (!walk_is_settled(w)) {
 		return EXCUSE_NOT_SETTLED;
@@ -133,7 +134,7 @@ static enum excuse excuse_standby(const struct walk *w, const struct tree *t)
 	return has_same_route(w, t) ? EXCUSE_NONE : EXCUSE_OTHER_ROUTES;
 }
 
-static void check_standby(const struct node *n, const struct tree *t,
+static void check_standby(const struct walk_node *n, const struct walk_tree *t,
 			  const struct view *v)
 {
 	struct walk *w = n->w;
@@ -155,7 +156,7 @@ static void check_standby(const struct node *n, const struct tree *t,
 
 /* A machine with other names or addresses may stand by for a switched route,
  * and so has no next leader. It must not call that fine. */
-static bool shows_former_leader(struct walk *w, const struct tree *t,
+static bool shows_former_leader(struct walk *w, const struct walk_tree *t,
 				const struct view *v)
 {
 	return strcmp(v->phase, "CLOSED") == 0 &&
@@ -163,7 +164,8 @@ static bool shows_former_leader(struct walk *w, const struct tree *t,
 }
 
 /* Why may `status` name another primary than the operator was told? */
-static enum excuse excuse_direction(const struct walk *w, const struct tree *t,
+static enum excuse excuse_direction(const struct walk *w,
+				    const struct walk_tree *t,
 				    const struct view *v)
 {
 	if (!walk_is_settled(w)) {
@@ -179,7 +181,7 @@ static enum excuse excuse_direction(const struct walk *w, const struct tree *t,
 
 /* A route that follows after a long calm has copied every older change. This
  * comes before the operator tidies up, which could repair a dropped one. */
-static void check_caught_up(const struct node *n, struct tree *t,
+static void check_caught_up(const struct walk_node *n, struct walk_tree *t,
 			    const struct view *v)
 {
 	struct walk *w = n->w;
@@ -201,7 +203,7 @@ static void check_caught_up(const struct node *n, struct tree *t,
 	}
 }
 
-static void check_view(struct node *n, const struct tree *t,
+static void check_view(struct walk_node *n, const struct walk_tree *t,
 		       const struct view *v)
 {
 	struct walk *w = n->w;
@@ -226,7 +228,7 @@ static void check_view(struct node *n, const struct tree *t,
 	}
 }
 
-void status_look(struct node *n, struct view views[WALK_TREES])
+void status_look(struct walk_node *n, struct view views[WALK_TREES])
 {
 	struct walk *w = n->w;
 	struct process *p = site_spawn(n->machine, "status --json");
@@ -254,7 +256,7 @@ static bool claims_health(const struct view *v)
 	return v->is_known && v->is_fine && v->way != WAY_FINISHED;
 }
 
-static void check_health(struct walk *w, const struct tree *t,
+static void check_health(struct walk *w, const struct walk_tree *t,
 			 uint64_t since_ms,
 			 const unsigned fine_looks[SITE_MACHINES])
 {
@@ -302,7 +304,7 @@ void status_watch(struct walk *w)
 
 /* ---- wait ---- */
 
-static bool awaits_delete(const struct walk *w, const struct tree *t,
+static bool awaits_delete(const struct walk *w, const struct walk_tree *t,
 			  size_t key)
 {
 	return tree_rev(w, t, key, t->primary) == NULL &&
@@ -311,7 +313,7 @@ static bool awaits_delete(const struct walk *w, const struct tree *t,
 
 /* May deletes be held at this moment? `status` answers later, and the hold can
  * end meanwhile if an application creates one of its keys again. */
-static bool may_hold_deletes(struct node *n, const struct tree *t)
+static bool may_hold_deletes(struct walk_node *n, const struct walk_tree *t)
 {
 	const struct walk *w = n->w;
 	struct view views[WALK_TREES];
@@ -330,10 +332,10 @@ static bool may_hold_deletes(struct node *n, const struct tree *t)
 	return views[t - w->trees].hold[0] != '\0';
 }
 
-void status_wait(struct node *n)
+void status_wait(struct walk_node *n)
 {
 	struct walk *w = n->w;
-	const struct tree *t = &w->trees[walk_pick(w, w->n_trees)];
+	const struct walk_tree *t = &w->trees[walk_pick(w, w->n_trees)];
 	struct comparison how = {.before_ms = walk_now(w)};
 	char name[WALK_WORD];
 	struct process *p = site_spawn(n->machine, "wait %s%s --timeout 5s",
@@ -389,7 +391,8 @@ static void take_name(struct walk *w, const char *word, struct command *c)
 
 /* Reads the command that begins at `text`. False: it changes nothing, or
  * it moves the primary, which walk_runbook.c decides. */
-static bool parse_advice(struct node *n, const char *text, struct command *c)
+static bool parse_advice(struct walk_node *n, const char *text,
+			 struct command *c)
 {
 	char line[256], *rest = NULL;
 	const char *before = "";
@@ -411,7 +414,7 @@ static bool parse_advice(struct node *n, const char *text, struct command *c)
 	       c->verb != VERB_FORGET && c->trees[0] != NULL;
 }
 
-void status_follow_advice(struct node *n)
+void status_follow_advice(struct walk_node *n)
 {
 	struct walk *w = n->w;
 	struct process *p = site_spawn(n->machine, "status");

@@ -12,7 +12,7 @@
 
 static void restart_fire(struct sim_event *e)
 {
-	struct node *n = kv_container_of(e, struct node, restart);
+	struct walk_node *n = kv_container_of(e, struct walk_node, restart);
 
 	if (n->wants_agent && !node_has_agent(n)) {
 		n->was_told_to_stop = false;
@@ -21,7 +21,7 @@ static void restart_fire(struct sim_event *e)
 	}
 }
 
-void node_start(struct node *n, uint64_t delay_ms)
+void node_start(struct walk_node *n, uint64_t delay_ms)
 {
 	n->wants_agent = true;
 	n->w->trouble_ms = walk_now(n->w);
@@ -32,7 +32,7 @@ void node_start(struct node *n, uint64_t delay_ms)
 }
 
 /* A start may have to write the state file. An agent that runs must go on. */
-static bool could_not_start(const struct node *n)
+static bool could_not_start(const struct walk_node *n)
 {
 	const struct process *agent = n->agent;
 
@@ -40,7 +40,7 @@ static bool could_not_start(const struct node *n)
 	       agent->started_ms < n->machine->disk_full_until_ms;
 }
 
-static enum excuse excuse_exit(const struct node *n)
+static enum excuse excuse_exit(const struct walk_node *n)
 {
 	/* It gives up if a command keeps its state file for too long. */
 	if (n->machine->holder != NULL) {
@@ -49,7 +49,7 @@ static enum excuse excuse_exit(const struct node *n)
 	return could_not_start(n) ? EXCUSE_DISK_FULL : EXCUSE_NONE;
 }
 
-static void supervise(struct node *n)
+static void supervise(struct walk_node *n)
 {
 	const struct process *agent = n->agent;
 
@@ -69,7 +69,7 @@ static void supervise(struct node *n)
 	}
 }
 
-void node_kill(struct node *n)
+void node_kill(struct walk_node *n)
 {
 	if (node_has_agent(n)) {
 		process_kill(n->agent);
@@ -77,7 +77,7 @@ void node_kill(struct node *n)
 	}
 }
 
-void node_stop(struct node *n)
+void node_stop(struct walk_node *n)
 {
 	if (node_has_agent(n)) {
 		n->was_told_to_stop = true;
@@ -86,9 +86,9 @@ void node_stop(struct node *n)
 	}
 }
 
-void node_keep_backup(struct node *n)
+void node_keep_backup(struct walk_node *n)
 {
-	struct backup backup = {.state = machine_copy_state(n->machine)};
+	struct state_backup backup = {.state = machine_copy_state(n->machine)};
 
 	for (enum site_world side = SITE_EAST; side <= SITE_WEST; side++) {
 		const struct fake_world *world = &n->w->site.worlds[side];
@@ -139,7 +139,7 @@ bool walk_reached(void *ctx, const char *point)
 
 static void maybe_spring_trap(struct walk *w)
 {
-	struct node *n = w->trap.node;
+	struct walk_node *n = w->trap.node;
 
 	if (n == NULL || w->trap.points > 0) {
 		return;
@@ -168,9 +168,10 @@ static void maybe_spring_trap(struct walk *w)
 /* With `ha`, each name of a route has a lock of its own. */
 static bool has_two_writers(const struct walk *w, size_t tree)
 {
-	const struct node *first = NULL;
+	const struct walk_node *first = NULL;
 
-	for (const struct node *n = w->nodes; n < w->nodes + w->n_nodes; n++) {
+	for (const struct walk_node *n = w->nodes; n < w->nodes + w->n_nodes;
+	     n++) {
 		if (!node_has_agent(n)) {
 			continue;
 		}
