@@ -119,6 +119,10 @@
 	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
 	  " leased, key FROM ledger WHERE route = ? AND kind = 1"              \
 	  " ORDER BY source_index DESC LIMIT ?")                               \
+	X(LEDGER_NEWEST_UNLEASED,                                              \
+	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
+	  " leased, key FROM ledger WHERE route = ? AND kind = 1"              \
+	  " AND leased = 0 ORDER BY source_index DESC LIMIT 1")                \
 	X(LEDGER_INDEXES,                                                      \
 	  "SELECT source_index, key FROM ledger WHERE route = ? AND kind = 1") \
 	X(LEDGER_KIND, "SELECT kind FROM ledger WHERE route = ? AND key = ?")  \

@@ -148,6 +148,12 @@ int state_ledger_newest(struct state *st, int64_t route, size_t n,
 			struct arena *arena, struct state_row **rows,
 			size_t *found, struct kv_err *err) KV_MUSTCHECK;
 
+/* Reads the newest OWNED row that is not leased; *row is NULL if there is none.
+ * It reads the whole ledger. */
+int state_ledger_newest_unleased(struct state *st, int64_t route,
+				 struct arena *arena, struct state_row **row,
+				 struct kv_err *err) KV_MUSTCHECK;
+
 /* Reads a sample of old and new OWNED rows, to check that a store still has the
  * same history. The newest rows alone may prove nothing, because their keys may
  * be rewritten all the time. The sample has about four rows for each doubling

@@ -287,3 +287,29 @@ int state_ledger_newest(struct state *st, int64_t route, size_t n,
 	}
 	return tx_end(st, newest(st, route, n, arena, rows, found, err), err);
 }
+
+static int newest_unleased(struct state *st, int64_t route, struct arena *arena,
+			   struct state_row **row, struct kv_err *err)
+{
+	struct sql q = sql_open(st, SQL_LEDGER_NEWEST_UNLEASED);
+	struct state_row *rows = NULL;
+	size_t n = 0;
+
+	sql_int(&q, route);
+	ledger_rows(&q, route, arena, &rows, &n);
+	*row = n > 0 ? rows : NULL;
+	return sql_close(&q, err);
+}
+
+int state_ledger_newest_unleased(struct state *st, int64_t route,
+				 struct arena *arena, struct state_row **row,
+				 struct kv_err *err)
+{
+	int status = tx_begin(st, SQL_BEGIN_READ, err);
+
+	*row = NULL;
+	if (status != KV_OK) {
+		return status;
+	}
+	return tx_end(st, newest_unleased(st, route, arena, row, err), err);
+}

@@ -55,6 +55,9 @@ static void rows_say_that_they_are_leased(void **state)
 	   state_ledger_newest(w.st, w.route, 1, &w.arena, &page, &n, &w.err));
 	assert_int_equal(n, 1);
 	assert_true(page[0].leased);
+	OK(&w, state_ledger_newest_unleased(w.st, w.route, &w.arena, &page,
+					    &w.err));
+	assert_true(page != NULL && slice_eq(page->key, slice_str("/b")));
 	/* It changes, whatever statement puts it. */
 	rows[0].leased = false;
 	rows[1].leased = true;

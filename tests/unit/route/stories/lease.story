@@ -41,6 +41,24 @@ three_keys keep; stop_until_expired; start; settle
 all_mirrored; expect reconciled.times = 1 and state.lease = 2
 wait 2m; all_mirrored; no_conflict_or_drift
 
+# The state has the new lease, but the expired keys have not been put again.
+define crash_with_new_lease
+crash; jump 1m+1; until /l1 = none
+start; until state.lease = 2; crash
+
+== keys that expired are no sign of a restore, even after a second restart
+vary older_keys 0..1
+lab leases; repeat $older_keys source put /old 1
+source put /job 1; start; settle; source delete /job; source put /l1..9 1^; settle
+target put /job theirs; crash_with_new_lease
+start; until count:/l = 9; wait 1m
+expect held_keys = 0 and foreign = 1 and /job = theirs
+
+== they do not hide a loss of older keys either
+lab leases; set drift keep; source put /old 1; start; settle
+source put /l1..9 1^; settle; crash_with_new_lease; target delete /old
+start; until count:/l = 9; wait 1m; expect /old = 1
+
 == a lost lease is replaced
 three_keys keep; target end_lease; expect /l1 = none
 until /l1 = 1^ and /l2 = 2^; all_mirrored
