@@ -11,6 +11,15 @@ foreach(story ${stories})
   kv_test(simulation/stories-${subject} simulation stories-${subject})
 endforeach()
 
+# With the planted bug, the story must fail at its check of the saved value.
+add_executable(stories-plant-recovery test_saving.c plant_recovery.c)
+target_link_libraries(stories-plant-recovery PRIVATE sim_story sim_site sqlite_setup)
+target_link_options(stories-plant-recovery PRIVATE -Wl,--wrap=apply_start)
+kv_test(simulation/stories-plant-recovery simulation
+  stories-plant-recovery a_kill_before_the_save_does_not_skip_it)
+set_property(TEST simulation/stories-plant-recovery PROPERTY
+  PASS_REGULAR_EXPRESSION "ERROR +\\] --- is_saved")
+
 # These stories repeat one change for hours, so they run from the optimised build.
 if(KVMIRROR_RELEASE_SIM)
   get_filename_component(optimised ${KVMIRROR_RELEASE_SIM} DIRECTORY)
