@@ -218,10 +218,14 @@ enum fake_plant {
 	/* Jobs that share a transaction are reported before its commit
 	 * (sim_wrap.c). */
 	PLANT_EARLY_REPORT,
-	PLANT_SURE_GAP,	 /* where a scan saw no key, nothing is guarded */
-	PLANT_OVERTAKES, /* a write does not wait for the one ahead of it */
-	PLANT_NO_FENCE,	 /* a write of a route does not check the lock */
-	PLANT_NOTE_APART /* its note follows in another transaction */
+	PLANT_SURE_GAP,	  /* where a scan saw no key, nothing is guarded */
+	PLANT_OVERTAKES,  /* a write does not wait for the one ahead of it */
+	PLANT_NO_FENCE,	  /* a write of a route does not check the lock */
+	PLANT_NOTE_APART, /* its note follows in another transaction */
+	/* A copy that the source has lost is not saved (sim_plant.c). */
+	PLANT_UNSAVED,
+	/* `drift: keep` outlasts the source's next put (sim_plant.c). */
+	PLANT_ENDLESS_DRIFT
 };
 
 /* What becomes of a write whose client hears nothing. A late one lands at any

@@ -13,11 +13,10 @@
 
 /* ---- deletes that wait ---- */
 
+/* Never 0, which in sim_key.held means that no delete waits. */
 static size_t source_revs(const struct sim *sim, const struct sim_key *k)
 {
-	const struct fake_key *fk = fake_find(&sim->source, k->source);
-
-	return fk == NULL ? 1 : fk->n;
+	return KV_MAX(sim_source_revs(sim, k), (size_t)1);
 }
 
 /* A hold counts once the leader has had the time to copy it. */

@@ -163,7 +163,6 @@ static void count_life(struct sim *sim)
 /* Keys that it wrote since the older state: it will not know them. */
 void sim_agent_went_back(struct sim *sim, size_t n_txs)
 {
-	sim->state_lost = true;
 	sim->counts->older_states++;
 	for (size_t i = 0; i < sim->n_keys; i++) {
 		sim->keys[i].owe_conflict = false; /* lost with it */
@@ -181,6 +180,7 @@ void sim_agent_went_back(struct sim *sim, size_t n_txs)
 				/* Told again from the older position, it may
 				 * go the same way once more. */
 				key->orphan = true;
+				key->was_orphan = true;
 				key->pos = 0;
 			}
 		}

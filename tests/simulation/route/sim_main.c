@@ -40,6 +40,8 @@ static const char *const plant_names[] = {
     [PLANT_OVERTAKES] = "overtakes",
     [PLANT_NO_FENCE] = "no-fence",
     [PLANT_NOTE_APART] = "note-apart",
+    [PLANT_UNSAVED] = "unsaved",
+    [PLANT_ENDLESS_DRIFT] = "endless-drift",
 };
 
 static uint64_t run_seed(const struct seeds_run *run)
@@ -63,7 +65,9 @@ static uint64_t run_seed(const struct seeds_run *run)
 	sim->faults = &totals->faults;
 	sim->fresh_state = run->fresh_state;
 	sim_wrap_set(sim);
+	sim_plant_set(sim);
 	sim_run(sim);
+	sim_plant_set(NULL);
 	sim_wrap_set(NULL);
 	outcome = seeds_outcome(&sim->sched);
 	free(sim);

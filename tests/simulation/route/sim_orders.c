@@ -120,7 +120,6 @@ static void give(struct sim *sim, enum route_order order)
 			p->order.hold += sim_range(&p->rand, 1, 1000000);
 		} else {
 			note_held(sim, true);
-			p->released = true;
 		}
 	}
 	if (order != ROUTE_ORDER_PAUSE || p->order.until_ms != 0) {

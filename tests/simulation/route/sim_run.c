@@ -234,6 +234,16 @@ static void await_right_quarantine(struct sim *sim)
 	}
 }
 
+static void expect_reason_for_hold(struct sim *sim)
+{
+	const char *held = sim->agent.status.held;
+
+	if (!check_held_ok(sim)) {
+		run_fail("held without a reason: %s",
+			 held == NULL ? "?" : held);
+	}
+}
+
 /* Held: judged anew by a reconcile; then there must be a reason. */
 static bool held_to_the_end(struct sim *sim)
 {
@@ -245,12 +255,7 @@ static bool held_to_the_end(struct sim *sim)
 	if (!is_held(sim)) {
 		return false;
 	}
-	if (!check_held_ok(sim)) {
-		run_fail("held without a reason: %s",
-			 sim->agent.status.held == NULL
-			     ? "?"
-			     : sim->agent.status.held);
-	}
+	expect_reason_for_hold(sim);
 	return true;
 }
 
@@ -281,7 +286,8 @@ static void rest_following(struct sim *sim)
 		fail_converge(sim, false, "after it was held");
 		return;
 	}
-	if (EXCUSED(sim->counts, hold_returned, is_held(sim))) {
+	if (is_held(sim)) {
+		expect_reason_for_hold(sim);
 		return;
 	}
 	sim_run_for(sim, grace);
