@@ -75,7 +75,8 @@ struct history_check {
 	bool has_gap;
 	/* The ledger's leased keys may have ended with an earlier lease than
 	 * the saved one: a new lease is saved before the comparison that puts
-	 * them again, and a comparison is unfinished. */
+	 * them again, and a comparison is unfinished. A comparison for a mere
+	 * change of settings does not count, or it could hide a restore. */
 	bool doubts_lease;
 	/* What the source's newest keys are like at present. */
 	bool newest_matches;

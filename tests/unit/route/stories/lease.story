@@ -59,6 +59,17 @@ lab leases; set drift keep; source put /old 1; start; settle
 source put /l1..9 1^; settle; crash_with_new_lease; target delete /old
 start; until count:/l = 9; wait 1m; expect /old = 1
 
+define raise_index
+target begin; target commit
+
+== a changed filter casts no doubt on the lease, so a restore is noticed
+lab leases; source put /old 1; source put /job 1; source put /l0 1^; start; settle
+let backup = target.index
+source delete /job; source put /l1..9 1^; settle; crash
+target rewind $backup; repeat 20 raise_index
+set exclude /other; start; until count:/l = 10; wait 1m; expect held_keys = 1
+set exclude nothing
+
 == a lost lease is replaced
 three_keys keep; target end_lease; expect /l1 = none
 until /l1 = 1^ and /l2 = 2^; all_mirrored
