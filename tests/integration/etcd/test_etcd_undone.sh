@@ -23,7 +23,6 @@ expect_good_copy() {
 	equal "$1: the keys" "$(ectl e get --prefix "/$1/")" "$(ectl target get --prefix "/$1/")"
 	equal "$1: the setting's writes" 1 "$(ectl target get "/$1/setting" -w json | jq '.kvs[0].version')"
 	check "$1: nothing is held" conf_shows "$1" '.phase == "FOLLOWING" and .health.level == "fine"'
-	stop_cleanly "$1"
 }
 
 etcd_start e
@@ -55,6 +54,10 @@ etcd_restart target
 for tree in "${TREES[@]}"; do
 	expect_good_copy "$tree"
 done
+# Its position is that of its own newest key, which the source still has.
+check "busy: no full comparison" conf_shows busy '.counters.reconciles == 1'
+stop_cleanly quiet
+stop_cleanly busy
 
 note "the route's position is beyond the snapshot, and a new key gets an earlier revision"
 check "put" ectl e put /late/setting good
@@ -76,5 +79,6 @@ done
 proc_thaw late
 etcd_restart target
 expect_good_copy late
+stop_cleanly late
 
 echo PASS
