@@ -93,6 +93,9 @@ struct history_check {
 
 	/* Results. */
 	struct kv_err err; /* a store or the state could not be read */
+	/* Also with `err`: the source has answered with an index before the
+	 * checkpoint. */
+	bool source_is_behind;
 	enum history source_history;
 	enum history target_history;
 	bool needs_proof; /* the source may have been restored in a gap */

@@ -148,9 +148,9 @@ static void a_compacted_restore_is_compared(void **state KV_UNUSED)
 	assert_true(has(west, "/app/b", "1"));
 }
 
-/* Writes to another tree move the checkpoint beyond the backup. After the
- * restore, a key of the route gets one of their indexes. */
-static void restore_to_before_checkpoint(void)
+/* Writes to another tree move the checkpoint beyond the backup, whose index is
+ * returned. Then the target fails. */
+static uint64_t move_checkpoint_past_backup(void)
 {
 	uint64_t backup;
 
@@ -162,6 +162,14 @@ static void restore_to_before_checkpoint(void)
 	run(host_a, "wait app", 0, "");
 	pass_time(60 * SECONDS);
 	take_down(west);
+	return backup;
+}
+
+/* After the restore, a key of the route gets an index before the checkpoint. */
+static void restore_to_before_checkpoint(void)
+{
+	uint64_t backup = move_checkpoint_past_backup();
+
 	put(east, "/app/a", "bad");
 	restore(backup);
 	put(east, "/app/new", "good");
@@ -196,6 +204,17 @@ static void also_in_zookeeper(void **state KV_UNUSED)
 	infer_deletes(east);
 	east->kind.caps.resumable = east->kind.runs = true;
 	restore_to_before_checkpoint();
+	catches_up_with_new_key();
+}
+
+/* No change waits. The only sign is gone by the time the target returns. */
+static void a_lower_index_is_remembered(void **state KV_UNUSED)
+{
+	restore(move_checkpoint_past_backup());
+	pass_time(30 * SECONDS);
+	put(east, "/app/new", "good");
+	pass_old_index();
+	pass_old_index();
 	catches_up_with_new_key();
 }
 
@@ -301,6 +320,7 @@ int main(int argc, char **argv)
 	    STORY(a_write_before_the_checkpoint_is_found),
 	    STORY(also_in_consul),
 	    STORY(also_in_zookeeper),
+	    STORY(a_lower_index_is_remembered),
 	    STORY(later_deletes_are_not_held),
 	    STORY(a_restart_keeps_waiting_deletes),
 	    STORY(so_does_one_of_consul),
