@@ -75,8 +75,9 @@ struct history_check {
 	bool has_gap;
 	/* The ledger's leased keys may have ended with an earlier lease than
 	 * the saved one: a new lease is saved before the comparison that puts
-	 * them again, and a comparison is unfinished. A comparison for a mere
-	 * change of settings does not count, or it could hide a restore. */
+	 * them again, and a comparison is unfinished. One for a change of
+	 * settings does not count, or it could hide a restore. After a change
+	 * of `lease_ttl`, expired keys can therefore still look lost. */
 	bool doubts_lease;
 	/* What the source's newest keys are like at present. */
 	bool newest_matches;
