@@ -362,6 +362,8 @@ void route_recount_doubt(struct route *r);
 bool route_has_former_target(const struct route *r);
 /* Did the last count of a doubt find keys that only the source has? */
 bool route_has_counted_new_keys(const struct route *r);
+/* Is it in doubt, with the figures that an earlier run has saved? */
+bool route_shows_earlier_count(const struct route *r);
 /* What it has read of its source's marks. NULL if no switch can concern that
  * source, as with a folder. */
 const struct marks *route_source_marks(const struct route *r);

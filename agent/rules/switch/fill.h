@@ -38,7 +38,7 @@ enum fill_verdict {
 	FILL_NO,
 	FILL_MAYBE,
 	FILL_YES,
-	FILL_PENDING /* the route is about to read the source's marks */
+	FILL_PENDING /* the route has yet to read the marks, or to count */
 };
 
 enum fill_verdict fill_judge(const struct fill *fill,

@@ -771,6 +771,40 @@ static void a_switch_does_not_explain_an_empty_source(void **state KV_UNUSED)
 	run(host_a, "status app --json", 0, "\"source_rejoined\"");
 }
 
+#define STANDBY_OF(store)                                           \
+	APP "- {name: dr, source: 'fake://" store "/app', target: " \
+	    "'fake://west:1/dr', rollback: hold}\n"
+/* Their first copies take all turns. */
+#define SLOW_ROUTES        \
+	ROUTE("slow1", "") \
+	ROUTE("slow2", "") ROUTE("slow3", "") ROUTE("slow4", "")
+
+/* The route has found the old store empty, and is then pointed at the primary,
+ * which has lost nothing. As both have one identity, the hold stays. */
+static void no_way_rests_on_a_count_of_the_old_store(void **state KV_UNUSED)
+{
+	memcpy(west->identity, east->identity, sizeof west->identity);
+	begin_mirror(STANDBY_OF("east:1"));
+	run(host_a, "wait dr", 0, "");
+	run(host_a, "failover app --force", 0, "");
+	fake_restore(east, 0, false);
+	pass_time(60 * SECONDS);
+	put(west, KEY, "newer");
+	kill_agent(host_a);
+	machine_write_conf(host_a, STANDBY_OF("west:1") SLOW_ROUTES);
+	put(east, "/slow1/a", "1");
+	put(east, "/slow2/a", "1");
+	put(east, "/slow3/a", "1");
+	put(east, "/slow4/a", "1");
+	stall(west, FAKE_WRITES, "/slow");
+	start_agent(host_a);
+	pass_time(1 * SECONDS);
+	run(host_a, "status dr --json", 0, "\"ways\":[]");
+	repair(west);
+	pass_time(60 * SECONDS);
+	run(host_a, "status dr --json", 0, "\"source_rejoined\"");
+}
+
 static void an_old_switch_is_only_asked_about(void **state KV_UNUSED)
 {
 	restore_long_after_switch();
@@ -839,6 +873,7 @@ int main(int argc, char **argv)
 	    STORY(no_way_is_offered_before_the_marks_are_read),
 	    STORY(later_deletes_keep_the_release_first),
 	    STORY(a_switch_does_not_explain_an_empty_source),
+	    STORY(no_way_rests_on_a_count_of_the_old_store),
 	    STORY(an_old_switch_is_only_asked_about),
 	    STORY(a_pair_is_not_in_sync_with_a_wiped_store),
 	    STORY(skipping_a_step_keeps_the_chosen_values),
