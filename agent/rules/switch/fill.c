@@ -49,21 +49,28 @@ static bool is_copy_of_predecessor(const struct fill *fill,
 	return from->address != 0 && from->address == ledger->address;
 }
 
+/* Has the switch come after the route's copy? */
+static bool is_newer_than_copy(const struct fill *fill,
+			       const struct fill_reader *reader)
+{
+	if (is_copy_of_predecessor(fill, reader)) {
+		return true;
+	}
+	/* The source may have lost the trees that have not switched. */
+	return !fill->is_partial && fill->time_ms > reader->copied_ms;
+}
+
 enum fill_verdict fill_judge(const struct fill *fill,
 			     const struct fill_reader *reader)
 {
 	if (!fill->there) {
 		return FILL_NO;
 	}
-	if (!fill->has_data || reader->is_source_empty) {
+	if (!fill->has_data || !is_newer_than_copy(fill, reader)) {
 		return FILL_MAYBE;
 	}
-	if (is_copy_of_predecessor(fill, reader)) {
-		return FILL_YES;
+	if (reader->is_source_empty) {
+		return reader->awaits_count ? FILL_PENDING : FILL_MAYBE;
 	}
-	/* The source may have lost the trees that have not switched. */
-	if (fill->is_partial) {
-		return FILL_MAYBE;
-	}
-	return fill->time_ms > reader->copied_ms ? FILL_YES : FILL_MAYBE;
+	return FILL_YES;
 }

@@ -31,6 +31,9 @@ struct fill_reader {
 	struct former_store ledger; /* the store that it was made from */
 	const char *source;	    /* the present identity of the source */
 	bool is_source_empty;	    /* although the copy has keys */
+	/* An earlier run has found it empty, and may have read the old store.
+	 */
+	bool awaits_count;
 };
 
 /* Has a switch filled the source since the route last read that store? */

@@ -58,7 +58,12 @@ static void check_row(const struct row *row)
 	fill.is_partial = false;
 	reader.is_source_empty = true;
 	assert_int_equal(fill_judge(&fill, &reader), FILL_MAYBE);
+	/* Only a count that could change the verdict is worth waiting for. */
+	reader.awaits_count = true;
+	assert_int_equal(fill_judge(&fill, &reader),
+			 row->of_whole == FILL_YES ? FILL_PENDING : FILL_MAYBE);
 	reader.is_source_empty = false;
+	assert_int_equal(fill_judge(&fill, &reader), row->of_whole);
 	fill.has_data = false;
 	assert_int_equal(fill_judge(&fill, &reader), FILL_MAYBE);
 	fill.there = false;
