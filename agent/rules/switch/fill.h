@@ -31,8 +31,8 @@ struct fill_reader {
 	struct former_store ledger; /* the store that it was made from */
 	const char *source;	    /* the present identity of the source */
 	bool is_source_empty;	    /* although the copy has keys */
-	/* An earlier run has found it empty, and may have read the old store.
-	 */
+	/* The last count is from an earlier run, which may have read the old
+	 * store, and the route is about to count again. */
 	bool awaits_count;
 };
 

@@ -765,10 +765,22 @@ static void a_switch_does_not_explain_an_empty_source(void **state KV_UNUSED)
 	run(host_a, "ctl resume app", 0, "");
 	pass_time(60 * SECONDS);
 	run(host_a, "status app --json", 0, "\"source_went_back\"");
+	run(host_a, "status app", 0, "Skip this remedy if");
 	/* A queue may have turned over completely. */
 	put(east, "/app/job", "1");
 	pass_time(600 * SECONDS);
 	run(host_a, "status app --json", 0, "\"source_rejoined\"");
+}
+
+/* A route that only holds deletes makes no count that is worth waiting for. */
+static void held_deletes_of_all_keys_have_a_way_out(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	switch_into_source(APP FEEDER, "/in/other");
+	erase(east, "/app/other");
+	pass_time(600 * SECONDS);
+	run(host_a, "status app --json", 0, "\"deletes_held\"");
+	run(host_a, "status app", 0, "Skip this remedy if");
 }
 
 #define STANDBY_OF(store)                                           \
@@ -800,6 +812,10 @@ static void no_way_rests_on_a_count_of_the_old_store(void **state KV_UNUSED)
 	start_agent(host_a);
 	pass_time(1 * SECONDS);
 	run(host_a, "status dr --json", 0, "\"ways\":[]");
+	/* A paused route will not count, so the user has to decide. */
+	run(host_a, "ctl pause dr", 0, "");
+	run(host_a, "status dr", 0, "Skip this remedy if");
+	run(host_a, "ctl resume dr", 0, "");
 	repair(west);
 	pass_time(60 * SECONDS);
 	run(host_a, "status dr --json", 0, "\"source_rejoined\"");
@@ -873,6 +889,7 @@ int main(int argc, char **argv)
 	    STORY(no_way_is_offered_before_the_marks_are_read),
 	    STORY(later_deletes_keep_the_release_first),
 	    STORY(a_switch_does_not_explain_an_empty_source),
+	    STORY(held_deletes_of_all_keys_have_a_way_out),
 	    STORY(no_way_rests_on_a_count_of_the_old_store),
 	    STORY(an_old_switch_is_only_asked_about),
 	    STORY(a_pair_is_not_in_sync_with_a_wiped_store),
