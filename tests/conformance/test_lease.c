@@ -481,6 +481,44 @@ static void a_loose_write_finds_it_gone(void **state)
 	expect_missing(w, ops[n - 1].key);
 }
 
+/* A write into a gap that has a key is sent a second time. By then, another
+ * write has found the lease gone. */
+static void it_is_lost_before_a_write_is_sent_again(void **state)
+{
+	struct world *w = *state;
+	struct store *st = need_leases(w);
+	size_t n = store_capabilities(st)->max_ops + 1;
+	struct store_op *finder_op, *ops;
+	struct call *lease, *finder, *c;
+	struct store *other;
+
+	need(store_capabilities(st)->max_loose >= n, "loose writes");
+	other = open_telling(w);
+	lease = do_lease(w, st, "");
+	expect_status(do_put(w, other, S("/k/1x"), S("in the gap")), KV_OK);
+	(void)do_lease(w, other, lease->u.lease.id);
+	do_end(w, other);
+	finder_op = world_ops(w, 1);
+	finder_op[0] = op_leased(op_put(S("/a"), S("1")));
+	ops = world_ops(w, n);
+	for (size_t i = 0; i < n; i++) {
+		ops[i] = op_leased(
+		    op_absent(op_put(world_key(w, "/k/%zu", i), S("1"))));
+	}
+	finder = start_write(w, st, finder_op, 1);
+	c = call_new(w, st, CALL_WRITE);
+	c->u.write.ops = ops;
+	c->u.write.n_ops = n;
+	c->u.write.loose = true;
+	c->u.write.in_gap = true;
+	call_begin(c);
+	call_submitted(c, store_write(st, &c->u.write));
+	call_wait(finder);
+	call_wait(c);
+	assert_int_equal(kv_status_class(c->status), KV_CLASS_RETRY);
+	expect_missing(w, ops[0].key);
+}
+
 static void silence_loses_it(void **state)
 {
 	struct world *w = *state;
@@ -558,6 +596,7 @@ int group_lease(void)
 	    suite_test(who_lost_it_is_told),
 	    suite_test(a_write_finds_it_gone),
 	    suite_test(a_loose_write_finds_it_gone),
+	    suite_test(it_is_lost_before_a_write_is_sent_again),
 	    suite_test(a_lease_can_be_canceled),
 	    suite_test(closing_ends_what_is_under_way),
 	    /* Last, as a thawed cluster may have to elect a leader. */
