@@ -86,6 +86,8 @@ static int read_rows(struct stake_reader *r, struct kv_err *err)
 	for (size_t i = 0; status == KV_OK && i < r->n; i++) {
 		struct state_stake stake = {
 		    .hash = rows[i].hash,
+		    .version_a = rows[i].version_a,
+		    .version_b = rows[i].version_b,
 		    .is_stale = state_row_is_stale(&rows[i]),
 		    .is_overridden = rows[i].kind == STATE_ROW_OVERRIDDEN};
 

@@ -10,11 +10,9 @@ bool content_eq(struct content a, struct content b)
 	       slice_eq(a.attrs, b.attrs) && a.leased == b.leased;
 }
 
-/* The hash of a leased key: that of its content and a suffix, which no plain
- * key has. */
-static struct kv_hash leased_hash(struct kv_hash plain)
+struct kv_hash content_leased_hash(struct kv_hash plain)
 {
-	static const char suffix[] = "leased";
+	static const char suffix[] = "leased"; /* which no plain key has */
 	uint8_t bytes[sizeof plain.b + sizeof suffix];
 
 	memcpy(bytes, plain.b, sizeof plain.b);
@@ -31,7 +29,7 @@ struct kv_hash content_hash(struct content c)
 		parts[1] = kv_hash(c.attrs);
 		plain = kv_hash(slice_of(parts, sizeof parts));
 	}
-	return c.leased ? leased_hash(plain) : plain;
+	return c.leased ? content_leased_hash(plain) : plain;
 }
 
 bool content_may_stand_in(const struct store *target,

@@ -53,6 +53,8 @@ bool content_eq(struct content a, struct content b);
 /* The hash that ledger, intents and journal keep. For a plain key without
  * attributes it is the hash of the value. */
 struct kv_hash content_hash(struct content c);
+/* The hash that the same content has on a lease. */
+struct kv_hash content_leased_hash(struct kv_hash plain);
 
 /* Null data would make no key of a znode with children, so the backend writes
  * empty data in its place (zk_plan.h). If `pair` has children, is it such a

@@ -1,6 +1,8 @@
 /* ownership.c: decides which route a key at a shared target belongs to. */
 #include "agent/rules/ownership.h"
 
+#include "agent/rules/content.h"
+
 bool ownership_has_others(struct state_stakes stakes)
 {
 	for (size_t i = 0; i < stakes.n; i++) {
@@ -56,6 +58,49 @@ bool ownership_is_abandoned(struct state_stakes stakes)
 		}
 	}
 	return stakes.n > 0;
+}
+
+/* A client may register itself with the same value, so a row has to name the
+ * version too. An intent has none. */
+static bool is_leased_copy_of(const struct state_stake *s,
+			      const struct kv_hash *leased_hash,
+			      struct store_version version)
+{
+	struct store_version owned = {s->version_a, s->version_b};
+
+	if (!kv_hash_eq(&s->hash, leased_hash)) {
+		return false;
+	}
+	if (s->kind == STAKE_HANDED) {
+		return true;
+	}
+	if (s->rank == RANK_SELF) {
+		return false; /* reconcile() knows the route's own leases */
+	}
+	return s->kind == STAKE_PUTS ||
+	       (s->kind == STAKE_OWNS && store_version_eq(owned, version));
+}
+
+void ownership_recognize_lease(struct state_stakes stakes,
+			       struct reconcile_side *target)
+{
+	struct kv_hash hash;
+
+	if (!target->other_lease) {
+		return;
+	}
+	/* Only a route with `leases: keep` has the lease in its hashes. */
+	hash =
+	    target->leased ? target->hash : content_leased_hash(target->hash);
+	for (size_t i = 0; i < stakes.n; i++) {
+		if (is_leased_copy_of(&stakes.at[i], &hash, target->version)) {
+			target->hash = hash;
+			target->leased = true;
+			target->other_lease = false;
+			target->wrong_lease = true;
+			return;
+		}
+	}
 }
 
 /* The first stake of that kind with that hash, or with any hash for NULL. Our

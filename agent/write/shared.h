@@ -6,7 +6,7 @@
  *    Later routes yield: they keep a row of kind OVERRIDDEN, and write nothing.
  * 3. When the owner gives the key up, its commit hands the key to the next
  *    route, which reads both stores. The old value stays until then, unless
- *    it is a client's or has to be saved: that is deleted first.
+ *    it is a client's, is leased or has to be saved: that is deleted first.
  * 4. After a crash or a lost answer, an open intent reserves its key until the
  *    write can no longer land. Then any route may read the target to see
  *    whether it did.

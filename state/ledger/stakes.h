@@ -48,6 +48,7 @@ struct state_stake {
 	bool is_excluded;    /* HANDED: see state_intent */
 	bool is_overridden;  /* WAITS: for a route, not a client */
 	int64_t intent_id;   /* 0 for a row */
+	uint64_t version_a, version_b; /* OWNS: of the target's key */
 };
 
 static inline bool stake_is_open_write(const struct state_stake *s)

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "agent/rules/content.h"
 #include "agent/rules/ownership.h"
 
 static struct reconcile_in target_has(struct kv_hash hash)
@@ -72,6 +73,53 @@ static void a_handed_value_may_have_been_put_again(void **state KV_UNUSED)
 	assert_int_equal(ownership_judge(stakes, &in), SHARE_THEIRS);
 }
 
+/* The target has "value" at version 7, on a lease that is not this route's. */
+static bool is_recognized(struct state_stake stake, bool keeps_leases)
+{
+	struct kv_hash plain = kv_hash(slice_str("value"));
+	struct reconcile_side target = {
+	    .present = true,
+	    .version.a = 7,
+	    .hash = keeps_leases ? content_leased_hash(plain) : plain,
+	    .leased = keeps_leases,
+	    .other_lease = true};
+
+	ownership_recognize_lease((struct state_stakes){&stake, 1}, &target);
+	if (target.other_lease) {
+		return false;
+	}
+	assert_true(target.wrong_lease);
+	assert_true(kv_hash_eq(&target.hash, &stake.hash));
+	return true;
+}
+
+static void check_leases(bool keeps)
+{
+	struct kv_hash plain = kv_hash(slice_str("value"));
+	struct state_stake s = {.rank = RANK_LATER,
+				.kind = STAKE_OWNS,
+				.hash = content_leased_hash(plain),
+				.version_a = 7};
+
+	assert_true(is_recognized(s, keeps));
+	s.version_a = 6; /* a client has registered itself since */
+	assert_false(is_recognized(s, keeps));
+	s.kind = STAKE_PUTS;
+	assert_true(is_recognized(s, keeps));
+	s.rank = RANK_SELF;
+	assert_false(is_recognized(s, keeps));
+	s.kind = STAKE_HANDED;
+	assert_true(is_recognized(s, keeps));
+	s.hash = plain; /* the route's copy had no lease */
+	assert_false(is_recognized(s, keeps));
+}
+
+static void another_routes_lease_is_no_clients(void **state KV_UNUSED)
+{
+	check_leases(true);
+	check_leases(false);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -79,6 +127,7 @@ int main(void)
 	    cmocka_unit_test(a_value_with_two_owners_is_left_to_the_other),
 	    cmocka_unit_test(an_accepted_value_remains_the_clients),
 	    cmocka_unit_test(a_handed_value_may_have_been_put_again),
+	    cmocka_unit_test(another_routes_lease_is_no_clients),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
