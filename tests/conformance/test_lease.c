@@ -481,6 +481,57 @@ static void a_loose_write_finds_it_gone(void **state)
 	expect_missing(w, ops[n - 1].key);
 }
 
+/* Starts a write of one leased key behind `ahead`. */
+static struct call *start_leased_behind(struct world *w, struct store *st,
+					struct call *ahead, struct slice key)
+{
+	struct call *c = call_new(w, st, CALL_WRITE);
+
+	c->ops[0] = op_leased(op_absent(op_put(key, S("1"))));
+	c->u.write.ops = c->ops;
+	c->u.write.n_ops = 1;
+	c->u.write.behind = &ahead->u.write;
+	call_begin(c);
+	call_submitted(c, store_write(st, &c->u.write));
+	return c;
+}
+
+/* The lease is overdue, as after a stall of the process, while a write waits
+ * for the one ahead. Its key must not get onto another session. */
+static void no_write_outlives_its_lease(void **state)
+{
+	struct world *w = *state;
+	struct store *st = need_leases(w);
+
+	need(w->be->ops->room_behind != NULL, "writes behind others");
+	for (unsigned turns = 0; turns < 8; turns++) {
+		struct slice key = world_key(w, "/leased-%u", turns);
+		struct call *lease = do_lease(w, st, "");
+		struct call *ahead = call_new(w, st, CALL_WRITE);
+		struct call *behind;
+
+		/* ZooKeeper sends nothing behind a write that ends a key's
+		 * lease, until that write is answered. */
+		expect_status(put_leased(w, st, "/ahead", "1"), KV_OK);
+		ahead->ops[0] = op_version(op_put(S("/ahead"), S("plain")),
+					   get(w, st, "/ahead").version);
+		ahead->u.write.ops = ahead->ops;
+		ahead->u.write.n_ops = 1;
+		ahead->u.write.leads = true;
+		call_begin(ahead);
+		call_submitted(ahead, store_write(st, &ahead->u.write));
+		behind = start_leased_behind(w, st, ahead, key);
+		world_turns(w, turns);
+		sched_timer_start(st->sched, &st->lease->deadline, 0);
+		call_wait(ahead);
+		call_wait(behind);
+		assert_true(world_run_until(w, &lease->lost, GONE_MS));
+		(void)do_lease(w, st, lease->u.lease.id);
+		do_end(w, st);
+		expect_missing(w, key);
+	}
+}
+
 /* A write into a gap that has a key is sent a second time. By then, another
  * write has found the lease gone. */
 static void it_is_lost_before_a_write_is_sent_again(void **state)
@@ -596,6 +647,7 @@ int group_lease(void)
 	    suite_test(who_lost_it_is_told),
 	    suite_test(a_write_finds_it_gone),
 	    suite_test(a_loose_write_finds_it_gone),
+	    suite_test(no_write_outlives_its_lease),
 	    suite_test(it_is_lost_before_a_write_is_sent_again),
 	    suite_test(a_lease_can_be_canceled),
 	    suite_test(closing_ends_what_is_under_way),
