@@ -60,46 +60,47 @@ bool ownership_is_abandoned(struct state_stakes stakes)
 	return stakes.n > 0;
 }
 
-/* A client may register itself with the same value, so a row has to name the
- * version too. An intent has none. */
-static bool is_leased_copy_of(const struct state_stake *s,
-			      const struct kv_hash *leased_hash,
-			      struct store_version version)
+/* Does the stake show that another route has written the target's key, whose
+ * hash would be `hash` there? A client may register itself with the same value,
+ * so a row has to name the version too. An intent has none. */
+static bool is_copy_of(const struct state_stake *s, const struct kv_hash *hash,
+		       struct store_version version)
 {
 	struct store_version owned = {s->version_a, s->version_b};
 
-	if (!kv_hash_eq(&s->hash, leased_hash)) {
+	if (s->rank == RANK_SELF) {
 		return false;
 	}
-	if (s->kind == STAKE_HANDED) {
-		return true;
+	if (s->kind == STAKE_OWNS) {
+		return store_version_eq(owned, version) &&
+		       (s->has_unread_attrs || kv_hash_eq(&s->hash, hash));
 	}
-	if (s->rank == RANK_SELF) {
-		return false; /* reconcile() knows the route's own leases */
-	}
-	return s->kind == STAKE_PUTS ||
-	       (s->kind == STAKE_OWNS && store_version_eq(owned, version));
+	return s->kind == STAKE_PUTS && kv_hash_eq(&s->hash, hash);
 }
 
-void ownership_recognize_lease(struct state_stakes stakes,
-			       struct reconcile_side *target)
+void ownership_recognize_copy(struct state_stakes stakes,
+			      struct reconcile_side *target)
 {
-	struct kv_hash hash;
+	struct kv_hash hash = target->hash;
 
-	if (!target->other_lease) {
+	if (!target->present || target->unreadable) {
 		return;
 	}
 	/* Only a route with `leases: keep` has the lease in its hashes. */
-	hash =
-	    target->leased ? target->hash : content_leased_hash(target->hash);
+	if (target->other_lease && !target->leased) {
+		hash = content_leased_hash(hash);
+	}
 	for (size_t i = 0; i < stakes.n; i++) {
-		if (is_leased_copy_of(&stakes.at[i], &hash, target->version)) {
-			target->hash = hash;
+		if (!is_copy_of(&stakes.at[i], &hash, target->version)) {
+			continue;
+		}
+		target->hash = stakes.at[i].hash;
+		if (target->other_lease) {
 			target->leased = true;
 			target->other_lease = false;
 			target->wrong_lease = true;
-			return;
 		}
+		return;
 	}
 }
 

@@ -22,11 +22,12 @@ bool ownership_is_handed(struct state_stakes stakes);
 /* Do routes wait for an owner that no longer exists? */
 bool ownership_is_abandoned(struct state_stakes stakes);
 
-/* The store reports a copy on another route's lease as a client's key. If the
- * stakes show that `target` is such a copy, describes it as its route reads it,
- * and as being on the wrong lease. */
-void ownership_recognize_lease(struct state_stakes stakes,
-			       struct reconcile_side *target);
+/* Routes may read one key differently: with or without its attributes and its
+ * lease. And the store reports another route's lease as a client's. If the
+ * stakes show that `target` is another route's copy, gives it that route's
+ * hash, and marks a lease as merely the wrong one. */
+void ownership_recognize_copy(struct state_stakes stakes,
+			      struct reconcile_side *target);
 
 /* The stake that explains the target's value, or its absence. NULL: a client
  * has written it, or one of in->intents. */

@@ -186,6 +186,14 @@ static struct route_env *find_other(const struct route_env *env, int64_t route)
 	return NULL;
 }
 
+bool shared_reads_otherwise(const struct route_env *env, int64_t route)
+{
+	const struct route_env *other = find_other(env, route);
+
+	return other != NULL && store_carries_attrs(other->target) !=
+				    store_carries_attrs(env->target);
+}
+
 /* ---- open writes -------------------------------------------------------- */
 
 uint64_t shared_lands_until(const struct route_env *env)

@@ -6,7 +6,8 @@
  *    Later routes yield: they keep a row of kind OVERRIDDEN, and write nothing.
  * 3. When the owner gives the key up, its commit hands the key to the next
  *    route, which reads both stores. The old value stays until then, unless
- *    it is a client's, is leased or has to be saved: that is deleted first.
+ *    it is a client's, has to be saved, is leased, or has attributes that the
+ *    next route does not read: such a value is deleted first.
  * 4. After a crash or a lost answer, an open intent reserves its key until the
  *    write can no longer land. Then any route may read the target to see
  *    whether it did.
@@ -70,6 +71,10 @@ void shared_others(const struct route_env *env, struct arena *arena,
 
 /* The first other route whose filters let it write the key; 0: none. */
 int64_t shared_find_writer(const struct route_env *env, struct slice key);
+
+/* Does only one of the two routes read the attributes of the target's keys?
+ * False if the other one is not running. */
+bool shared_reads_otherwise(const struct route_env *env, int64_t route);
 
 /* ---- open writes --------------------------------------------------------- */
 

@@ -49,6 +49,9 @@ struct state_stake {
 	bool is_overridden;  /* WAITS: for a route, not a client */
 	int64_t intent_id;   /* 0 for a row */
 	uint64_t version_a, version_b; /* OWNS: of the target's key */
+	/* Set by the agent: the hash may include attributes that the route
+	 * which asks does not read. */
+	bool has_unread_attrs;
 };
 
 static inline bool stake_is_open_write(const struct state_stake *s)

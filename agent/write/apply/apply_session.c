@@ -58,8 +58,9 @@ static enum session_use use_after(const struct session *s,
 		return before;
 	}
 	if (was_seen) {
-		return target->leased && !target->other_lease ? SESSION_ON
-							      : SESSION_OFF;
+		bool is_others = target->other_lease || target->wrong_lease;
+
+		return target->leased && !is_others ? SESSION_ON : SESSION_OFF;
 	}
 	/* A put without an answer would have been followed by a read. */
 	return before == SESSION_RESERVED ? SESSION_OFF : before;

@@ -26,9 +26,9 @@ target_lacks() {
 }
 index_of() { "$KVMIRROR_RELEASE" store get "$TARGET" "$1" --json | jq .index; }
 
-# start_routes NAME STORE LEASES LEASES: any false conflict stops a route.
+# start_routes NAME STORE LEASES LEASES [OPTIONS]: any false conflict stops a route.
 start_routes() {
-	CASE=$1 TARGET=$2/$1/target
+	CASE=$1 TARGET=$2/$1/target${5:-}
 	note "$TARGET, with leases: $3 and $4"
 	cat >conf.yaml <<-END
 		state: $T/$CASE.state
@@ -116,3 +116,21 @@ for store in "$(etcd_uri e)" "$(zk_uri z)" "$(consul_uri c)"; do
 	first_route_takes_over
 	stop_routes
 done
+
+# Ten such names fill a session of 1,024 bytes.
+start_routes full "$(zk_uri z)" keep keep '?max_session_bytes=1024'
+note "copies that the first route has no room for remain on the second's account"
+printf -v PADDING '%080d' 0
+LEASE=$(grant_lease)
+for i in {0..9}; do
+	source_puts one "/a$i$PADDING" own --lease="$LEASE"
+	source_puts two "/b$i$PADDING" old --lease="$LEASE"
+done
+catch_up
+for i in {0..9}; do
+	source_puts one "/b$i$PADDING" new --lease="$LEASE"
+done
+first_has_refused_all() { km status one --json | jq -e '.routes[0].quarantine == 10'; }
+await 30 first_has_refused_all
+check "status" km status one
+! grep 'copies exceed' check.out || fail "a false alarm"

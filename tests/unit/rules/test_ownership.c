@@ -84,7 +84,7 @@ static bool is_recognized(struct state_stake stake, bool keeps_leases)
 	    .leased = keeps_leases,
 	    .other_lease = true};
 
-	ownership_recognize_lease((struct state_stakes){&stake, 1}, &target);
+	ownership_recognize_copy((struct state_stakes){&stake, 1}, &target);
 	if (target.other_lease) {
 		return false;
 	}
@@ -106,10 +106,12 @@ static void check_leases(bool keeps)
 	assert_false(is_recognized(s, keeps));
 	s.kind = STAKE_PUTS;
 	assert_true(is_recognized(s, keeps));
+	s.kind = STAKE_HANDED; /* which names no version either */
+	assert_false(is_recognized(s, keeps));
+	s.kind = STAKE_PUTS;
 	s.rank = RANK_SELF;
 	assert_false(is_recognized(s, keeps));
-	s.kind = STAKE_HANDED;
-	assert_true(is_recognized(s, keeps));
+	s.rank = RANK_LATER;
 	s.hash = plain; /* the route's copy had no lease */
 	assert_false(is_recognized(s, keeps));
 }
@@ -120,6 +122,28 @@ static void another_routes_lease_is_no_clients(void **state KV_UNUSED)
 	check_leases(false);
 }
 
+static void unread_attributes_leave_it_to_the_version(void **state KV_UNUSED)
+{
+	struct state_stake owner = {.rank = RANK_LATER,
+				    .kind = STAKE_OWNS,
+				    .hash = kv_hash(slice_str("with flags")),
+				    .version_a = 7};
+	struct state_stakes stakes = {.at = &owner, .n = 1};
+	struct reconcile_in in = target_has(kv_hash(slice_str("without")));
+
+	/* A restored store gives out the same versions again. */
+	in.target.version.a = 7;
+	ownership_recognize_copy(stakes, &in.target);
+	assert_int_equal(ownership_judge(stakes, &in), SHARE_WANTED);
+	owner.has_unread_attrs = true;
+	in.target.version.a = 8;
+	ownership_recognize_copy(stakes, &in.target);
+	assert_int_equal(ownership_judge(stakes, &in), SHARE_WANTED);
+	in.target.version.a = 7;
+	ownership_recognize_copy(stakes, &in.target);
+	assert_int_equal(ownership_judge(stakes, &in), SHARE_THEIRS);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -128,6 +152,7 @@ int main(void)
 	    cmocka_unit_test(an_accepted_value_remains_the_clients),
 	    cmocka_unit_test(a_handed_value_may_have_been_put_again),
 	    cmocka_unit_test(another_routes_lease_is_no_clients),
+	    cmocka_unit_test(unread_attributes_leave_it_to_the_version),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
