@@ -60,50 +60,6 @@ bool ownership_is_abandoned(struct state_stakes stakes)
 	return stakes.n > 0;
 }
 
-/* Does the stake show that another route has written the target's key, whose
- * hash would be `hash` there? A client may register itself with the same value,
- * so a row has to name the version too. An intent has none. */
-static bool is_copy_of(const struct state_stake *s, const struct kv_hash *hash,
-		       struct store_version version)
-{
-	struct store_version owned = {s->version_a, s->version_b};
-
-	if (s->rank == RANK_SELF) {
-		return false;
-	}
-	if (s->kind == STAKE_OWNS) {
-		return store_version_eq(owned, version) &&
-		       (s->has_unread_attrs || kv_hash_eq(&s->hash, hash));
-	}
-	return s->kind == STAKE_PUTS && kv_hash_eq(&s->hash, hash);
-}
-
-void ownership_recognize_copy(struct state_stakes stakes,
-			      struct reconcile_side *target)
-{
-	struct kv_hash hash = target->hash;
-
-	if (!target->present || target->unreadable) {
-		return;
-	}
-	/* Only a route with `leases: keep` has the lease in its hashes. */
-	if (target->other_lease && !target->leased) {
-		hash = content_leased_hash(hash);
-	}
-	for (size_t i = 0; i < stakes.n; i++) {
-		if (!is_copy_of(&stakes.at[i], &hash, target->version)) {
-			continue;
-		}
-		target->hash = stakes.at[i].hash;
-		if (target->other_lease) {
-			target->leased = true;
-			target->other_lease = false;
-			target->wrong_lease = true;
-		}
-		return;
-	}
-}
-
 /* The first stake of that kind with that hash, or with any hash for NULL. Our
  * own open writes are left out, because reconcile_in.intents is more recent. */
 static const struct state_stake *find_stake(struct state_stakes stakes,
@@ -204,6 +160,54 @@ static bool has_accepted_value(const struct reconcile_in *in)
 {
 	return in->target.present && state_row_is_yielded(in->row) &&
 	       kv_hash_eq(&in->row->hash, &in->target.hash);
+}
+
+/* Does the stake show that another route has written the target's key, whose
+ * hash would be `hash` there? A client may register itself with the same value,
+ * so a row has to name the version too. An intent has none. */
+static bool is_copy_of(const struct state_stake *s, const struct kv_hash *hash,
+		       const struct reconcile_in *in)
+{
+	struct store_version owned = {s->version_a, s->version_b};
+	/* A restored store gives out the same versions again. */
+	bool version_is_enough =
+	    s->has_unread_attrs && in->target_history == HISTORY_SAME;
+
+	if (s->rank == RANK_SELF) {
+		return false;
+	}
+	if (s->kind == STAKE_OWNS) {
+		return store_version_eq(owned, in->target.version) &&
+		       (version_is_enough || kv_hash_eq(&s->hash, hash));
+	}
+	return s->kind == STAKE_PUTS && kv_hash_eq(&s->hash, hash);
+}
+
+void ownership_recognize_copy(struct state_stakes stakes,
+			      struct reconcile_in *in)
+{
+	struct reconcile_side *target = &in->target;
+	struct kv_hash hash = target->hash;
+
+	if (!target->present || target->unreadable || has_accepted_value(in)) {
+		return;
+	}
+	/* Only a route with `leases: keep` has the lease in its hashes. */
+	if (target->other_lease && !target->leased) {
+		hash = content_leased_hash(hash);
+	}
+	for (size_t i = 0; i < stakes.n; i++) {
+		if (!is_copy_of(&stakes.at[i], &hash, in)) {
+			continue;
+		}
+		target->hash = stakes.at[i].hash;
+		if (target->other_lease) {
+			target->leased = true;
+			target->other_lease = false;
+			target->wrong_lease = true;
+		}
+		return;
+	}
 }
 
 enum reconcile_share ownership_judge(struct state_stakes stakes,

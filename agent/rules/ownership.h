@@ -24,10 +24,10 @@ bool ownership_is_abandoned(struct state_stakes stakes);
 
 /* Routes may read one key differently: with or without its attributes and its
  * lease. And the store reports another route's lease as a client's. If the
- * stakes show that `target` is another route's copy, gives it that route's
+ * stakes show that in->target is another route's copy, gives it that route's
  * hash, and marks a lease as merely the wrong one. */
 void ownership_recognize_copy(struct state_stakes stakes,
-			      struct reconcile_side *target);
+			      struct reconcile_in *in);
 
 /* The stake that explains the target's value, or its absence. NULL: a client
  * has written it, or one of in->intents. */

@@ -77,19 +77,18 @@ static void a_handed_value_may_have_been_put_again(void **state KV_UNUSED)
 static bool is_recognized(struct state_stake stake, bool keeps_leases)
 {
 	struct kv_hash plain = kv_hash(slice_str("value"));
-	struct reconcile_side target = {
-	    .present = true,
-	    .version.a = 7,
-	    .hash = keeps_leases ? content_leased_hash(plain) : plain,
-	    .leased = keeps_leases,
-	    .other_lease = true};
+	struct reconcile_in in =
+	    target_has(keeps_leases ? content_leased_hash(plain) : plain);
 
-	ownership_recognize_copy((struct state_stakes){&stake, 1}, &target);
-	if (target.other_lease) {
+	in.target.version.a = 7;
+	in.target.leased = keeps_leases;
+	in.target.other_lease = true;
+	ownership_recognize_copy((struct state_stakes){&stake, 1}, &in);
+	if (in.target.other_lease) {
 		return false;
 	}
-	assert_true(target.wrong_lease);
-	assert_true(kv_hash_eq(&target.hash, &stake.hash));
+	assert_true(in.target.wrong_lease);
+	assert_true(kv_hash_eq(&in.target.hash, &stake.hash));
 	return true;
 }
 
@@ -122,26 +121,38 @@ static void another_routes_lease_is_no_clients(void **state KV_UNUSED)
 	check_leases(false);
 }
 
+static enum reconcile_share judge_copy(struct state_stake owner,
+				       struct reconcile_in in)
+{
+	struct state_stakes stakes = {.at = &owner, .n = 1};
+
+	ownership_recognize_copy(stakes, &in);
+	return ownership_judge(stakes, &in);
+}
+
 static void unread_attributes_leave_it_to_the_version(void **state KV_UNUSED)
 {
+	struct kv_hash plain = kv_hash(slice_str("without flags"));
+	struct state_row accepted = {.kind = STATE_ROW_YIELDED, .hash = plain};
 	struct state_stake owner = {.rank = RANK_LATER,
 				    .kind = STAKE_OWNS,
 				    .hash = kv_hash(slice_str("with flags")),
 				    .version_a = 7};
-	struct state_stakes stakes = {.at = &owner, .n = 1};
-	struct reconcile_in in = target_has(kv_hash(slice_str("without")));
+	struct reconcile_in in = target_has(plain);
 
-	/* A restored store gives out the same versions again. */
 	in.target.version.a = 7;
-	ownership_recognize_copy(stakes, &in.target);
-	assert_int_equal(ownership_judge(stakes, &in), SHARE_WANTED);
+	assert_int_equal(judge_copy(owner, in), SHARE_WANTED);
 	owner.has_unread_attrs = true;
+	assert_int_equal(judge_copy(owner, in), SHARE_THEIRS);
+
 	in.target.version.a = 8;
-	ownership_recognize_copy(stakes, &in.target);
-	assert_int_equal(ownership_judge(stakes, &in), SHARE_WANTED);
+	assert_int_equal(judge_copy(owner, in), SHARE_WANTED);
 	in.target.version.a = 7;
-	ownership_recognize_copy(stakes, &in.target);
-	assert_int_equal(ownership_judge(stakes, &in), SHARE_THEIRS);
+	in.target_history = HISTORY_REPLACED;
+	assert_int_equal(judge_copy(owner, in), SHARE_WANTED);
+	in.target_history = HISTORY_SAME;
+	in.row = &accepted;
+	assert_int_equal(judge_copy(owner, in), SHARE_WANTED);
 }
 
 int main(void)
