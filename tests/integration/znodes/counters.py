@@ -352,6 +352,7 @@ def cost_of_locks(case, variant):
     style, lock = variant
     prepare(case, style, [lock, CLOCK])
     plain, keeping = MeteredRoute(case, sibling(case.new)), MeteredRoute(case, case.new, counters="keep")
+    began = time.monotonic()
     raises = []
     plain.relays[1].before_each_request = lambda request: b"kvmirror-counter" in request and raises.append(request)
 
@@ -366,10 +367,12 @@ def cost_of_locks(case, variant):
         tick(b"free")
     expect_arrival(case, Standby(case.new), {lock: int(path[-10:])})
     without, with_keep = plain.requests(), keeping.requests()
+    seconds = time.monotonic() - began
     at_source, at_target = (more - less for more, less in zip(with_keep, without))
-    print(f"# {case.folder.name}: requests to source and target for {LOCKS} locks: {with_keep} with keep, {without} without\n", end="")
+    print(f"# {case.folder.name}: requests to source and target for {LOCKS} locks: {with_keep} with keep, {without} without, in {seconds:.0f} s\n", end="")
     case.expect(at_source < LOCKS / 4, f"{LOCKS} locks cost the source {at_source} more requests")
-    case.expect(at_target < LOCKS, f"{LOCKS} locks cost the target {at_target} more requests")
+    # The manual promises three requests a second, however many locks are taken.
+    case.expect(at_target < 3 * seconds + LOCKS / 4, f"{LOCKS} locks in {seconds:.0f} s cost the target {at_target} more requests")
     case.expect(not raises and plain.target.stat(lock).cversion == 0, "the route without `counters: keep` has raised a counter")
 
 
