@@ -24,12 +24,7 @@
 #define CONF_META_DEFAULT "/.kvmirror"
 #define CONF_META_MAX 200
 
-enum conf_conflict {
-	CONF_SOURCE_WINS,
-	CONF_TARGET_WINS,
-	CONF_STOP,
-	CONF_NEWEST
-};
+enum conf_conflict { CONF_SOURCE_WINS, CONF_TARGET_WINS, CONF_STOP };
 enum conf_delete { CONF_DELETE_OWNED, CONF_DELETE_NEVER, CONF_DELETE_ALL };
 enum conf_escape { CONF_ESCAPE_NONE, CONF_ESCAPE_PERCENT };
 enum conf_drift { CONF_DRIFT_REPAIR, CONF_DRIFT_KEEP };
@@ -288,11 +283,6 @@ int conf_log_level(const char *text, enum log_level *out,
 		   struct kv_err *err) KV_MUSTCHECK;
 int conf_log_format(const char *text, enum log_format *out,
 		    struct kv_err *err) KV_MUSTCHECK;
-
-/* `conflict: newest` is a word that no route accepts, as no store knows when a
- * key was changed. It is refused later, with that reason, so nothing offers it.
- */
-bool conf_is_offered(const char *word);
 
 /* The words that stand for the values in a file. */
 const char *conf_conflict_name(enum conf_conflict c);

@@ -247,11 +247,6 @@ bool conf_route_take_live(struct conf_route *r, struct conf_route *file,
 	return changed;
 }
 
-bool conf_is_offered(const char *word)
-{
-	return strcmp(word, conf_conflict_name(CONF_NEWEST)) != 0;
-}
-
 /* YAML has other words for `yes` and `no`, and programs that write a file
  * again, such as helm, use them. */
 static const char *plain_yes_no(const char *text)
@@ -282,9 +277,6 @@ static int choose(const char *name, const char *text,
 		if (strcasecmp(choices[i], text) == 0) {
 			*out = i;
 			return KV_OK;
-		}
-		if (!conf_is_offered(choices[i])) {
-			continue;
 		}
 		(void)strncat(names, i == 0 ? "" : ", ",
 			      sizeof(names) - strlen(names) - 1);

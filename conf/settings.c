@@ -4,7 +4,7 @@
 
 /* The words of the enums in conf.h, in the same order. */
 static const char *const conflicts[] = {"source-wins", "target-wins", "stop",
-					"newest", NULL};
+					NULL};
 static const char *const deletes[] = {"owned", "never", "all", NULL};
 static const char *const escapes[] = {"none", "percent", NULL};
 static const char *const drifts[] = {"repair", "keep", NULL};

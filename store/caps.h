@@ -26,7 +26,6 @@ struct store_caps {
 	/* Several writes may be in flight at once. They are applied in order,
 	 * and none is applied after one that fails. */
 	bool ordered;
-	bool has_times;	   /* pairs have modification times (no backend yet) */
 	bool sorted_keys;  /* scans are cheap: nothing has to be collected and
 			      sorted first */
 	bool hierarchical; /* keys are paths in a tree of nodes (ZooKeeper) */

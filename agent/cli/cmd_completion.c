@@ -49,10 +49,7 @@ static void print_words(struct out *o, const struct cli_shown_option *option)
 	}
 	for (size_t i = 0; option->words != NULL && option->words[i] != NULL;
 	     i++) {
-		if (conf_is_offered(option->words[i])) {
-			out_text(o, "%s%s", i == 0 ? "" : " ",
-				 option->words[i]);
-		}
+		out_text(o, "%s%s", i == 0 ? "" : " ", option->words[i]);
 	}
 }
 

@@ -142,13 +142,6 @@ static void seed_stop(struct suite *s)
 	suite_stop(s);
 }
 
-static void newest_is_refused(struct suite *s)
-{
-	disagreement(s);
-	suite_once(s, 2, "--conflict", "newest", NULL);
-	CHECK(s, suite_is(s, TARGET, "/k1", "target"));
-}
-
 /* ---- the stream -----------------------------------------------------------*/
 
 /* The three ways to differ: changed, deleted, created by somebody else. */
@@ -305,7 +298,6 @@ const struct scenario scenarios_conflict[] = {
     {"seed_source_wins", seed_source_wins, NULL},
     {"seed_target_wins", seed_target_wins, NULL},
     {"seed_stop", seed_stop, NULL},
-    {"newest_is_refused", newest_is_refused, NULL},
     {"stream_source_wins", stream_source_wins, NULL},
     {"stream_target_wins", stream_target_wins, NULL},
     {"stream_stop", stream_stop, NULL},

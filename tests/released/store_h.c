@@ -101,7 +101,6 @@ MEMBER(store_caps, atomic, bool);
 MEMBER(store_caps, resumable, bool);
 MEMBER(store_caps, told_deletes, bool);
 MEMBER(store_caps, ordered, bool);
-MEMBER(store_caps, has_times, bool);
 MEMBER(store_caps, sorted_keys, bool);
 MEMBER(store_caps, hierarchical, bool);
 MEMBER(store_caps, utf8_keys, bool);

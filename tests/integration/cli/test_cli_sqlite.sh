@@ -393,7 +393,7 @@ expect_error "overlap" 2 "overlap" sync $A "sqlite:$T/a.db"
 expect_error "overlap of prefixes" 2 "overlap" sync "$A?prefix=/a" "$A?prefix=/a/b"
 run_expecting "prefixes beside each other" 0 sync "$A?prefix=/b" "$A?prefix=/copy"
 run_expecting "undo" 0 store delete $A /copy --recursive
-expect_error "newest" 2 "newest" sync $A $B --conflict newest
+expect_error "unknown policy" 2 "expected one of source-wins, target-wins, stop" sync $A $B --conflict newest
 expect_error "dry run that follows" 2 "cannot be combined" sync $A $B --dry-run --follow
 expect_error "unreachable source" 3 "127.0.0.1:1" sync --timeout 0.5 etcd://127.0.0.1:1/x $B
 expect_error "unreachable target" 3 "127.0.0.1:1" sync --timeout 0.5 $A etcd://127.0.0.1:1/x

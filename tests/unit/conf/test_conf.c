@@ -464,12 +464,12 @@ static void test_set(void **state)
 	assert_int_equal(conf_route_set(&r, "include", "/a", NULL), KV_OK);
 	assert_int_equal(conf_route_set(&r, "include", "/b", NULL), KV_OK);
 	assert_int_equal(r.n_include, 2);
-	assert_int_equal(conf_route_set(&r, "conflict", "newest", NULL), KV_OK);
-	assert_string_equal(conf_conflict_name(r.conflict), "newest");
+	assert_int_equal(conf_route_set(&r, "conflict", "stop", NULL), KV_OK);
+	assert_string_equal(conf_conflict_name(r.conflict), "stop");
 	assert_int_equal(conf_route_set(&r, "conflict", "x", &err),
 			 KV_BAD_ARGUMENT);
 	/* what was refused changes nothing */
-	assert_int_equal(r.conflict, CONF_NEWEST);
+	assert_int_equal(r.conflict, CONF_STOP);
 	/* helm writes `yes` as `true` */
 	assert_int_equal(conf_route_set(&r, "repair", "true", NULL), KV_OK);
 	assert_int_equal(r.verify_repair, CONF_REPAIR_YES);
