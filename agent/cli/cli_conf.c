@@ -22,36 +22,21 @@
 #include "store/internal/source.h"
 #include "store/uri.h"
 
-static void warn_of_slashes(const char *route, const struct store *source,
-			    const struct store *target, bool has_findings)
-{
-	char *dropped = slashes_explain_dropped(source, target);
-	char text[KV_ERR_TEXT_MAX];
-
-	if (dropped != NULL) {
-		LOG_WARN_ONCE("names lose their leading slash",
-			      LOG_S("route", route), LOG_S("reason", dropped));
-		kv_free(dropped);
-	}
-	if (!has_findings &&
-	    slashes_differ(source, target, text, sizeof text)) {
-		LOG_WARN_ONCE("keys are renamed", LOG_S("route", route),
-			      LOG_S("reason", text));
-	}
-}
-
 /* Warns of valid URIs that are unlikely to copy what the user expects. */
 static void warn_of_uris(const struct cli *cli, const struct conf_route *r,
 			 bool has_findings)
 {
 	struct store *source = NULL, *target = NULL;
+	char text[KV_ERR_TEXT_MAX];
 
 	login_hint_warn(r->source);
 	login_hint_warn(r->target);
-	if (r->target != NULL &&
+	if (!has_findings && r->target != NULL &&
 	    store_name(cli->registry, r->source, &source, NULL) == KV_OK &&
-	    store_name(cli->registry, r->target, &target, NULL) == KV_OK) {
-		warn_of_slashes(r->name, source, target, has_findings);
+	    store_name(cli->registry, r->target, &target, NULL) == KV_OK &&
+	    slashes_differ(source, target, text, sizeof text)) {
+		LOG_WARN_ONCE("keys are renamed", LOG_S("route", r->name),
+			      LOG_S("reason", text));
 	}
 	store_forget(source);
 	store_forget(target);

@@ -55,9 +55,6 @@ struct document {
 	size_t n_empty_maps, cap_empty_maps;
 	/* A directory of a v2 dump that may not be recursive; or empty. */
 	struct slice maybe_unlisted;
-	/* The first top-level name with exactly one leading slash; or empty. */
-	struct slice full_name;
-	bool has_other_names; /* at the top level, with none or several */
 };
 
 static inline bool document_is_export(enum document_format format)

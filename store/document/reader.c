@@ -64,24 +64,10 @@ void doc_append(struct doc_reader *r, struct doc_buffer *b, struct slice s)
 	b->n += s.n;
 }
 
-static void note_top_level_name(struct doc_reader *r, struct slice name)
-{
-	struct document *d = r->out;
-
-	if (!doc_at(name, 0, "/") || doc_at(name, 1, "/")) {
-		d->has_other_names = true;
-	} else if (d->full_name.n == 0) {
-		d->full_name = doc_keep(r, &d->arena, name);
-	}
-}
-
 void doc_append_name(struct doc_reader *r, struct slice name)
 {
 	bool may_be_full = r->names == DOCUMENT_NAMES_FULL && r->key.n == 0;
 
-	if (may_be_full) {
-		note_top_level_name(r, name);
-	}
 	if (!may_be_full || !doc_at(name, 0, "/")) {
 		doc_append(r, &r->key, slice_str("/"));
 	}

@@ -9,7 +9,6 @@
 
 #include "store/base/files/path.h"
 #include "store/base/hash.h"
-#include "store/file/full_names.h"
 #include "store/file/keys.h"
 #include "store/file/reader.h"
 #include "store/file/snapshot/other_files.h"
@@ -385,21 +384,6 @@ static int maybe_become_snapshot(struct store *st, struct kv_err *err)
 	return past_read_option(st, &revision, err);
 }
 
-static char *find_full_name(const struct store *st, bool *has_others)
-{
-	struct file_keys keys = {0}; /* a store that is not open has no impl */
-	struct kv_err ignored = {0};
-
-	if (st->is_snapshot || read_format(st->uri, &keys, &ignored) != KV_OK ||
-	    read_lists(st->uri, &keys, &ignored) != KV_OK) {
-		return NULL;
-	}
-	return full_names_find(st->uri->path, &keys, has_others);
-}
-
-static const struct store_source source_calls = {.find_full_name =
-						     find_full_name};
-
 static int file_check(struct store *st, struct kv_err *err)
 {
 	const struct uri *u = st->uri;
@@ -432,7 +416,6 @@ static int file_check(struct store *st, struct kv_err *err)
 	}
 	st->has_flags = may_have_flags(&f->keys, u->path);
 	st->is_stream = input_is_stream(u->path);
-	st->source = &source_calls;
 	st->only_source = "to write an export, use kvmirror store tree with "
 			  "--json or --format consul";
 	return maybe_become_snapshot(st, err);

@@ -35,14 +35,6 @@ bool store_is_loading(const struct store *st, unsigned *percent)
 	       st->is_loading(st, percent != NULL ? percent : &ignored);
 }
 
-char *store_find_full_name(const struct store *st, bool *has_others)
-{
-	if (st->source == NULL || st->source->find_full_name == NULL) {
-		return NULL;
-	}
-	return st->source->find_full_name(st, has_others);
-}
-
 void store_take_acls_from(struct store *copy, struct store_original original)
 {
 	if (copy->source != NULL && copy->source->take_acls_from != NULL) {

@@ -25,12 +25,6 @@ bool store_is_snapshot(const struct store *st);
  * against a timeout. `st` and `percent` may be NULL. */
 bool store_is_loading(const struct store *st, unsigned *percent);
 
-/* Reads a configuration file, and returns its first top-level name that begins
- * with exactly one slash, as a new string. `has_others`: not all of them do.
- * NULL: there is none, or the store is no such file, or it cannot be read. */
-char *store_find_full_name(const struct store *st,
-			   bool *has_others) KV_MUSTCHECK;
-
 /* Where the keys come from that are written to a store. */
 struct store_original {
 	const struct store *store;
@@ -69,9 +63,8 @@ struct store_counter_listener {
 void store_listen_to_counters(struct store *st,
 			      struct store_counter_listener *l);
 
-/* The backend's side of the last four. Each may be NULL. */
+/* The backend's side of the last three. Each may be NULL. */
 struct store_source {
-	char *(*find_full_name)(const struct store *st, bool *has_others);
 	void (*take_acls_from)(struct store *copy,
 			       struct store_original original);
 	uint64_t (*prefix_acl_version)(const struct store *st);

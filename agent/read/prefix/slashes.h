@@ -13,12 +13,6 @@ char *slashes_name_start(const struct store *st) KV_MUSTCHECK;
 bool slashes_differ(const struct store *source, const struct store *target,
 		    char *text, size_t cap);
 
-/* Does a file have a name such as /db/host, which the target stores without its
- * slash? Returns a new string that says so and what to do, or NULL. This may
- * read the file. The stores need not be open. */
-char *slashes_explain_dropped(const struct store *source,
-			      const struct store *target) KV_MUSTCHECK;
-
 /* Does the key get two slashes in a row where the source has one? */
 bool slashes_are_doubled(const struct store *source, const struct store *target,
 			 struct slice key);
