@@ -66,10 +66,7 @@ set_target_properties(kvstore PROPERTIES LINKER_LANGUAGE C)
 target_link_options(kvstore PRIVATE -Wl,--version-script=${KVSTORE_MAP} -Wl,-Bsymbolic-functions)
 # The thread of a name lookup may still run after dlclose().
 target_link_options(kvstore PRIVATE -Wl,-z,nodelete)
-# ldconfig picks the file with the highest number, so 1.0 must come after 0.5.
-math(EXPR release "${PROJECT_VERSION_MAJOR} * 100 + ${PROJECT_VERSION_MINOR}")
-set_target_properties(kvstore PROPERTIES LINK_DEPENDS ${KVSTORE_MAP}
-  VERSION ${KVSTORE_ABI}.${release}.${PROJECT_VERSION_PATCH} SOVERSION ${KVSTORE_ABI})
+set_target_properties(kvstore PROPERTIES LINK_DEPENDS ${KVSTORE_MAP} SOVERSION ${KVSTORE_ABI})
 target_include_directories(kvstore INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>
   $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}/kvstore>)
 
@@ -92,7 +89,7 @@ install(EXPORT kvstore NAMESPACE kvstore:: FILE kvstore-config.cmake COMPONENT d
   DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/kvstore)
 include(CMakePackageConfigHelpers)
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/kvstore-config-version.cmake
-  COMPATIBILITY AnyNewerVersion) # like the soname
+  COMPATIBILITY AnyNewerVersion) # the documented calls stay
 file(RELATIVE_PATH KVSTORE_UP /p/${CMAKE_INSTALL_LIBDIR}/pkgconfig /p)
 string(REGEX REPLACE "/$" "" KVSTORE_UP "${KVSTORE_UP}")
 configure_file(kvstore.pc.in kvstore.pc @ONLY)

@@ -38,7 +38,7 @@ have_debian() {
 	[ "$(id -u)" = 0 ] || return
 	NO_DEBIAN="no mmdebstrap"
 	command -v mmdebstrap >/dev/null || return
-	depends=$(for name in kvmirror libkvstore0 libkvstore-dev; do
+	depends=$(for name in kvmirror libkvstore1 libkvstore-dev; do
 		dpkg-deb -f "$(deb "$name")" Depends
 	done | tr ',' '\n' | awk '$1 !~ /^libkvstore/ { print $1 }' | sort -u | paste -sd,)
 	DEBIAN=$KVDEPLOY_CACHE/debian-$(cksum <<<"$depends" | cut -d' ' -f1).tar

@@ -77,8 +77,6 @@ printf '%s\n' bogus-mail-host{,-in-debian-changelog} \
 	copyright-not-using-common-license-for-{apache2,gfdl,gpl,lgpl} >"$T/allowed-tags"
 lintian --allow-root --suppress-tags-from-file "$T/allowed-tags" \
 	"$DEBS"/*.deb >"$T/lintian.log" 2>&1 || fail "lintian ended with $?"
-equal "what older programs depend on" 'libkvstore0 (= 0.1.0)' \
-	"$(dpkg-deb -f "$DEBS"/libkvstore0_*.deb Provides)"
 equal "lintian's errors" '' "$(grep -E '^E:|cannot|error' "$T/lintian.log")"
 
 if ! have_debian; then
@@ -101,7 +99,7 @@ cp "$DEBS"/*.deb "$R/debs"
 check "install" in_root sh -c "dpkg -i /debs/*.deb"
 cp "$T"/later/*.deb "$R/debs"
 equal "the packaged program" "kvmirror $VERSION" "$(in_root kvmirror version)"
-in_root ldconfig -p | grep 'libkvstore\.so\.0 ' >/dev/null ||
+in_root ldconfig -p | grep 'libkvstore\.so\.1 ' >/dev/null ||
 	fail "programs do not find the library"
 check "a sample" in_root kvmirror check -c /usr/share/doc/kvmirror/examples/minimal.yaml
 unit=$R/usr/lib/systemd/system/kvmirror.service
@@ -130,7 +128,7 @@ equal "keys that are copied again" 0 "$(copy | jq .written)"
 check "remove" in_root dpkg -r kvmirror
 [ ! -e "$R/usr/bin/kvmirror" ] || fail "the program is there after its removal"
 data_stays "a removal"
-check "purge" in_root dpkg -P kvmirror libkvstore-dev libkvstore0
+check "purge" in_root dpkg -P kvmirror libkvstore-dev libkvstore1
 [ -e "$R/etc/kvmirror/kvmirror.yaml" ] || fail "a purge took what the package did not bring"
 rmdir "$R/var/lib/kvmirror-backup" || fail "a purge took a folder of the user"
 rm -r "$R/etc/kvmirror" "$R"/var/lib/[ab].db* "$R/debs"

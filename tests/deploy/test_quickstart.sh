@@ -17,7 +17,7 @@ grep -q 'no differences' "$T/check.out" || fail "the demo did not compare both s
 DESTDIR=$T/root typed "cmake --install"
 check "the installed program" "$T/root/usr/local/bin/kvmirror" version
 typed cpack
-equal "the packages" "kvmirror libkvstore-dev libkvstore0" \
+equal "the packages" "kvmirror libkvstore-dev libkvstore1" \
 	"$(for deb in "$TREE"/packages/*.deb; do dpkg-deb -f "$deb" Package; done |
 		LC_ALL=C sort | paste -sd' ')"
 

@@ -32,11 +32,11 @@ echo 'A dummy text; with "quotes", @PROJECT_NAME@ and ${PROJECT_NAME}' >"$TREE/L
 check build "$TOOLS/cmake" --build "$T/build"
 check install "$TOOLS/cmake" --install "$T/build" --prefix "$T/prefix"
 check "the program" "$T/prefix/bin/kvmirror" version
-equal "the soname" libkvstore.so.0 \
+equal "the soname" libkvstore.so.1 \
 	"$(objdump -p "$T/prefix/lib/libkvstore.so" | awk '$1 == "SONAME" { print $2 }')"
 check pack "$TOOLS/cpack" --config "$T/build/CPackConfig.cmake" -G DEB -B "$T/debs"
-equal "the library's package" libkvstore0 "$(dpkg-deb -f "$T"/debs/libkvstore?_2.0.0_*.deb Package)"
-for package in kvmirror libkvstore0 libkvstore-dev; do
+equal "the library's package" libkvstore1 "$(dpkg-deb -f "$T"/debs/libkvstore?_2.0.0_*.deb Package)"
+for package in kvmirror libkvstore1 libkvstore-dev; do
 	check unpack dpkg-deb -x "$T/debs/$package"_*.deb "$T/unpacked"
 	check "the licence of $package" cmp "$TREE/LICENSE" "$T/unpacked/usr/share/doc/$package/copyright"
 	equal "its contact" "$contact" "$(dpkg-deb -f "$T/debs/$package"_*.deb Maintainer)"

@@ -97,7 +97,7 @@ rm "$TREE/deploy/helm/kvmirror/stray"
 refuse "an existing folder" 1 "$MAKE" out
 said "already exists"
 files=$(printf '%s\n' "$NAME"{-linux-{amd64,arm64}.tar.gz,.cdx.json,-library-sources.tar,-chart.tgz,.tar.gz} \
-	{kvmirror,libkvstore0,libkvstore-dev}"_${VERSION}_$ARCH.deb" | sort)
+	{kvmirror,libkvstore1,libkvstore-dev}"_${VERSION}_$ARCH.deb" | sort)
 equal "its files" "$files" "$(find out -mindepth 1 -not -name SHA256SUMS -printf '%P\n' | sort)"
 equal "files with a checksum" "$files" "$(cut -d' ' -f3 out/SHA256SUMS | sort)"
 check "the checksums" env -C out sha256sum -c SHA256SUMS

@@ -37,6 +37,5 @@ sed "s|:/usr/libexec/|:$KVTEST_CACHE/qemu/usr/libexec/|" "$KVTEST_CACHE/qemu/usr
 	with_qemu tee "$T/binfmt/register" >/dev/null || fail "register qemu"
 
 with_qemu "$ROOT/tests/deploy/migrate-in-root.sh" "$T/root" || fail "the migration"
-# test_released_backend uses this machine's compiler.
 with_qemu env QEMU_LD_PREFIX="$SYSROOT" ctest --test-dir "$WORK/build" -j "$(nproc)" \
-	--output-on-failure -R '^(unit|released)/' -E test_released_backend "$@"
+	--output-on-failure -R '^(unit|released)/' "$@"

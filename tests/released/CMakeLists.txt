@@ -2,9 +2,7 @@
 # make.sh for how a folder beside it came to be.
 add_executable(rehome rehome.c)
 target_link_libraries(rehome PRIVATE PkgConfig::SQLITE PkgConfig::XXHASH)
-# Tests of the headers, which pass if they compile.
-add_library(released_store_h OBJECT store_h.c headers.c)
-# What their calls do.
+# A program that uses the documented calls of the library.
 add_executable(released_store_calls store_calls.c)
 target_link_libraries(released_store_calls PRIVATE kv_sqlite PkgConfig::CMOCKA)
 kv_test(released/store_calls unit released_store_calls)

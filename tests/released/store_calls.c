@@ -1,9 +1,6 @@
 /* store_calls.c: a program written for the released versions of store.h. It
  * makes each call on a SQLite store, and expects the results that they gave.
  * Do not adapt an expectation to a change of the library: programs rely on it.
- *
- * With -DONLY_8D2B462 it leaves out what that version did not have, and passes
- * there. With -DONLY_C38A5F5 it passes on that version.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -216,7 +213,6 @@ static void names_and_properties(void **state KV_UNUSED)
 	assert_true(store_overlap(st, named) && store_same_tree(st, other));
 	assert_false(store_same_tree(st, named) || store_is_named(st, inner));
 	assert_true(store_is_named(st, uri));
-#ifndef ONLY_8D2B462
 	{
 		size_t n = 0;
 		char *tree = store_inner_tree(st, named, &n);
@@ -232,7 +228,6 @@ static void names_and_properties(void **state KV_UNUSED)
 	    store_option_names_tree(&registry, "sqlite", "busy_timeout"));
 	assert_false(store_carries_prefix_value(st) || store_has_leases(st));
 	assert_false(store_has_counters(st, other));
-#endif
 	store_forget(named);
 }
 
@@ -403,31 +398,19 @@ static void locks(void **state KV_UNUSED)
 	EXPECT(LOCK(store_unlock, st, &b), KV_KEY_NOT_FOUND);
 }
 
-#ifndef ONLY_C38A5F5
-/* What 8d2b462 and libkv do with every lock, and `at_key` asks for. */
+/* What libkv does with every lock, and `at_key` asks for. */
 static void a_lock_shows_its_value(void **state KV_UNUSED)
 {
 	for (int i = 0; i < 2; i++) {
-		struct store_lock_req req = {.key = S("/l"), .value = S("bar")};
+		struct store_lock_req req = {
+		    .key = S("/l"), .value = S("bar"), .at_key = true};
 
-#ifndef ONLY_8D2B462
-		req.at_key = true;
-#endif
 		EXPECT(LOCK(store_lock, other, &req), KV_OK);
 		expect_key("/l", "bar");
 		EXPECT(LOCK(store_unlock, other, &req), KV_OK);
 		expect_key("/l", NULL);
 	}
 }
-#endif
-
-#ifndef ONLY_8D2B462
-/* Programs that were compiled for c38a5f5 allocate a request that ends with the
- * word in which `late` is. */
-_Static_assert(sizeof(struct store_lock_req) <=
-		   offsetof(struct store_lock_req, late) +
-		       _Alignof(struct store_lock_req),
-	       "store_lock_req has grown");
 
 static void a_lock_leaves_its_key_alone(void **state KV_UNUSED)
 {
@@ -478,7 +461,6 @@ static void later_calls(void **state KV_UNUSED)
 	store_batch_free(next.batch);
 	store_watch_close(w);
 }
-#endif
 
 static void a_file_has_no_leases(void **state KV_UNUSED)
 {
@@ -505,13 +487,9 @@ int main(void)
 	    TEST(watches),
 	    TEST(locks),
 	    TEST(a_file_has_no_leases),
-#ifndef ONLY_C38A5F5
 	    TEST(a_lock_shows_its_value),
-#endif
-#ifndef ONLY_8D2B462
 	    TEST(a_lock_leaves_its_key_alone),
 	    TEST(later_calls),
-#endif
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

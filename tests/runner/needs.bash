@@ -130,7 +130,6 @@ needs_of() {
 	released/*)
 		echo asan:kvmirror asan:tests/released/all get:jq
 		apt sqlite3 jq
-		[[ $name != *backend ]] || echo asan:kvstore
 		[[ $name != *max_delete ]] || { echo asan:zkhand && servers_named <<<zk; }
 		[[ $name != *interfaces ]] || apt curl util-linux
 		[[ $name != *etcd ]] || echo get:etcd apt:iproute2 apt:util-linux

@@ -157,7 +157,7 @@ cmake_block() {
 }
 cmake_block 1
 check "the page asks for the oldest release" grep -qF 'kvstore 0.1 ' "$T/app/CMakeLists.txt"
-check "the name that older programs load" test -e "$LD_LIBRARY_PATH/libkvstore.so.0"
+check "the soname" test -e "$LD_LIBRARY_PATH/libkvstore.so.1"
 check "find_package" cmake -S "$T/app" -B "$T/b1" -DCMAKE_PREFIX_PATH="$P"
 check "build with the package" cmake --build "$T/b1"
 equal "built with the package" "$want" "$("$T/b1/hello" "sqlite:$T/b1.db")"
