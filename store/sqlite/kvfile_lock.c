@@ -16,14 +16,10 @@
  * locks last longer. If it is set forward, they end early; writes that name the
  * token are then refused.
  *
- * Files may contain locks of an older form: a row in the table kv_lock, and the
- * key itself, whose revision is the token. They are respected until their time
- * is over, and then removed.
- *
- * The value of a lock with at_key is recorded in that form too, with the time
- * 0. So the next holder removes it, whatever its version. As there is no server
- * that notices a dead holder, readers and writers also remove it once its row
- * in kv_hold is over.
+ * The value of a lock with at_key is recorded in the table kv_lock: its key,
+ * its revision as the token, and the time 0. The next holder removes the value,
+ * whether or not it uses at_key. As there is no server that notices a dead
+ * holder, readers and writers also remove it once its row in kv_hold is over.
  */
 #include "store/sqlite/kvfile.h"
 
@@ -131,35 +127,11 @@ static int check_row(struct kvfile *f, struct kvfile_lock_row *lock,
 	return rc == SQLITE_OK ? rv : fail_locking(f, rc, err);
 }
 
-/* The same for a lock of the older form. */
-static int check_old(struct kvfile *f, struct kvfile_lock_row *lock,
-		     struct kv_err *err)
-{
-	int64_t until;
-	bool there;
-	int rows = 0;
-	int rc = has_table(f, "kv_lock", &there);
-
-	if (rc == SQLITE_OK && there) {
-		rc = run_sql(f, "SELECT until_ms FROM kv_lock WHERE key = ?1",
-			     lock->key, 0, 0, &until, &rows);
-	}
-	if (rc != SQLITE_OK) {
-		return fail_locking(f, rc, err);
-	}
-	if (rows == 0 || (uint64_t)until <= lock->now_ms) {
-		return KV_OK;
-	}
-	lock->until_ms = (uint64_t)until;
-	return KV_CANNOT_LOCK;
-}
-
 static int check_free(struct kvfile *f, struct kvfile_lock_row *lock,
 		      struct kv_err *err)
 {
 	bool there;
 	int rc = has_table(f, "kv_hold", &there);
-	int rv = KV_OK;
 
 	if (lock->seize) {
 		return KV_OK;
@@ -167,10 +139,7 @@ static int check_free(struct kvfile *f, struct kvfile_lock_row *lock,
 	if (rc != SQLITE_OK) {
 		return fail_locking(f, rc, err);
 	}
-	if (there) {
-		rv = check_row(f, lock, err);
-	}
-	return rv == KV_OK ? check_old(f, lock, err) : rv;
+	return there ? check_row(f, lock, err) : KV_OK;
 }
 
 int kvfile_has_lock(struct kvfile *f, const struct kvfile_lock_row *lock,
@@ -214,9 +183,9 @@ int kvfile_check(struct kvfile *f, const struct kvfile_lock_row *lock,
 
 /* ---- locking ------------------------------------------------------------- */
 
-/* Removes a lock of the older form: its row, and its key, unless somebody has
- * written another value there. */
-static int clear_old(struct kvfile *f, struct slice key)
+/* Undoes put_value(): removes the row of kv_lock, and the key, unless somebody
+ * has written another value there. */
+static int clear_value(struct kvfile *f, struct slice key)
 {
 	static const char *const sql[] = {
 	    "DELETE FROM kv AS k WHERE " KVFILE_BYTES " = ?1 AND EXISTS("
@@ -295,7 +264,7 @@ static int take_lock(struct kvfile *f, struct kvfile_lock_row *lock,
 		rc = put_row(f, lock->key, lock->token,
 			     lock->now_ms + lock->ttl_ms, lock->value);
 	}
-	return rc == SQLITE_OK ? clear_old(f, lock->key) : rc;
+	return rc == SQLITE_OK ? clear_value(f, lock->key) : rc;
 }
 
 /* First checks in a read transaction whether the lock is free. Otherwise
@@ -373,7 +342,7 @@ int kvfile_unlock(struct kvfile *f, const struct kvfile_lock_row *lock,
 		    lock->key, (int64_t)lock->token, 0, &ignored, &rows);
 	}
 	if (rc == SQLITE_OK && rows > 0) {
-		rc = clear_old(f, lock->key);
+		rc = clear_value(f, lock->key);
 	}
 	if (rc != SQLITE_OK) {
 		rv = fail_locking(f, rc, err);

@@ -1,5 +1,5 @@
-/* test_sqlite_lock.c: a lock that is got while its store is being closed; locks
- * of the older form; tokens. */
+/* test_sqlite_lock.c: a lock that is got while its store is being closed;
+ * values that a holder has left; tokens. */
 #include "tests/unit/sqlite/test_sqlite_world.h"
 
 static void lock_done(struct store_lock_req *req)
@@ -98,14 +98,13 @@ static uint64_t try_lock(struct world *w)
 	return token;
 }
 
-/* The key itself, with its revision as the token, and a row of kv_lock. */
-static void a_lock_of_the_older_form(void **state)
+/* A file of 0.1 may have such a value, with a time in its row of kv_lock. */
+static void the_next_holder_removes_a_value(void **state)
 {
 	static const char stands[] =
 	    "INSERT OR REPLACE INTO kv_lock SELECT key, revision, "
 	    "(CAST(strftime('%s', 'now') AS INTEGER) + 600) * 1000 FROM kv_log "
 	    "WHERE key = CAST('/l' AS BLOB)";
-	static const char over[] = "UPDATE kv_lock SET until_ms = 1";
 	struct world w;
 	sqlite3 *h;
 
@@ -118,15 +117,12 @@ static void a_lock_of_the_older_form(void **state)
 		      "token INTEGER NOT NULL, until_ms INTEGER NOT NULL) "
 		      "WITHOUT ROWID");
 	plain_exec(h, stands);
-	assert_int_equal(try_lock(&w), 0);
-	plain_exec(h, over);
 	assert_int_not_equal(try_lock(&w), 0);
 	assert_int_equal(plain_int(h, "SELECT count(*) FROM kv"), 0);
 	assert_int_equal(plain_int(h, "SELECT count(*) FROM kv_lock"), 0);
 	/* Somebody wrote over it: that is data. */
 	(void)world_put(&w, "/l", "host 1");
 	plain_exec(h, stands);
-	plain_exec(h, over);
 	(void)world_put(&w, "/l", "data");
 	assert_int_not_equal(try_lock(&w), 0);
 	assert_int_equal(plain_int(h, "SELECT count(*) FROM kv"), 1);
@@ -211,7 +207,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(got_while_closing),
 	    cmocka_unit_test(canceled_while_the_file_is_busy),
-	    cmocka_unit_test(a_lock_of_the_older_form),
+	    cmocka_unit_test(the_next_holder_removes_a_value),
 	    cmocka_unit_test(the_value_of_a_dead_holder),
 	    cmocka_unit_test(tokens_always_grow),
 	};
