@@ -62,7 +62,6 @@ struct state_sorted {
 	struct slice value;
 	struct slice attrs;
 	uint64_t index;
-	uint64_t created;
 	struct slice rest; /* whatever else the caller knows of the pair */
 };
 

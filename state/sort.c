@@ -16,7 +16,6 @@ static int ready(struct state *st, struct kv_err *err)
 			  " route INTEGER NOT NULL, key BLOB NOT NULL,"
 			  " source_key BLOB NOT NULL, value BLOB NOT NULL,"
 			  " attrs BLOB NOT NULL, rest BLOB NOT NULL,"
-			  " created INTEGER NOT NULL,"
 			  " position INTEGER NOT NULL, PRIMARY KEY(route, key))"
 			  " WITHOUT ROWID;"
 			  "PRAGMA temp.journal_mode = MEMORY;"
@@ -38,7 +37,6 @@ static int put(struct state *st, int64_t route, const struct state_sorted *rows,
 		sql_blob(&q, rows[i].value);
 		sql_blob(&q, rows[i].attrs);
 		sql_blob(&q, rows[i].rest);
-		sql_u64(&q, rows[i].created);
 		sql_u64(&q, rows[i].index);
 		(void)sql_run(&q);
 		sql_again(&q);
@@ -69,7 +67,6 @@ static void row_copy(struct sql *q, struct arena *arena, struct state_sorted *r)
 	r->value = slice_dup(arena, sql_get_blob(q));
 	r->attrs = slice_dup(arena, sql_get_blob(q));
 	r->rest = slice_dup(arena, sql_get_blob(q));
-	r->created = sql_get_u64(q);
 	r->index = sql_get_u64(q);
 }
 

@@ -364,11 +364,10 @@
 			" AND position <= ?")                                  \
 	X(SORT_PUT,                                                            \
 	  "INSERT OR REPLACE INTO temp.sorted(route, key, source_key, value,"  \
-	  " attrs, rest, created, position) VALUES(?, ?, ?, ?, ?, ?, ?, ?)")   \
-	X(SORT_PAGE,                                                           \
-	  "SELECT key, source_key, value, attrs, rest, created, position"      \
-	  " FROM temp.sorted"                                                  \
-	  " WHERE route = ? AND key > ? ORDER BY key LIMIT ?")                 \
+	  " attrs, rest, position) VALUES(?, ?, ?, ?, ?, ?, ?)")               \
+	X(SORT_PAGE, "SELECT key, source_key, value, attrs, rest, position"    \
+		     " FROM temp.sorted"                                       \
+		     " WHERE route = ? AND key > ? ORDER BY key LIMIT ?")      \
 	X(SORT_CLEAR, "DELETE FROM temp.sorted WHERE route = ?")               \
 	X(BACKLOG_CLEAR, "DELETE FROM temp.backlog WHERE route = ?")
 

@@ -78,6 +78,30 @@ struct store_caps {
 	bool local_indexes;
 	/* A key's attrs can change while its version stays, as ACLs do. */
 	bool unversioned_attrs;
+
+	/* Each of these four lets a mirror skip a check. None follows from
+	 * another capability. */
+
+	/* A listing fails rather than leave out a key that may not be read. */
+	bool lists_all_or_fails;
+	/* A watch that is given all known keys compares each of them with the
+	 * store, and fails with KV_HISTORY_LOST if one went back. */
+	bool watch_finds_restore;
+	/* The origin's identity is that of the prefix's node, so it changes
+	 * whenever that node is created again. */
+	bool identifies_prefix;
+	/* store_pair_created() works for pairs that are read with their values.
+	 * A watch shows that a key was created again by reporting its delete,
+	 * by version.b, or by store_change.recreated. */
+	bool records_creation;
+
+	/* The server keeps its last writes in memory by count, whatever their
+	 * size, so many large ones would exhaust it. */
+	bool retains_writes;
+	/* The server spends less on one loose write into a gap
+	 * (store_write.in_gap) than on the same keys in several ordinary
+	 * writes. */
+	bool fills_gaps;
 };
 
 const struct store_caps *store_capabilities(const struct store *st);

@@ -28,13 +28,18 @@ static inline bool store_version_eq(struct store_version x,
 	return x.a == y.a && x.b == y.b;
 }
 
-/* A key with its value. */
+/* A key with its value. A backend leaves zero what it does not know. The
+ * members from `version` on contain no pointers, so a copy needs no care for
+ * them. */
 struct store_pair {
 	struct slice key;
 	struct slice value; /* empty if only names were requested */
 	struct slice attrs; /* likewise, or without STORE_ATTRS */
 	uint64_t index;	    /* of the key's last change */
 	struct store_version version;
+	/* For a backend whose versions do not show it: the index at which the
+	 * key was created. Read it with store_pair_created(). */
+	uint64_t created;
 	/* The store refuses to show this key and the keys below it. Value,
 	 * attrs and version are empty. Keys below it that are not returned may
 	 * exist. If index is 0, it is unknown whether this key exists. */
@@ -58,7 +63,27 @@ struct store_pair {
 	bool directory;
 	/* Without STORE_HIDDEN, the store would not show the key. */
 	bool hidden;
+	/* Consul: a session has held the key, and none does now. May be missing
+	 * if only names were requested. */
+	bool is_released;
+	/* ZooKeeper: the znode has children, and data that is empty but not
+	 * null. */
+	bool is_empty_parent;
+	/* ZooKeeper: kvmirror has created the znode as a parent, with an ACL
+	 * that it has copied from the source. */
+	bool has_copied_acl;
 };
+
+/* The index at which the key was created; 0: not known. It tells an edit from a
+ * key that was deleted and created again. Consul may know it only if values
+ * were requested. */
+static inline uint64_t store_pair_created(const struct store_pair *pair)
+{
+	if (pair->unreadable) {
+		return 0;
+	}
+	return pair->version.b != 0 ? pair->version.b : pair->created;
+}
 
 /* The name of the key that is exactly at the store's prefix, not below it. (In
  * ZooKeeper this is the prefix's own znode, if its data is not null.) Calls

@@ -8,6 +8,13 @@
 
 /* ---- the result ---------------------------------------------------------- */
 
+/* The znodes that a scan of a directory has read although they are no keys. */
+struct store_skipped {
+	uint64_t znodes;
+	uint64_t name_bytes;
+	uint64_t bytes; /* of names and data */
+};
+
 /* A page of pairs, in ascending bytewise order of their keys, without
  * duplicates. The callback that receives a page must free it with
  * store_page_free(). */
@@ -34,7 +41,8 @@ struct store_page {
 	/* With store_scan.lease_left: when the last lease of these keys ends
 	 * unless it is renewed. 0: not known. */
 	uint64_t lease_left_ms;
-	/* Only for kvmirror itself: see page_nodes.h. */
+	struct store_skipped skipped;
+	/* Only for kvmirror itself: see internal/page_nodes.h. */
 	struct store_node *nodes, *nodes_last;
 };
 

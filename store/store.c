@@ -352,10 +352,18 @@ static const char *view_of_flags(const struct store *st)
 
 const char *store_why_unreadable(const struct store *st, struct slice key)
 {
-	if (st->why_unreadable != NULL) {
-		return st->why_unreadable(st, key);
+	if (st->impl != NULL && st->ops->why_unreadable != NULL) {
+		return st->ops->why_unreadable(st, key);
 	}
 	return store_is_garbled(key) ? STORE_GARBLED_REASON : NULL;
+}
+
+const char *store_why_hiding(const struct store *st)
+{
+	if (st->impl == NULL || st->ops->why_hiding == NULL) {
+		return NULL;
+	}
+	return st->ops->why_hiding(st);
 }
 
 unsigned store_logins(const struct store *st)
@@ -370,7 +378,8 @@ uint64_t store_session_limit(const struct store *st)
 
 bool store_does_not_parse(const struct store *st, struct slice key)
 {
-	return st->does_not_parse != NULL && st->does_not_parse(st, key);
+	return st->impl != NULL && st->ops->does_not_parse != NULL &&
+	       st->ops->does_not_parse(st, key);
 }
 
 const struct slice_map *store_hiding_keys(const struct store *st)

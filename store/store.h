@@ -93,34 +93,59 @@ int store_register(struct store_registry *r, const struct store_ops *ops,
 		   struct kv_err *err) KV_MUSTCHECK;
 void store_registry_free(struct store_registry *r);
 
-/* Flags of store_open. Plain keys and values need only the first. The flags are
- * not listed in numeric order. */
-enum {
-	STORE_CREATE = 1, /* create the file of an embedded store if it is
-			     missing */
-	/* Return and write attrs (see pair.h). Ignored by a
-	 * backend that has none. */
-	STORE_ATTRS = 2,
-	/* A scan of the whole tree includes STORE_PREFIX_KEY. */
-	STORE_PREFIX_VALUE = 8,
+/* Flags of store_open. Plain keys and values need only the first. */
+enum store_flag {
+	/* Create the file of an embedded store if it is missing. */
+	STORE_CREATE = 1 << 0,
+	/* Return and write attrs (see pair.h). Ignored by a backend that has
+	 * none. */
+	STORE_ATTRS = 1 << 1,
 	/* Report which keys are leased. Ignored by a backend without leases. */
-	STORE_LEASES = 4,
-	/* ZooKeeper: a znode with null data is a key even while it has
-	 * children. */
-	STORE_DIRECTORIES = 32,
-	/* ZooKeeper: also show the keys that the options `data` and
-	 * `ephemerals` leave out; see store_pair.hidden. */
-	STORE_HIDDEN = 64,
+	STORE_LEASES = 1 << 2,
+	/* A scan of the whole tree includes STORE_PREFIX_KEY. */
+	STORE_PREFIX_VALUE = 1 << 3,
 	/* With STORE_LEASES: a key that any session holds is reported as
 	 * leased, even if it outlives the session (Consul's `release`). */
-	STORE_HELD_IS_LEASED = 16,
+	STORE_HELD_IS_LEASED = 1 << 4,
+	/* ZooKeeper: a znode with null data is a key even while it has
+	 * children. */
+	STORE_DIRECTORIES = 1 << 5,
+	/* ZooKeeper: also show the keys that the options `data` and
+	 * `ephemerals` leave out; see store_pair.hidden. */
+	STORE_HIDDEN = 1 << 6,
 	/* For copying changes back to the store that an application has left in
 	 * a cutover: preserves what the application has set up there. New
 	 * znodes inherit the ACL of their parent, unless ACLs are copied or the
 	 * URI says acls=open. Without STORE_ATTRS, the application's znodes
 	 * with null data remain keys (hidden ones) while they have children,
 	 * and its Consul keys keep their Flags. */
-	STORE_WAY_BACK = 128,
+	STORE_WAY_BACK = 1 << 7,
+
+	/* The rest is only for kvmirror itself. */
+
+	/* In place of STORE_DIRECTORIES, if either end of a mirror has
+	 * data=leaves or data=nonempty. No directory is a key then, whatever
+	 * its ACL: it may stand for a znode with a value that the other end has
+	 * left out. */
+	STORE_SOME_DATA = 1 << 8,
+	/* store_op.purge_from deletes only parents that kvmirror has made. */
+	STORE_PURGES_OWN_PARENTS = 1 << 9,
+	/* The caller predicts writes without sending them. */
+	STORE_PREDICTS_WRITES = 1 << 10,
+	/* A view of the past stays readable, even if writes prune it. */
+	STORE_AS_SOURCE = 1 << 11,
+	/* A file that this store creates accepts attributes. */
+	STORE_AS_TARGET = 1 << 12,
+	/* Attributes that are not kept are not reset to the defaults: a guarded
+	 * put keeps the key's Flags, and a new znode inherits its ACL. */
+	STORE_LEAVES_ATTRS = 1 << 13,
+	/* KV_DENIED instead of a znode that inherits a partly hidden ACL. */
+	STORE_INHERITS_WHOLE_ACLS = 1 << 14,
+	/* At most one of these says which attributes a backup keeps: see enum
+	 * store_kept in internal/backup.h. */
+	STORE_KEEPS_FLAGS = 1 << 15,
+	STORE_KEEPS_ZNODES = 1 << 16,
+	STORE_KEEPS_ACLS = 1 << 17
 };
 
 /* Opens the store that `uri` names. Free it with store_close(). This does not
@@ -258,6 +283,10 @@ struct store_change {
 	 * while the watch runs (Consul) sets this. So does ZooKeeper, if a
 	 * resumed watch finds that none of the known keys is left. */
 	bool unwitnessed;
+	/* With a put: the key was deleted and created again, and the watch has
+	 * not reported that delete. Consul sets this. ZooKeeper shows it in
+	 * version.b instead. */
+	bool recreated;
 };
 
 /* The changes that one call of store_watch_next() returns. They are in the
@@ -290,6 +319,10 @@ struct store_batch {
 	 * were changed than deleted. Only a store that can be restored while
 	 * the watch runs (Consul) sets this. */
 	bool rewritten;
+	/* With `relisted` and STORE_HELD_IS_LEASED: ZooKeeper has lost all
+	 * known keys, and got back only ephemeral znodes and their empty
+	 * parents. */
+	bool has_only_parents;
 	uint64_t inferred_deletes;
 	uint64_t known_keys;
 	struct store_origin origin;

@@ -29,13 +29,15 @@
 struct roster;
 struct slice_map;
 struct store_backup;
+struct store_counter_listener;
+struct store_files_visitor;
+struct store_globs;
 struct store_identify;
-struct store_revalidate;
+struct store_original;
 struct store_peek;
-struct store_source;
+struct store_revalidate;
 
-/* An open store. The library allocates it, so it can grow at its end without
- * breaking compiled backends. */
+/* An open store. The library allocates it. */
 struct store {
 	const struct store_ops *ops;
 	struct sched *sched;
@@ -46,6 +48,27 @@ struct store {
 	/* Server connections that the stores of one registry can share. */
 	struct share_table *shares;
 	struct store_fence *fence; /* see store_fence(); or NULL */
+	/* Which of the URI's servers may be used; NULL if it has only one. */
+	struct roster *roster;
+	struct store_moment past; /* the backend sets it: see store_past() */
+	bool keeps_history;	  /* the backend sets it */
+
+	/* The backend sets these in both `check` and `open`. */
+	bool has_flags; /* it is not Consul, but its attrs are Consul's Flags */
+	bool is_stream; /* uri->path is standard input or a pipe */
+	bool is_snapshot; /* it is a view even without the option `at` */
+	/* NULL, or a static text that follows "URI can only be a source: ".
+	 * Writes, and routes with this target, are then refused. */
+	const char *only_source;
+
+	/* Only for the backends of this library. The comments name headers in
+	 * store/internal. */
+	bool drops_extensions;		     /* files.h */
+	bool wants_limits;		     /* limits.h */
+	uint8_t logins;			     /* rights.h */
+	uint32_t session_limit;		     /* session_limit.h */
+	const struct slice_map *hiding_keys; /* unreadable.h */
+
 	/* private to store.c and its neighbours */
 	struct store_measure *measure; /* or NULL */
 	uint64_t measured_epoch;       /* the latest one that was measured */
@@ -65,34 +88,6 @@ struct store {
 	struct store_question *question; /* see silence.c; or NULL */
 	struct list question_link;
 	void (*cancel)(struct store_req *req); /* for store_cancel() */
-	struct store_moment past; /* the backend sets it: see store_past() */
-	/* Which of the URI's servers may be used; NULL if it has only one. */
-	struct roster *roster;
-	bool keeps_history; /* the backend sets it */
-	/* Only for the backends of this library; see unreadable.h there. */
-	const struct slice_map *hiding_keys;
-	const char *(*why_unreadable)(const struct store *st, struct slice key);
-	/* The backend sets the rest in both `check` and `open`. */
-	bool has_flags; /* it is not Consul, but its attrs are Consul's Flags */
-	bool is_stream; /* uri->path is standard input or a pipe */
-	/* NULL, or a static text that follows "URI can only be a source: ".
-	 * Writes, and routes with this target, are then refused. */
-	const char *only_source;
-	/* Unused. It remains for backends that set it. */
-	bool (*drops_extension)(const struct store *st, const char *name);
-	/* Only for the backends of this library; see files.h there. */
-	struct store_files *files;
-	bool is_snapshot;	/* it is a view even without the option `at` */
-	uint8_t logins;		/* see store_logins() in rights.h there */
-	uint32_t session_limit; /* see session_limit.h there */
-	/* NULL, or: is a request waiting while the store loads its keys? That
-	 * time then counts against no timeout. It also sets *percent. */
-	bool (*is_loading)(const struct store *st, unsigned *percent);
-	/* NULL, or see unreadable.h there. */
-	bool (*does_not_parse)(const struct store *st, struct slice key);
-	/* NULL, or see revalidate.h there. */
-	int (*revalidate)(struct store *st, struct store_revalidate *req);
-	const struct store_source *source; /* NULL, or see source.h there */
 };
 
 /* The lock that all writes of a store depend on. Stored keys include the prefix
@@ -152,11 +147,7 @@ struct store_watch {
 };
 
 /* The table of a backend. Functions marked "required" must be there; the others
- * may be NULL.
- *
- * This struct must never grow, because the library would read past the tables
- * of compiled backends. Add a new function to the end of struct store, and let
- * backends set it in `open`. */
+ * may be NULL. */
 struct store_ops {
 	const char *name;	    /* "etcd" */
 	const char *const *schemes; /* "etcd", "etcds", NULL */
@@ -340,13 +331,39 @@ struct store_ops {
 	/* See struct store_history. NULL: the backend keeps no history. */
 	int (*history)(struct store *st, struct store_history *req);
 
-	/* Only for the backends of this library; see member.h and backup.h
-	 * there. */
+	/* Is a request waiting while the store loads its keys? That time then
+	 * counts against no timeout. It also sets *percent. NULL: never. */
+	bool (*is_loading)(const struct store *st, unsigned *percent);
+
+	/* The rest is only for the backends of this library. Each comment names
+	 * the header in store/internal that describes the calls. */
+
+	/* member.h */
 	int (*identify)(struct store *st, struct store_identify *req);
+	/* backup.h */
 	int (*backup)(struct store *st, struct store_backup *req);
 	int (*peek)(const struct store *st, struct store_peek *peek,
 		    struct kv_err *err);
 	unsigned kept; /* enum store_kept: what a backup keeps by default */
+	/* revalidate.h */
+	int (*revalidate)(struct store *st, struct store_revalidate *req);
+	/* unreadable.h */
+	const char *(*why_unreadable)(const struct store *st, struct slice key);
+	const char *(*why_hiding)(const struct store *st);
+	bool (*does_not_parse)(const struct store *st, struct slice key);
+	/* source.h */
+	void (*take_acls_from)(struct store *copy,
+			       struct store_original original);
+	uint64_t (*prefix_acl_version)(const struct store *st);
+	void (*listen_to_counters)(struct store *st,
+				   struct store_counter_listener *l);
+	/* files.h. They are only called if st->drops_extensions is set. */
+	bool (*exclude_files)(struct store *st, struct store_globs globs);
+	bool (*find_excluded_file)(const struct store *st, struct slice key,
+				   bool even_if_missing,
+				   char path[SLICE_PRINT_MAX]);
+	void (*visit_excluded_files)(const struct store *st,
+				     struct store_files_visitor visitor);
 };
 
 /* Kinds of requests (req->kind), for `cancel`. */

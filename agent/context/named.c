@@ -3,8 +3,7 @@
 
 #include <stdlib.h>
 
-#include "agent/rules/content.h"
-#include "store/internal/creation.h"
+#include "store/internal/page_nodes.h"
 
 /* The keys of one scan if the store sets no limit. */
 #define SCAN_KEYS 1024
@@ -132,55 +131,32 @@ const struct store_pair *named_find(const struct named *n, struct slice key)
 		       compare_with_pair);
 }
 
-static const struct store_node *find_node(const struct named *n,
-					  struct slice key)
-{
-	const struct store_node *node = NULL;
-
-	for (size_t i = 0; node == NULL && i < n->n_scans; i++) {
-		node = store_page_find_node(n->scans[i].page, key);
-	}
-	return node;
-}
-
-/* All zeros if no page lists the key. */
-static struct store_node node_of(const struct named *n, struct slice key)
-{
-	const struct store_node *node = find_node(n, key);
-
-	return node != NULL ? *node : (struct store_node){0};
-}
-
-const struct store_node *named_directory(const struct named *n,
-					 const struct store_pair *pair)
-{
-	return pair != NULL && pair->directory ? find_node(n, pair->key) : NULL;
-}
-
 bool named_is_released(const struct named *n, struct slice key)
 {
-	return node_of(n, key).is_released;
+	const struct store_pair *pair = named_find(n, key);
+
+	return pair != NULL && pair->is_released;
 }
 
 uint64_t named_created(const struct named *n, struct slice key)
 {
 	const struct store_pair *pair = named_find(n, key);
-	uint64_t created = 0;
 
-	for (size_t i = 0; pair != NULL && created == 0 && i < n->n_scans;
-	     i++) {
-		const struct store_node *cursor = n->scans[i].page->nodes;
-
-		created = store_pair_created(pair, &cursor);
-	}
-	return created;
+	return pair != NULL ? store_pair_created(pair) : 0;
 }
 
-bool named_stands_in(const struct named *n, struct slice key,
-		     const struct kv_hash *written)
+/* See store_node.other_index. */
+static uint64_t other_index_of(const struct named *n, struct slice key)
 {
-	return content_may_stand_in(n->store, named_find(n, key), written) &&
-	       node_of(n, key).children > 0;
+	for (size_t i = 0; i < n->n_scans; i++) {
+		for (const struct store_node *node = n->scans[i].page->nodes;
+		     node != NULL; node = node->next) {
+			if (slice_eq(node->key, key)) {
+				return node->other_index;
+			}
+		}
+	}
+	return 0;
 }
 
 enum row_finding named_compare(const struct named *n, struct slice key,
@@ -189,7 +165,7 @@ enum row_finding named_compare(const struct named *n, struct slice key,
 	enum row_finding finding = row_compare(side, row, named_find(n, key));
 
 	if (finding == ROW_OLDER && side == ROW_AT_SOURCE &&
-	    node_of(n, key).other_index >= row->source_index) {
+	    other_index_of(n, key) >= row->source_index) {
 		return ROW_UNKNOWN;
 	}
 	return finding;

@@ -63,18 +63,10 @@ const struct store_pair *named_find(const struct named *n, struct slice key);
  * or its pzxid is older only if both are. */
 enum row_finding named_compare(const struct named *n, struct slice key,
 			       enum row_side side, const struct state_row *row);
-/* What the pages list for a pair that is a directory (page_nodes.h); otherwise
- * NULL. `pair` may be NULL. */
-const struct store_node *named_directory(const struct named *n,
-					 const struct store_pair *pair);
 /* Has the key outlived a session of Consul? Only a read of values can tell. */
 bool named_is_released(const struct named *n, struct slice key);
-/* The index at which the key was created; 0: not known (see creation.h). */
+/* The index at which the key was created; 0: not known. */
 uint64_t named_created(const struct named *n, struct slice key);
-/* Is the key a znode with children whose empty data stands in for the content
- * with this hash? See content_may_stand_in(). */
-bool named_stands_in(const struct named *n, struct slice key,
-		     const struct kv_hash *written);
 /* Frees the keys and the answers, but leaves `err`. It must not be busy. */
 void named_free(struct named *n);
 

@@ -184,9 +184,7 @@ static void next_cb(struct store_next *req)
 static bool item_cb(void *ctx, const struct merge_item *item)
 {
 	struct old_store *w = ctx;
-	struct decide_read read = {.target = item->target,
-				   .target_node = item->target_node,
-				   .row = item->row};
+	struct decide_read read = {.target = item->target, .row = item->row};
 	struct reconcile_in in;
 	bool is_suspect;
 

@@ -191,7 +191,6 @@ static const char *compare_with_row(const struct old_store *w, size_t i,
 	struct decide_read read = {.target = named_find(&c->read, key),
 				   .row = &c->rows[i]};
 
-	read.target_node = named_directory(&c->read, read.target);
 	decide_input(w->env, &read, in);
 	in->target.released = named_is_released(&c->read, key);
 	return client_change_kind(w->env, &in->target, in->row);

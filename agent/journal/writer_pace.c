@@ -54,7 +54,7 @@ size_t journal_piece_bytes(const struct journal *j)
 	if (j->pace.piece_bytes != 0) {
 		most = j->pace.piece_bytes;
 	}
-	if (store_retains_writes(j->place->store)) {
+	if (store_capabilities(j->place->store)->retains_writes) {
 		most = KV_MIN(most, STORE_PACKED_BYTES - PIECE_WRITE_ROOM);
 	}
 	if (caps->max_bytes != 0) {

@@ -5,7 +5,6 @@
 #include "agent/read/excluded_files.h"
 #include "agent/rules/content.h"
 #include "agent/rules/filter.h"
-#include "store/internal/creation.h"
 
 /* Is it a change of a key that the route copies? */
 static inline bool change_passes(const struct conf_route *conf,
@@ -36,6 +35,14 @@ static inline struct content change_content(const struct conf_route *conf,
 	return content;
 }
 
+/* The index at which the key of a put was created; 0: not known. If the put is
+ * marked as `recreated`, its own index stands in: both are later than the key's
+ * previous change. */
+static inline uint64_t change_put_created(const struct store_change *put)
+{
+	return put->recreated ? put->index : put->version.b;
+}
+
 /* What the change adds to batch_item.created. `gap_end`: the watch has seen the
  * deletes of keys that were created after this index. Those deletes supersede
  * the copy, unless `delete: never` keeps it. */
@@ -45,7 +52,7 @@ static inline uint64_t change_created(const struct conf_route *conf,
 {
 	bool is_delete = c->action == STORE_DELETE;
 	/* If a deleted key exists again, it was created later. */
-	uint64_t created = is_delete ? c->index + 1 : store_put_created(c);
+	uint64_t created = is_delete ? c->index + 1 : change_put_created(c);
 
 	if (conf->delete_policy == CONF_DELETE_NEVER) {
 		return created;

@@ -2,7 +2,6 @@
 #include "agent/read/paced.h"
 
 #include "agent/rules/content.h"
-#include "store/internal/page_nodes.h"
 
 size_t paced_page_bytes(const struct store_page *page)
 {
@@ -18,10 +17,10 @@ size_t paced_page_bytes(const struct store_page *page)
 static void answer_cb(struct store_scan *req)
 {
 	struct paced_scan *p = kv_container_of(req, struct paced_scan, req);
+	uint64_t skipped = req->page != NULL ? req->page->skipped.bytes : 0;
 
 	budget_correct(p->budget, p->taken,
-		       paced_page_bytes(req->page) +
-			   store_page_skipped(req->page).bytes);
+		       paced_page_bytes(req->page) + skipped);
 	p->cb(req);
 }
 

@@ -254,9 +254,10 @@ static void take_target(struct verify *v)
 	v->index = 0;
 	for (size_t i = v->n_sure; i < v->n; i++) {
 		struct suspect *s = &v->all[i];
+		const struct store_pair *copy = named_find(&v->read, s->e.key);
 
-		s->target = diff_side_of(named_find(&v->read, s->e.key));
-		if (named_stands_in(&v->read, s->e.key, &s->e.source.hash)) {
+		s->target = diff_side_of(copy);
+		if (content_stands_in(v->read.store, copy, &s->e.source.hash)) {
 			s->target.hash = s->e.source.hash;
 		}
 		v->index = KV_MAX(v->index,

@@ -24,7 +24,6 @@
 #include "agent/write/snapshot_day.h"
 #include "store/base/log.h"
 #include "store/internal/unreadable.h"
-#include "store/traits.h"
 
 /* Fewer keys may well all be deleted during a gap. */
 #define WIPED_KEYS_MIN 10
@@ -33,7 +32,7 @@
  * key. ZooKeeper's only asks for newer changes. */
 static bool watch_audits(const struct route *r)
 {
-	return store_has_trait(r->env.source, STORE_WATCH_FINDS_RESTORE) &&
+	return store_capabilities(r->env.source)->watch_finds_restore &&
 	       known_has_all_keys(&r->known);
 }
 
@@ -48,7 +47,7 @@ static bool suspects_wipe(const struct route *r)
 			       conf->max_delete.n >= 100;
 	/* Had the prefix been recreated, it would have another identity. */
 	bool has_its_prefix =
-	    store_has_trait(r->env.source, STORE_IDENTIFIES_PREFIX) &&
+	    store_capabilities(r->env.source)->identifies_prefix &&
 	    r->check.source.identity[0] != '\0';
 
 	if (conf->delete_policy != CONF_DELETE_NEVER ||
@@ -68,7 +67,7 @@ static bool may_have_lost_keys(const struct route *r)
 	bool has_unseen_changes =
 	    !r->p.follow && r->check.source.index > r->env.pos.cp.index;
 
-	if (store_has_trait(r->env.source, STORE_RECORDS_CREATION) ||
+	if (store_capabilities(r->env.source)->records_creation ||
 	    !delete_can_hold_partial_loss(&r->env)) {
 		return false;
 	}

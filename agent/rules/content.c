@@ -32,17 +32,17 @@ struct kv_hash content_hash(struct content c)
 	return c.leased ? content_leased_hash(plain) : plain;
 }
 
-bool content_may_stand_in(const struct store *target,
-			  const struct store_pair *pair,
-			  const struct kv_hash *written)
+bool content_stands_in(const struct store *target,
+		       const struct store_pair *pair,
+		       const struct kv_hash *written)
 {
 	struct arena arena = {0};
 	struct store_pair null;
 	struct kv_hash hash;
 	bool is_null_already;
 
-	if (pair == NULL || pair->bare || pair->value.n > 0 || pair->leased ||
-	    store_capabilities(target)->null_attrs.n == 0) {
+	if (pair == NULL || !pair->is_empty_parent || pair->bare ||
+	    pair->leased || store_capabilities(target)->null_attrs.n == 0) {
 		return false;
 	}
 	null = content_as_null(target, pair, &arena);

@@ -57,11 +57,11 @@ struct kv_hash content_hash(struct content c);
 struct kv_hash content_leased_hash(struct kv_hash plain);
 
 /* Null data would make no key of a znode with children, so the backend writes
- * empty data in its place (zk_plan.h). If `pair` has children, is it such a
- * stand-in for the content with this hash? Not if it is NULL. */
-bool content_may_stand_in(const struct store *target,
-			  const struct store_pair *pair,
-			  const struct kv_hash *written);
+ * empty data in its place (zk_plan.h). Is `pair` such a stand-in for the
+ * content with this hash? Not if it is NULL. */
+bool content_stands_in(const struct store *target,
+		       const struct store_pair *pair,
+		       const struct kv_hash *written);
 /* The stand-in with the content that it stands for. It keeps its ACL. */
 struct store_pair content_as_null(const struct store *target,
 				  const struct store_pair *pair,

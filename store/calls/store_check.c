@@ -158,7 +158,7 @@ bool store_limits_matter(const struct store *st, size_t value_size)
 
 void store_want_limits(struct store *st)
 {
-	st->flags |= STORE_ASKS_LIMITS;
+	st->wants_limits = true;
 }
 
 /* ---- requests ------------------------------------------------------------ */

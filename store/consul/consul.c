@@ -6,7 +6,6 @@
 #include "store/consul/watch/consul_watch.h"
 #include "store/consul/write/consul_write.h"
 #include "store/internal/backup.h"
-#include "store/traits.h"
 
 #define DEFAULT_PORT "8500"
 #define DEFAULT_PORT_TLS "8501"
@@ -169,8 +168,8 @@ static void set_caps(struct store *st, struct consul *c)
 	size_t room = c->max_request - CONSUL_OPS_NEW * CONSUL_OP_BYTES;
 
 	c->max_read = c->max_request / 2;
-	st->revalidate = consul_revalidate;
-	st->flags |= STORE_RECORDS_CREATION | STORE_WATCH_FINDS_RESTORE;
+	caps->records_creation = true;
+	caps->watch_finds_restore = true;
 	caps->atomic = true;
 	caps->sorted_keys = true;
 	caps->utf8_keys = true;
@@ -306,7 +305,6 @@ static int consul_open(struct store *st, struct kv_err *err)
 	c->st = st;
 	c->quiet_ms = CONSUL_QUIET_MS;
 	c->unfit_ms = CONSUL_UNFIT_MS;
-	st->why_unreadable = consul_why_unreadable;
 	list_init(&c->listings);
 	rv = find_client(st, c, err);
 	if (rv != KV_OK) {
@@ -447,6 +445,9 @@ const struct store_ops store_consul_ops = {
     .lease = consul_lease,
     .lease_end = consul_lease_end,
     .identify = consul_identify,
+    .revalidate = consul_revalidate,
+    .why_unreadable = consul_why_unreadable,
+    .why_hiding = consul_why_hiding,
     .cancel = consul_cancel,
     .close = consul_close,
     .check_key = consul_check_key,

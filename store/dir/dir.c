@@ -324,7 +324,7 @@ static int configure(struct store *st, struct relist_backend *backend,
 	}
 	if (d->folder.shape.n_extensions > 0) {
 		excluded_init(&d->folder.excluded, st, &d->folder.shape);
-		st->files = &d->folder.excluded.calls;
+		st->drops_extensions = true;
 	}
 	d->busy.wait_ms = d->folder.create ? 0 : (uint32_t)wait;
 	d->busy.quiet_ms = backend->quiet_ms;
@@ -381,7 +381,7 @@ static int dir_open(struct store *st, struct kv_err *err)
 		kv_free(f->path);
 		return kv_fail(err, KV_NO_MEMORY, "no memory to open a store");
 	}
-	relist_explain_unreadable(d->relist);
+	st->hiding_keys = relist_hiding_keys(d->relist);
 	relist_on_listed(d->relist, dir_listed);
 	/* A writer must learn of every new version, for its guards. */
 	if (!f->create) {
@@ -425,6 +425,28 @@ static void dir_close(struct store *st)
 	dir_notice_close(&d->notice, notice_closed);
 }
 
+static struct excluded *excluded_of(const struct store *st)
+{
+	return &((struct dir *)st->impl)->folder.excluded;
+}
+
+static bool exclude_files(struct store *st, struct store_globs globs)
+{
+	return excluded_set_globs(excluded_of(st), globs);
+}
+
+static bool find_excluded_file(const struct store *st, struct slice key,
+			       bool even_if_missing, char path[SLICE_PRINT_MAX])
+{
+	return excluded_find(excluded_of(st), key, even_if_missing, path);
+}
+
+static void visit_excluded_files(const struct store *st,
+				 struct store_files_visitor visitor)
+{
+	excluded_visit(excluded_of(st), visitor);
+}
+
 static const char *const schemes[] = {"dir", NULL};
 
 const struct store_ops store_dir_ops = {
@@ -450,4 +472,9 @@ const struct store_ops store_dir_ops = {
     .same_place = dir_place_same_store,
     .same_path = dir_place_same,
     .tree_path = dir_place_tree,
+    .why_unreadable = relist_why_unreadable,
+    .does_not_parse = relist_does_not_parse,
+    .exclude_files = exclude_files,
+    .find_excluded_file = find_excluded_file,
+    .visit_excluded_files = visit_excluded_files,
 };

@@ -220,9 +220,8 @@ bool excluded_publish(struct excluded *x)
 
 /* ---- the calls of files.h ---- */
 
-static bool exclude(struct store_files *calls, struct store_globs patterns)
+bool excluded_set_globs(struct excluded *x, struct store_globs patterns)
 {
-	struct excluded *x = kv_container_of(calls, struct excluded, calls);
 	char **globs =
 	    (char **)arena_alloc(&x->arena, (patterns.n + 1) * sizeof *globs);
 
@@ -297,11 +296,9 @@ static bool search(struct search s, char path[SLICE_PRINT_MAX])
 	return false;
 }
 
-static bool find(const struct store_files *calls, struct slice key,
-		 enum store_which_files which, char path[SLICE_PRINT_MAX])
+bool excluded_find(const struct excluded *x, struct slice key,
+		   bool even_if_missing, char path[SLICE_PRINT_MAX])
 {
-	const struct excluded *x =
-	    kv_container_of(calls, struct excluded, calls);
 	struct arena arena = {0};
 	struct slice stored;
 	bool is_found;
@@ -315,19 +312,17 @@ static bool find(const struct store_files *calls, struct slice key,
 		return true; /* out of memory: this answer deletes nothing */
 	}
 	is_found = search((struct search){x, stored, STORE_FILES_LISTED}, path);
-	if (!is_found && which == STORE_FILES_POSSIBLE) {
-		is_found = search((struct search){x, stored, which}, path);
+	if (!is_found && even_if_missing) {
+		is_found = search(
+		    (struct search){x, stored, STORE_FILES_POSSIBLE}, path);
 	}
 	arena_free(&arena);
 	return is_found;
 }
 
-static void visit(const struct store_files *calls,
-		  struct store_files_visitor visitor)
+void excluded_visit(const struct excluded *x,
+		    struct store_files_visitor visitor)
 {
-	const struct excluded *x =
-	    kv_container_of(calls, struct excluded, calls);
-
 	for (size_t i = 0; i < x->published.n; i++) {
 		const struct slice_map_item *item = x->published.items[i];
 		const struct excluded_file *file = item->value;
@@ -351,8 +346,7 @@ static void visit(const struct store_files *calls,
 void excluded_init(struct excluded *x, const struct store *st,
 		   const struct shape *shape)
 {
-	*x = (struct excluded){
-	    .calls = {exclude, find, visit}, .st = st, .shape = shape};
+	*x = (struct excluded){.st = st, .shape = shape};
 }
 
 void excluded_free(struct excluded *x)

@@ -13,7 +13,6 @@
 struct found_file;
 
 struct excluded {
-	struct store_files calls;
 	const struct store *st;
 	const struct shape *shape;
 	struct store_globs patterns;
@@ -27,6 +26,14 @@ struct excluded {
 void excluded_init(struct excluded *x, const struct store *st,
 		   const struct shape *shape);
 void excluded_free(struct excluded *x);
+
+/* The calls of files.h. */
+bool excluded_set_globs(struct excluded *x,
+			struct store_globs patterns) KV_MUSTCHECK;
+bool excluded_find(const struct excluded *x, struct slice key,
+		   bool even_if_missing, char path[SLICE_PRINT_MAX]);
+void excluded_visit(const struct excluded *x,
+		    struct store_files_visitor visitor);
 
 /* Is the file excluded that has this stored key and extension? */
 bool excluded_matches(const struct excluded *x, struct slice top,

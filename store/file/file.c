@@ -614,6 +614,7 @@ static const struct store_ops snapshot_ops = {
     .confirm = snapshot_confirm,
     .unwatch = snapshot_unwatch,
     .write = source_refuse_write,
+    .is_loading = snapshot_is_loading,
     .cancel = snapshot_cancel,
     .close = snapshot_close,
     .tree_options = tree_options,

@@ -7,7 +7,14 @@
 
 enum store_kept store_kept(const struct store *st)
 {
-	return (enum store_kept)(st->flags >> STORE_KEPT_SHIFT);
+	if ((st->flags & STORE_KEEPS_ACLS) != 0) {
+		return STORE_KEPT_ACLS;
+	}
+	if ((st->flags & STORE_KEEPS_ZNODES) != 0) {
+		return STORE_KEPT_ZNODES;
+	}
+	return (st->flags & STORE_KEEPS_FLAGS) != 0 ? STORE_KEPT_FLAGS
+						    : STORE_KEPT_NONE;
 }
 
 bool store_leaves_attrs(const struct store *st)

@@ -26,21 +26,6 @@ static inline bool store_kept_has_parents(enum store_kept kept)
 	return kept == STORE_KEPT_ZNODES || kept == STORE_KEPT_ACLS;
 }
 
-/* More flags of store_open(). README.md lists all bits. */
-enum {
-	/* A view of the past stays readable, even if writes prune it. */
-	STORE_AS_SOURCE = 1 << 16,
-	/* A file that this store creates accepts attributes. */
-	STORE_AS_TARGET = 1 << 17,
-	/* Attributes that are not kept are not reset to the defaults: a guarded
-	 * put keeps the key's Flags, and a new znode inherits its ACL. */
-	STORE_LEAVES_ATTRS = 1 << 18,
-	/* KV_DENIED instead of a znode that inherits a partly hidden ACL. */
-	STORE_INHERITS_WHOLE_ACLS = 1 << 22,
-	/* From this bit on, the flags hold an enum store_kept. */
-	STORE_KEPT_SHIFT = 24
-};
-
 /* Adds the flags for a mirror from one URI to another. With `is_once`, a mirror
  * from a file is a restore. It looks at the file, and has the errors of
  * store_peek(). */

@@ -103,6 +103,10 @@ struct end {
 static int set_flags(struct end *server, struct end *file,
 		     enum direction direction, struct kv_err *err)
 {
+	static const unsigned keeps[] = {[STORE_KEPT_FLAGS] = STORE_KEEPS_FLAGS,
+					 [STORE_KEPT_ZNODES] =
+					     STORE_KEEPS_ZNODES,
+					 [STORE_KEPT_ACLS] = STORE_KEEPS_ACLS};
 	struct store_peek peek = {0};
 	enum store_kept kept;
 	bool sets_all;
@@ -115,7 +119,7 @@ static int set_flags(struct end *server, struct end *file,
 	kept = choose(server->st, &peek, direction);
 	store_peek_free(&peek);
 	if (kept != STORE_KEPT_NONE) {
-		file->flags = STORE_ATTRS | (unsigned)kept << STORE_KEPT_SHIFT;
+		file->flags = STORE_ATTRS | keeps[kept];
 		server->flags = file->flags;
 	}
 	sets_all = kept == STORE_KEPT_FLAGS || kept == STORE_KEPT_ACLS ||

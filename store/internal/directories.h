@@ -3,18 +3,7 @@
 #ifndef KV_STORE_DIRECTORIES_H
 #define KV_STORE_DIRECTORIES_H
 
-#include "store/internal/page_nodes.h"
 #include "store/store_ops.h"
-
-/* More flags of store_open(). README.md lists all bits. */
-enum {
-	/* In place of STORE_DIRECTORIES, if either end has data=leaves or
-	 * data=nonempty. No directory is a key then, whatever its ACL: it may
-	 * stand for a znode with a value that the other end has left out. */
-	STORE_SOME_DATA = 1 << 12,
-	/* store_op.purge_from deletes only parents that kvmirror has made. */
-	STORE_PURGES_OWN_PARENTS = 1 << 15
-};
 
 /* The data version of a remnant; see "The tags" in zk_plan.h. */
 #define STORE_REMNANT_VERSION 13
@@ -38,16 +27,15 @@ static inline bool store_is_remnant(const struct store *st,
 }
 
 /* Is it a key that only holds children: it has no data, and no ACL that a
- * client has given it? `node` is what the pair's page lists for it, or NULL. */
+ * client has given it? */
 static inline bool store_is_plain_directory(const struct store *st,
-					    const struct store_pair *pair,
-					    const struct store_node *node)
+					    const struct store_pair *pair)
 {
 	if (pair == NULL || !pair->directory || !store_has_directory_keys(st)) {
 		return false;
 	}
 	return slice_eq(pair->attrs, st->caps.null_attrs) ||
-	       (node != NULL && node->has_copied_acl);
+	       pair->has_copied_acl;
 }
 
 /* Has kvmirror created this plain directory, and nobody written it since? */

@@ -5,26 +5,27 @@
 
 bool store_drops_extensions(const struct store *st)
 {
-	return st->files != NULL;
+	return st->drops_extensions;
 }
 
 bool store_exclude_files(struct store *st, struct store_globs globs)
 {
-	return st->files == NULL || st->files->exclude(st->files, globs);
+	return !st->drops_extensions || st->ops->exclude_files(st, globs);
 }
 
 bool store_find_excluded_file(const struct store *st, struct slice key,
 			      enum store_which_files which,
 			      char path[SLICE_PRINT_MAX])
 {
-	return st->files != NULL &&
-	       st->files->find(st->files, key, which, path);
+	return st->drops_extensions &&
+	       st->ops->find_excluded_file(st, key,
+					   which == STORE_FILES_POSSIBLE, path);
 }
 
 void store_visit_excluded_files(const struct store *st,
 				struct store_files_visitor visitor)
 {
-	if (st->files != NULL) {
-		st->files->visit(st->files, visitor);
+	if (st->drops_extensions) {
+		st->ops->visit_excluded_files(st, visitor);
 	}
 }

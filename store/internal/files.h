@@ -29,15 +29,6 @@ struct store_files_visitor {
 	void *ctx;
 };
 
-/* The backend's side of the functions below. */
-struct store_files {
-	bool (*exclude)(struct store_files *files, struct store_globs globs);
-	bool (*find)(const struct store_files *files, struct slice key,
-		     enum store_which_files which, char path[SLICE_PRINT_MAX]);
-	void (*visit)(const struct store_files *files,
-		      struct store_files_visitor visitor);
-};
-
 /* Is it such a folder? If not, the other functions do nothing. This also works
  * on an object from store_name(). */
 bool store_drops_extensions(const struct store *st);

@@ -7,19 +7,12 @@
 
 #include "store/store.h"
 
-/* More flags of a store. README.md lists all bits. */
-enum {
-	/* For store_open(): the caller predicts writes without sending them. */
-	STORE_PREDICTS_WRITES = 1 << 19,
-	/* Set by store_want_limits(). */
-	STORE_ASKS_LIMITS = 1 << 20
-};
-
 /* Every server is assumed to accept a value of this size. It is well below the
  * default limits, because those can be lowered. */
 #define STORE_SMALL_VALUE ((size_t)64 * 1024)
 
-/* Must the server's limit be known to predict the write of such a value? */
+/* Must the server's limit be known to predict the write of such a value? Only
+ * with STORE_PREDICTS_WRITES. */
 bool store_limits_matter(const struct store *st, size_t value_size);
 
 /* Once a scan that begins after this call has succeeded, store_check_attrs()

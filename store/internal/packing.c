@@ -3,6 +3,6 @@
 
 bool store_may_pack(const struct store *st, size_t n_ops, size_t bytes)
 {
-	return n_ops <= 1 || !store_retains_writes(st) ||
-	       bytes + n_ops * st->uri->prefix_n <= STORE_PACKED_BYTES;
+	return n_ops <= 1 || !store_capabilities(st)->retains_writes ||
+	       bytes + n_ops * store_uri(st)->prefix_n <= STORE_PACKED_BYTES;
 }

@@ -1,20 +1,13 @@
-/* page_nodes.h: what the pairs of a ZooKeeper's page do not show. A scan with
- * STORE_ACLS_ALL lists it in store_page.nodes, in the order of the keys. So
- * does a read by name. With STORE_ATTRS, a scan with STORE_ACLS_NONE lists the
- * parents with empty data, which may stand in for null (zk_plan.h). A folder's
- * pages list only `is_closed`, and those of etcd and Consul only `created`
- * and `is_released`, for every key. This header is not installed. */
+/* page_nodes.h: the list store_page.nodes, which describes parents and hidden
+ * znodes in the order of their keys. Many of them are no keys, and so have no
+ * pair. This header is not installed.
+ *
+ * Every scan of ZooKeeper or a folder lists those that are closed. ZooKeeper
+ * lists the others for STORE_ACLS_ALL and for a read by name. */
 #ifndef KV_PAGE_NODES_H
 #define KV_PAGE_NODES_H
 
 #include "store/store.h"
-
-/* The znodes that a listing has read although they are no keys. */
-struct store_skipped {
-	uint64_t znodes;
-	uint64_t name_bytes;
-	uint64_t bytes; /* of names and data */
-};
 
 /* A znode that has or had children, or that the URI hides. */
 struct store_node {
@@ -25,31 +18,11 @@ struct store_node {
 	/* Its pzxid, if that is its index with another ACL or another `data`;
 	 * otherwise 0. */
 	uint64_t other_index;
-	uint64_t created; /* the index at which the key was created, or 0 */
-	/* It cannot be read, and may have children. Every scan lists these. */
+	/* It cannot be read, and may have children. */
 	bool is_closed;
-	bool
-	    is_hidden; /* it is no key only because of `data` or `ephemerals` */
-	/* It is a parent of kvmirror's, with an ACL that kvmirror has copied
-	 * for it. Where directories are keys, every scan lists these. */
-	bool has_copied_acl;
-	/* A session has held the key, and none does now. */
-	bool is_released;
-	struct store_skipped
-	    *skipped; /* of the whole page, in its first node */
+	/* It is no key only because of `data` or `ephemerals`. */
+	bool is_hidden;
 };
-
-/* NULL: the page does not list it. */
-static inline const struct store_node *
-store_page_find_node(const struct store_page *page, struct slice key)
-{
-	const struct store_node *node = page->nodes;
-
-	while (node != NULL && !slice_eq(node->key, key)) {
-		node = node->next;
-	}
-	return node;
-}
 
 /* Appends a copy. False: memory is out. */
 static inline bool store_page_add_node(struct store_page *page,
@@ -69,41 +42,6 @@ static inline bool store_page_add_node(struct store_page *page,
 	}
 	page->nodes_last = copy;
 	return true;
-}
-
-/* Counts a znode that is no key. False: memory is out. */
-static inline bool store_page_skip(struct store_page *page, struct slice name,
-				   size_t data_bytes)
-{
-	static const struct store_skipped none;
-	struct store_node *first;
-
-	if (page->nodes == NULL &&
-	    !store_page_add_node(page, (struct store_node){.key = name})) {
-		return false;
-	}
-	first = page->nodes;
-	if (first->skipped == NULL) {
-		first->skipped = arena_memdup(&page->arena, &none, sizeof none);
-	}
-	if (first->skipped == NULL) {
-		return false;
-	}
-	first->skipped->znodes++;
-	first->skipped->name_bytes += name.n;
-	first->skipped->bytes += name.n + data_bytes;
-	return true;
-}
-
-/* NULL is allowed. */
-static inline struct store_skipped
-store_page_skipped(const struct store_page *page)
-{
-	if (page == NULL || page->nodes == NULL ||
-	    page->nodes->skipped == NULL) {
-		return (struct store_skipped){0};
-	}
-	return *page->nodes->skipped;
 }
 
 #endif /* KV_PAGE_NODES_H */

@@ -26,7 +26,7 @@ int store_revalidate(struct store *st, struct store_revalidate *req)
 	if (store_accepts(st, &req->err) != KV_OK) {
 		return req->err.status;
 	}
-	if (st->revalidate == NULL) {
+	if (st->ops->revalidate == NULL) {
 		return kv_fail(&req->err, KV_CALL_NOT_SUPPORTED,
 			       "backend %s cannot revalidate a listing",
 			       st->ops->name);
@@ -36,5 +36,6 @@ int store_revalidate(struct store *st, struct store_revalidate *req)
 			       "the directory changed while it was listed");
 	}
 	req_begin(st, &req->req, STORE_REQ_REVALIDATE, deliver);
-	return req_submitted(&req->req, st->revalidate(st, req), &req->err);
+	return req_submitted(&req->req, st->ops->revalidate(st, req),
+			     &req->err);
 }

@@ -12,13 +12,13 @@
 #ifndef KV_STORE_RIGHTS_H
 #define KV_STORE_RIGHTS_H
 
-#include "store/traits.h"
+#include "store/store.h"
 
 /* May a key exist although a listing lacks it? */
 static inline bool store_listings_hide_keys(const struct store *st)
 {
 	return store_capabilities(st)->denies_keys &&
-	       !store_has_trait(st, STORE_LISTS_ALL_OR_FAILS);
+	       !store_capabilities(st)->lists_all_or_fails;
 }
 
 /* May a watch pass the index of a change without reporting it? */

@@ -31,29 +31,29 @@ bool store_is_loading(const struct store *st, unsigned *percent)
 {
 	unsigned ignored;
 
-	return st != NULL && st->is_loading != NULL &&
-	       st->is_loading(st, percent != NULL ? percent : &ignored);
+	return st != NULL && st->impl != NULL && st->ops->is_loading != NULL &&
+	       st->ops->is_loading(st, percent != NULL ? percent : &ignored);
 }
 
 void store_take_acls_from(struct store *copy, struct store_original original)
 {
-	if (copy->source != NULL && copy->source->take_acls_from != NULL) {
-		copy->source->take_acls_from(copy, original);
+	if (copy->ops->take_acls_from != NULL) {
+		copy->ops->take_acls_from(copy, original);
 	}
 }
 
 uint64_t store_prefix_acl_version(const struct store *st)
 {
-	if (st->source == NULL || st->source->prefix_acl_version == NULL) {
+	if (st->ops->prefix_acl_version == NULL) {
 		return 0;
 	}
-	return st->source->prefix_acl_version(st);
+	return st->ops->prefix_acl_version(st);
 }
 
 void store_listen_to_counters(struct store *st,
 			      struct store_counter_listener *l)
 {
-	if (st->source != NULL && st->source->listen_to_counters != NULL) {
-		st->source->listen_to_counters(st, l);
+	if (st->ops->listen_to_counters != NULL) {
+		st->ops->listen_to_counters(st, l);
 	}
 }

@@ -63,13 +63,4 @@ struct store_counter_listener {
 void store_listen_to_counters(struct store *st,
 			      struct store_counter_listener *l);
 
-/* The backend's side of the last three. Each may be NULL. */
-struct store_source {
-	void (*take_acls_from)(struct store *copy,
-			       struct store_original original);
-	uint64_t (*prefix_acl_version)(const struct store *st);
-	void (*listen_to_counters)(struct store *st,
-				   struct store_counter_listener *l);
-};
-
 #endif /* KV_SOURCE_H */

@@ -13,10 +13,7 @@ const char *store_why_unreadable(const struct store *st, struct slice key);
 /* Has the latest listing of the whole tree said that it leaves keys out,
  * without naming them? Returns a static text with the reason and the remedy, or
  * NULL. */
-static inline const char *store_why_hiding(const struct store *st)
-{
-	return store_why_unreadable(st, slice_str(""));
-}
+const char *store_why_hiding(const struct store *st);
 
 /* Does this unreadable key stand for a file with invalid content? */
 bool store_does_not_parse(const struct store *st, struct slice key);

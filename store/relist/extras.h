@@ -14,9 +14,12 @@ void relist_set_digest(struct relist *r,
  * missing call of relist_moved() proves nothing. */
 void relist_set_unsure(struct relist *r, bool is_unsure);
 
-/* Answers the calls of store/internal/unreadable.h from what
- * relist_add_unreadable() gets. */
-void relist_explain_unreadable(struct relist *r);
+/* These answer the calls of store/internal/unreadable.h from what
+ * relist_add_unreadable() gets. The first two are for struct store_ops, and the
+ * last one is for st->hiding_keys. */
+const char *relist_why_unreadable(const struct store *st, struct slice key);
+bool relist_does_not_parse(const struct store *st, struct slice key);
+const struct slice_map *relist_hiding_keys(const struct relist *r);
 
 /* `listed` is called on the loop before scans and watches see a listing. `list`
  * does not run meanwhile. It returns false if memory is out. */

@@ -288,7 +288,7 @@ void relist_wrote(struct relist *r, struct store_write *req)
 	req->origin = r->origin;
 }
 
-static const char *why_unreadable(const struct store *st, struct slice key)
+const char *relist_why_unreadable(const struct store *st, struct slice key)
 {
 	const struct relist *r = *(struct relist **)st->impl;
 	const struct relist_entry *e = entries_find(&r->table, key);
@@ -303,7 +303,7 @@ static const char *why_unreadable(const struct store *st, struct slice key)
 	return e->why;
 }
 
-static bool does_not_parse(const struct store *st, struct slice key)
+bool relist_does_not_parse(const struct store *st, struct slice key)
 {
 	const struct relist *r = *(struct relist **)st->impl;
 	const struct relist_entry *e = entries_find(&r->table, key);
@@ -311,9 +311,7 @@ static bool does_not_parse(const struct store *st, struct slice key)
 	return e != NULL && e->does_not_parse;
 }
 
-void relist_explain_unreadable(struct relist *r)
+const struct slice_map *relist_hiding_keys(const struct relist *r)
 {
-	r->st->why_unreadable = why_unreadable;
-	r->st->does_not_parse = does_not_parse;
-	r->st->hiding_keys = &r->hiding;
+	return &r->hiding;
 }

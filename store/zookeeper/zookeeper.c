@@ -1,9 +1,6 @@
 /* zookeeper.c: the backend's table, its options, opening and closing. */
 #include "store/zookeeper/zookeeper.h"
 
-#include "store/internal/directories.h"
-#include "store/internal/packing.h"
-#include "store/traits.h"
 #include "store/zookeeper/tree/zk_impl.h"
 
 #define DEFAULT_PORT "2181"
@@ -320,20 +317,15 @@ static void listen_to_counters(struct store *st,
 	list_push_back(&zk_of(st)->counter_listeners, &l->link);
 }
 
-static const struct store_source source_calls = {
-    .take_acls_from = take_acls_from,
-    .prefix_acl_version = prefix_acl_version,
-    .listen_to_counters = listen_to_counters};
-
 static void set_caps(struct store *st, const struct zk *zk)
 {
 	struct store_caps *caps = &st->caps;
 	size_t packet = zk->session->packet;
 	size_t other = OVERHEAD + KV_MIN(2 * st->uri->prefix_n, packet / 2);
 
-	st->revalidate = zk_revalidate;
-	st->flags |= STORE_RETAINS_WRITES | STORE_RECORDS_CREATION |
-		     STORE_IDENTIFIES_PREFIX;
+	caps->retains_writes = true;
+	caps->records_creation = true;
+	caps->identifies_prefix = true;
 	caps->atomic = true;
 	caps->resumable = true;
 	caps->hierarchical = true;
@@ -435,7 +427,6 @@ static int zk_open(struct store *st, struct kv_err *err)
 	zk->root_znode.path = slice_str(zk->root);
 	zk_root_add(zk->session, &zk->root_znode);
 	set_caps(st, zk);
-	st->source = &source_calls;
 	zk_walks_init(zk);
 	list_init(&zk->watched_dirs);
 	list_init(&zk->counter_listeners);
@@ -564,6 +555,10 @@ const struct store_ops store_zookeeper_ops = {
     .counters = zk_counters,
     .identify = zk_identify,
     .backup = zk_backup,
+    .revalidate = zk_revalidate,
+    .take_acls_from = take_acls_from,
+    .prefix_acl_version = prefix_acl_version,
+    .listen_to_counters = listen_to_counters,
     .kept = STORE_KEPT_ZNODES,
     .cancel = zk_cancel,
     .close = zk_close,

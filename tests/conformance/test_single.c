@@ -63,6 +63,24 @@ static void put_overwrites_and_moves_on(void **state)
 	assert_false(store_version_eq(one.version, two.version));
 }
 
+static void an_edit_keeps_the_index_of_the_creation(void **state)
+{
+	struct world *w = *state;
+	struct store_pair first, now;
+
+	need(store_capabilities(w->st)->records_creation, "records_creation");
+	(void)put_ok(w, "/a", "1");
+	first = pair_of(w, S("/a"));
+	(void)put_ok(w, "/a", "2");
+	now = pair_of(w, S("/a"));
+	assert_int_equal(store_pair_created(&now), first.index);
+
+	(void)delete_ok(w, "/a");
+	(void)put_ok(w, "/a", "2");
+	now = pair_of(w, S("/a"));
+	assert_int_equal(store_pair_created(&now), now.index);
+}
+
 static void an_equal_value_is_a_write_too(void **state)
 {
 	struct world *w = *state;
@@ -392,6 +410,7 @@ int group_single(void)
 	    suite_test(an_answer_says_where_it_came_from),
 	    suite_test(put_overwrites_and_moves_on),
 	    suite_test(an_equal_value_is_a_write_too),
+	    suite_test(an_edit_keeps_the_index_of_the_creation),
 	    suite_test(an_empty_value_is_a_value),
 	    suite_test(a_binary_value_comes_back_as_it_was),
 	    suite_test(exists_tells_without_error),

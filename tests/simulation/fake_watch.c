@@ -10,8 +10,6 @@
 #include <stdlib.h>
 
 #include "fake_impl.h"
-#include "store/internal/creation.h"
-#include "store/traits.h"
 
 #define BATCH_MAX 6
 #define HEARTBEAT_MS 20000
@@ -491,8 +489,7 @@ static bool marks_as_recreated(const struct fake_watch *fw,
 {
 	const struct fake_kind *kind = &fw->fs->w->kind;
 
-	if ((fw->fs->st->flags & STORE_MARKS_RECREATED) == 0 || kind->czxid ||
-	    !store_has_trait(fw->fs->st, STORE_RECORDS_CREATION)) {
+	if (kind->czxid || !store_capabilities(fw->fs->st)->records_creation) {
 		return false;
 	}
 	return known != NULL && r->created > known->index;
@@ -530,7 +527,7 @@ static void queue_puts(struct fake_watch *fw, size_t *cap,
 		}
 		c = add_change(fw, fw->queue, cap, k->key, r);
 		c->action = p == NULL ? STORE_SET : STORE_UPDATE;
-		c->inferred = marks_as_recreated(fw, p, r);
+		c->recreated = marks_as_recreated(fw, p, r);
 		c->index = r->index;
 	}
 	sort_changes(fw->queue);
@@ -692,7 +689,7 @@ static bool finds_other_history(const struct fake_watch *fw)
 {
 	const struct fake_world *w = fw->fs->w;
 
-	if (w->kind.lacks_traits) {
+	if (w->kind.lacks_promises) {
 		return false;
 	}
 	for (size_t i = 0; i < w->n_keys; i++) {

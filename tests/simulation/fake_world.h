@@ -114,8 +114,9 @@ struct fake_kind {
 	/* Otherwise all stores of a world see the same keys. With this, those
 	 * with a prefix do not see the meta keys. */
 	bool hides_meta;
-	/* As somebody else's backend: it has nothing of store/traits.h. */
-	bool lacks_traits;
+	/* As somebody else's backend: it has none of the capabilities that let
+	 * a mirror skip a check. */
+	bool lacks_promises;
 	uint32_t session_limit; /* see store_session_limit() */
 	size_t packed_bytes;	/* see packed.h; 0: no limit */
 };

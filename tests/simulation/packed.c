@@ -53,7 +53,7 @@ bool __wrap_store_may_pack(const struct store *st, size_t n_ops, size_t bytes);
 
 bool __wrap_store_may_pack(const struct store *st, size_t n_ops, size_t bytes)
 {
-	if (store_retains_writes(st)) {
+	if (store_capabilities(st)->retains_writes) {
 		bytes += STORE_PACKED_BYTES - world_of(st)->kind.packed_bytes;
 	}
 	return __real_store_may_pack(st, n_ops, bytes);
@@ -171,7 +171,7 @@ int __wrap_store_write(struct store *st, struct store_write *req);
 
 int __wrap_store_write(struct store *st, struct store_write *req)
 {
-	if (store_retains_writes(st)) {
+	if (store_capabilities(st)->retains_writes) {
 		world_of(st)->counts->packed_behind += req->behind != NULL;
 		/* In these simulations, only a batch writes several such keys.
 		 */

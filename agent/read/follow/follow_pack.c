@@ -19,7 +19,7 @@ bool follow_may_pack(const struct follow *f, const struct store_change *changes,
 	struct arena arena = {0};
 	size_t n_passed = 0;
 
-	if (!store_retains_writes(env->target)) {
+	if (!store_capabilities(env->target)->retains_writes) {
 		return true;
 	}
 	for (const struct store_change *c = changes; c < changes + n; c++) {
@@ -81,7 +81,7 @@ static bool is_packed_full(const struct follow *f, const struct store_change *c)
 {
 	bool begins_write = !f->in_transaction || c->index != f->added_index;
 
-	if (!store_retains_writes(f->env->target)) {
+	if (!store_capabilities(f->env->target)->retains_writes) {
 		return false;
 	}
 	if (f->transaction_is_split) {

@@ -14,7 +14,6 @@
 
 #include "agent/write/reread.h"
 #include "agent/write/shared.h"
-#include "store/internal/packing.h"
 
 /* How many batches that are not full may start during one round trip. */
 #define STARTS_A_TRIP 12
@@ -53,7 +52,8 @@ bool follow_has_window(const struct follow *f)
 		return false;
 	}
 	if (env->pair.active || env->pair.reverse != NULL || shared_is(env)) {
-		return store_retains_writes(env->target) && f->n_sealed > 0;
+		return store_capabilities(env->target)->retains_writes &&
+		       f->n_sealed > 0;
 	}
 	return true;
 }

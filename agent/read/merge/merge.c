@@ -11,7 +11,6 @@
 #include "agent/read/merge/merge_int.h"
 
 #include "agent/rules/filter.h"
-#include "store/internal/creation.h"
 #include "store/internal/refused.h"
 
 void merge_key_set(struct key_buf *b, struct slice key)
@@ -126,22 +125,6 @@ static void fill_source_key(struct merge *m, struct merge_item *item)
 	}
 }
 
-/* What the side's page lists for its head, if that is a directory. */
-static const struct store_node *directory_node(struct side *s)
-{
-	const struct store_pair *pair = merge_side_pair(s);
-
-	if (!pair->directory) {
-		return NULL;
-	}
-	while (s->cursor != NULL && slice_cmp(s->cursor->key, pair->key) < 0) {
-		s->cursor = s->cursor->next;
-	}
-	return s->cursor != NULL && slice_eq(s->cursor->key, pair->key)
-		   ? s->cursor
-		   : NULL;
-}
-
 /* Fills in what the source has of the key. */
 static void fill_source(struct merge *m, struct merge_item *item)
 {
@@ -153,8 +136,7 @@ static void fill_source(struct merge *m, struct merge_item *item)
 		return;
 	}
 	item->source = pair;
-	item->source_node = directory_node(&m->source);
-	item->source_created = store_pair_created(pair, &m->source.cursor);
+	item->source_created = store_pair_created(pair);
 	item->source_is_bare = m->source.page_is_bare || pair->bare;
 	item->refused = m->source.head.refused;
 	item->cause = m->source.head.cause;
@@ -163,15 +145,8 @@ static void fill_source(struct merge *m, struct merge_item *item)
 /* Does the target's empty data stand in for null data that the route wrote? */
 static bool is_stand_in(const struct merge *m, const struct merge_item *item)
 {
-	const struct store_node *node;
-
-	if (!merge_is_mirrored(item) ||
-	    !content_may_stand_in(m->p.target, item->target,
-				  &item->row->hash)) {
-		return false;
-	}
-	node = store_page_find_node(m->target.page, item->key);
-	return node != NULL && node->children > 0;
+	return merge_is_mirrored(item) &&
+	       content_stands_in(m->p.target, item->target, &item->row->hash);
 }
 
 /* Reports the smallest key and moves past it, if merge_admits() it. False:
@@ -192,7 +167,6 @@ static bool report_next_key(struct merge *m)
 	}
 	if (m->target.has_head && slice_eq(m->target.head.key, item.key)) {
 		item.target = merge_side_pair(&m->target);
-		item.target_node = directory_node(&m->target);
 		item.target_is_bare =
 		    m->target.page_is_bare || item.target->bare;
 	}

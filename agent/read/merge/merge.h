@@ -41,8 +41,6 @@ struct merge_item {
 	 * this key is below it. The source may or may not have the key. */
 	bool may_exist;
 	const struct store_pair *target; /* NULL: the target lacks the key */
-	/* For a directory: NULL, or what its page lists (page_nodes.h). */
-	const struct store_node *source_node, *target_node;
 	/* The pair was read without its value: see merge_params.skip_values. */
 	bool source_is_bare;
 	bool target_is_bare;

@@ -32,7 +32,6 @@ struct side {
 	bool page_is_bare; /* it was read without values */
 	bool ahead_is_bare;
 	size_t pos;
-	const struct store_node *cursor; /* for store_pair_created() */
 	uint64_t at; /* the index at which `page` was read */
 	/* The lowest index of all pages since the last reported key. A key
 	 * between that one and the head is absent as of this index. */

@@ -12,7 +12,6 @@
 
 #include "agent/rules/filter.h"
 #include "store/base/point.h"
-#include "store/internal/page_nodes.h"
 #include "store/internal/paging.h"
 
 #define MERGE_PAGE_BYTES (2 * 1024 * 1024)
@@ -42,11 +41,10 @@ static int check_page(struct side *s, const struct kv_err *err,
 static void show_source_page(void *side, const struct store_page *page)
 {
 	struct merge *m = ((struct side *)side)->m;
-	struct store_skipped skipped = store_page_skipped(page);
 
-	m->skipped += skipped.znodes;
-	m->bytes += paced_page_bytes(page) + skipped.bytes;
-	m->key_bytes += skipped.name_bytes;
+	m->skipped += page->skipped.znodes;
+	m->bytes += paced_page_bytes(page) + page->skipped.bytes;
+	m->key_bytes += page->skipped.name_bytes;
 	for (size_t i = 0; i < page->n; i++) {
 		m->key_bytes += page->pairs[i].key.n;
 	}
@@ -195,7 +193,6 @@ static bool next_page(struct side *s)
 	s->page_is_bare = s->ahead_is_bare;
 	s->ahead = NULL;
 	s->pos = 0;
-	s->cursor = s->page->nodes;
 	s->at = s->page->at;
 	s->gap_at = s->gap_at == 0 ? s->at : KV_MIN(s->gap_at, s->at);
 	if (s == &s->m->source) {

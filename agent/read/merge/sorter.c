@@ -6,7 +6,6 @@
 #include "agent/rules/filter.h"
 #include "state/scratch.h"
 #include "store/base/job.h"
-#include "store/internal/creation.h"
 #include "store/internal/paging.h"
 
 #define SORTER_ROWS 2000
@@ -63,8 +62,8 @@ _Static_assert(REST_OFFSET == 3 * sizeof(struct slice) + sizeof(uint64_t),
 	       "each member before `version` needs a column");
 
 /* The row points into the pair. */
-static struct state_sorted
-row_of(struct slice target_key, const struct store_pair *pair, uint64_t created)
+static struct state_sorted row_of(struct slice target_key,
+				  const struct store_pair *pair)
 {
 	return (struct state_sorted){
 	    .key = target_key,
@@ -72,7 +71,6 @@ row_of(struct slice target_key, const struct store_pair *pair, uint64_t created)
 	    .value = pair->value,
 	    .attrs = pair->attrs,
 	    .index = pair->index,
-	    .created = created,
 	    .rest = slice_of((const uint8_t *)pair + REST_OFFSET, REST_SIZE)};
 }
 
@@ -100,11 +98,7 @@ static struct store_page *build_page(struct sorter *s)
 	    arena_alloc(&page->arena, (s->n + 1) * sizeof *page->pairs);
 	memset(page->pairs, 0, (s->n + 1) * sizeof *page->pairs);
 	for (size_t i = 0; i < s->n; i++) {
-		struct store_node node = {.key = s->rows[i].source_key,
-					  .created = s->rows[i].created};
-
 		page->pairs[i] = pair_of(&s->rows[i]);
-		(void)store_page_add_node(page, node);
 	}
 	page->n = s->n;
 	page->more = s->n > 0;
@@ -191,7 +185,6 @@ static void in_done(struct worker_job *job)
 static void map_page(struct sorter *s)
 {
 	const struct store_page *page = s->read;
-	const struct store_node *cursor = page->nodes;
 
 	arena_reset(&s->arena);
 	s->n = 0;
@@ -209,8 +202,7 @@ static void map_page(struct sorter *s)
 				      NULL) != KV_OK) {
 			key = mapping_nameless(&s->arena, pair->key);
 		}
-		s->rows[s->n++] =
-		    row_of(key, pair, store_pair_created(pair, &cursor));
+		s->rows[s->n++] = row_of(key, pair);
 	}
 }
 

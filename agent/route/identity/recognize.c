@@ -5,7 +5,6 @@
 
 #include "agent/route/identity/fingerprint.h"
 #include "agent/write/apply/batch.h"
-#include "store/traits.h"
 
 /* So many of the newest rows are sampled, so many of the first ones, and up to
  * so many old ones: the others may all be heartbeats. */
@@ -106,7 +105,7 @@ static void note_origin(struct recognize *x, const struct store_origin *origin)
 	    is_source ? cp->source_identity : cp->target_identity;
 	/* A file and a znode get a new identity when they are created. */
 	bool has_own_identity = store_uri(st)->path != NULL ||
-				store_has_trait(st, STORE_IDENTIFIES_PREFIX);
+				store_capabilities(st)->identifies_prefix;
 
 	/* The doubt has taken the identity's place, so the keys must decide. */
 	if (identity_history(saved) == HISTORY_DOUBTED) {

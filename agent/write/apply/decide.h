@@ -25,8 +25,6 @@ struct decide_read {
 	const struct store_pair *target; /* NULL: the target lacks it */
 	uint64_t target_at;
 	const struct state_row *row; /* the ledger's, or NULL */
-	/* For a directory: NULL, or what its page lists (page_nodes.h). */
-	const struct store_node *source_node, *target_node;
 };
 
 /* pair == NULL: the store lacks the key as of the index `at`. */

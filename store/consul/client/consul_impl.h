@@ -188,6 +188,7 @@ bool consul_was_refused(const struct consul *c, struct slice name);
 /* Was a read refused so recently that another one is pointless? */
 bool consul_refuses_read(const struct consul *c, struct slice name);
 const char *consul_why_unreadable(const struct store *st, struct slice key);
+const char *consul_why_hiding(const struct store *st);
 
 int consul_identify(struct store *st, struct store_identify *req);
 void consul_identify_cancel(struct store_req *req);

@@ -1,5 +1,5 @@
 /* consul_limit.c: finds out the server's kv_max_value_size, for
- * STORE_ASKS_LIMITS. A put announces a huge value and does not send it. The
+ * store_want_limits(). A put announces a huge value and does not send it. The
  * server refuses it before it checks the token's rights, and names its limit.
  *
  * The put cannot write anything: its body is incomplete, and it expects an
@@ -8,13 +8,12 @@
 #include <stdlib.h>
 
 #include "store/consul/client/consul_impl.h"
-#include "store/internal/limits.h"
 
 #define DEFAULT_LIMIT ((size_t)512 * 1024)
 
 bool consul_needs_limit(const struct consul *c)
 {
-	return (c->st->flags & STORE_ASKS_LIMITS) != 0 && !c->has_limit;
+	return c->st->wants_limits && !c->has_limit;
 }
 
 void consul_ask_limit(struct consul *c, struct http_call *call)

@@ -39,15 +39,17 @@ bool consul_refuses_read(const struct consul *c, struct slice name)
 	return until_ms != NULL && sched_now(c->st->sched) < *until_ms;
 }
 
+const char *consul_why_hiding(const struct store *st)
+{
+	return consul_of(st)->hides_keys ? HIDING_REASON : NULL;
+}
+
 const char *consul_why_unreadable(const struct store *st, struct slice key)
 {
 	const struct consul *c = consul_of(st);
 	struct arena scratch = {0};
 	bool is_refused = false;
 
-	if (key.n == 0) { /* see store_why_hiding() */
-		return c->hides_keys ? HIDING_REASON : NULL;
-	}
 	if (c->refused.n > 0) {
 		struct slice name = consul_stored(c, &scratch, key);
 

@@ -23,7 +23,6 @@
  * index, as nobody knows whether it exists. */
 #include "store/consul/read/consul_listing.h"
 #include "store/internal/page_dropped.h"
-#include "store/internal/page_nodes.h"
 
 struct scan {
 	struct consul *c;
@@ -122,14 +121,6 @@ static void end_page(struct scan *s, bool more)
 
 /* ---- pairs --------------------------------------------------------------- */
 
-static struct store_node node_of(struct slice key, const struct consul_item *it)
-{
-	return (struct store_node){.key = key,
-				   .created = it->created,
-				   .is_released =
-				       it->was_locked && it->session.n == 0};
-}
-
 /* Adds a key that exists, or may exist, to the page; others are left out.
  * False: no memory. */
 static bool add_pair(struct scan *s, const struct consul_item *it)
@@ -162,9 +153,8 @@ static bool add_pair(struct scan *s, const struct consul_item *it)
 	p->own_lease = it->own;
 	p->other_lease =
 	    it->session.n > 0 && !consul_is_own_session(s->c, it->session);
-	if (!store_page_add_node(page, node_of(key, it))) {
-		return false;
-	}
+	p->created = it->created;
+	p->is_released = it->was_locked && it->session.n == 0;
 	s->bytes += key.n + p->value.n;
 	if (it->flags != 0 && !store_carries_attrs(s->c->st)) {
 		return store_page_drop(

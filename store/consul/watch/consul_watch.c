@@ -8,8 +8,6 @@
  */
 #include "store/consul/watch/consul_watch.h"
 
-#include "store/internal/creation.h"
-
 /* The shortest pause between two rounds. A round that received PAUSE_BYTES
  * bytes allows a millisecond of pause. */
 #define PAUSE_MIN_MS 20
@@ -253,7 +251,6 @@ static struct store_change *add_change(struct consul_watch *cw, size_t *cap,
 {
 	struct store_batch *b = cw->batch;
 	struct slice key = consul_relative(cw->c, &b->arena, plan_key(cw, r));
-	bool marks_puts = (cw->c->st->flags & STORE_MARKS_RECREATED) != 0;
 	struct store_change *ch;
 
 	if (key.p == NULL) {
@@ -265,8 +262,8 @@ static struct store_change *add_change(struct consul_watch *cw, size_t *cap,
 		return NULL;
 	}
 	ch->action = r->kind == ROW_GONE ? STORE_DELETE : STORE_SET;
-	ch->inferred =
-	    r->kind == ROW_GONE || (marks_puts && is_recreated(r, it));
+	ch->inferred = r->kind == ROW_GONE;
+	ch->recreated = is_recreated(r, it);
 	ch->unwitnessed = is_unwitnessed(cw, r, it);
 	ch->unreadable =
 	    r->kind == ROW_HIDDEN || (it != NULL && it->state == ITEM_HIDDEN);

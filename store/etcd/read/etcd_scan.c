@@ -29,7 +29,6 @@
 
 #include "store/base/log.h"
 #include "store/etcd/read/etcd_span.h"
-#include "store/internal/page_nodes.h"
 
 #define FIRST_LIMIT 256
 #define DEFAULT_BYTES ((size_t)4 * 1024 * 1024)
@@ -157,16 +156,6 @@ static void flag_too_large(struct store_pair *pair)
 		      LOG_B("key", pair->key), LOG_U("most", ETCD_MAX_VALUE));
 }
 
-/* False: memory is out. */
-static bool add_node(struct store_page *page, struct slice key,
-		     const Etcdserverpb__KeyValue *kv)
-{
-	struct store_node node = {.key = key,
-				  .created = (uint64_t)kv->create_revision};
-
-	return store_page_add_node(page, node);
-}
-
 /* Adds the pairs of an answer to the page. Their bytes are in its arena
  * already. */
 static bool take_kvs(struct scan *s, const Etcdserverpb__RangeResponse *m)
@@ -189,6 +178,7 @@ static bool take_kvs(struct scan *s, const Etcdserverpb__RangeResponse *m)
 			return false;
 		}
 		pair->index = (uint64_t)kv->mod_revision;
+		pair->created = (uint64_t)kv->create_revision;
 		pair->other_lease =
 		    kv->lease != 0 && !etcd_is_own_lease(s->e, kv->lease);
 		if (s->req->lease_left && kv->lease != 0 &&
@@ -206,9 +196,6 @@ static bool take_kvs(struct scan *s, const Etcdserverpb__RangeResponse *m)
 		if (store_tells_leases(s->e->st)) {
 			pair->leased = kv->lease != 0;
 			pair->own_lease = pair->leased && !pair->other_lease;
-		}
-		if (!add_node(page, pair->key, kv)) {
-			return false;
 		}
 		page->n++;
 		bytes += kv->key.len + kv->value.len;
@@ -446,7 +433,6 @@ static bool retry_request(struct scan *s)
 		/* The revision was compacted after the first keys were read:
 		 * start again at the latest one. */
 		s->at_key = s->page->n = s->n_leases = 0;
-		s->page->nodes = NULL;
 		s->revision = s->page->at = 0;
 	} else {
 		return false;

@@ -1,5 +1,5 @@
 /* etcd_limit.c: finds out the server's limits. --max-txn-ops is learned from
- * refusals. For --max-request-bytes (STORE_ASKS_LIMITS), a read announces a
+ * refusals. For --max-request-bytes (store_want_limits()), a read announces a
  * huge message and does not send it. The server refuses it with "received
  * message larger than max (N vs. LIMIT)". */
 #include <stdlib.h>
@@ -7,7 +7,6 @@
 #include "store/base/log.h"
 #include "store/etcd/client/etcd_impl.h"
 #include "store/etcd/client/grpc_frame.h"
-#include "store/internal/limits.h"
 
 /* etcd lets gRPC accept so much more than --max-request-bytes. */
 #define GRPC_ALLOWANCE ((size_t)512 * 1024)
@@ -36,7 +35,7 @@ void etcd_lower_max_ops(struct etcd *e, size_t refused)
 
 bool etcd_needs_limit(const struct etcd *e)
 {
-	return (e->st->flags & STORE_ASKS_LIMITS) != 0 && !e->has_limit;
+	return e->st->wants_limits && !e->has_limit;
 }
 
 bool etcd_ask_limit(struct etcd *e, struct etcd_call *call,

@@ -8,7 +8,6 @@
 
 #include "store/base/worker.h"
 #include "store/file/snapshot/contents.h"
-#include "store/traits.h"
 
 #define NAMED_KEYS_MAX 1024
 
@@ -146,7 +145,7 @@ void snapshot_cancel(struct store *st KV_UNUSED, struct store_req *req)
 	}
 }
 
-static bool is_loading(const struct store *st, unsigned *percent)
+bool snapshot_is_loading(const struct store *st, unsigned *percent)
 {
 	const struct snapshot *s = st->impl;
 	uint64_t done = atomic_load(&s->contents.database.bytes_read);
@@ -208,14 +207,13 @@ int snapshot_open(struct store *st, struct kv_err *err)
 		release(s);
 		return err->status;
 	}
-	st->is_loading = is_loading;
-	st->flags |= STORE_LISTS_ALL_OR_FAILS;
 	st->caps = (struct store_caps){.max_ops = NAMED_KEYS_MAX,
 				       .read_only = true,
 				       .resumable = true,
 				       .told_deletes = true,
 				       .sorted_keys = true,
-				       .denies_keys = true};
+				       .denies_keys = true,
+				       .lists_all_or_fails = true};
 	return KV_OK;
 }
 

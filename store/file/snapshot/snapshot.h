@@ -27,6 +27,7 @@ int snapshot_changes(struct store_watch *w, struct store_next *req);
 void snapshot_wanted(struct store_watch *w);
 bool snapshot_confirm(struct store_watch *w);
 void snapshot_unwatch(struct store_watch *w);
+bool snapshot_is_loading(const struct store *st, unsigned *percent);
 void snapshot_cancel(struct store *st, struct store_req *req);
 void snapshot_close(struct store *st);
 

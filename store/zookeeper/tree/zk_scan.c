@@ -323,6 +323,11 @@ static int add_pair(struct scan *s, const struct zk_walk_node *n,
 	}
 	pair->bare = n->bare;
 	pair->directory = n->data.null && n->data.stat.cversion != 0;
+	pair->is_empty_parent = !n->data.null &&
+				n->data.stat.data_length == 0 &&
+				n->data.stat.num_children > 0;
+	pair->has_copied_acl = n->data.null && n->data.custom_acl &&
+			       zk_is_own_parent(&n->data.stat);
 	pair->hidden =
 	    !store_is_prefix_key(pair->key) && zk_is_hidden(zk, &n->data);
 	pair->index = zk_index(zk, &n->data);
@@ -362,42 +367,21 @@ static int add_unreadable(struct scan *s, const struct zk_walk_node *n,
 	return KV_OK;
 }
 
-static bool has_copied_acl(const struct zk_data *d)
-{
-	return d->null && d->custom_acl && zk_is_own_parent(&d->stat);
-}
-
-/* See page_nodes.h. */
-static bool wants_node(const struct scan *s, const struct zk_data *d)
-{
-	bool is_empty_parent =
-	    !d->null && d->stat.data_length == 0 && d->stat.num_children > 0;
-
-	if (s->req->acls == STORE_ACLS_ALL || s->req->keys != NULL) {
-		return true;
-	}
-	if (s->zk->all_dirs && has_copied_acl(d)) {
-		return true;
-	}
-	return is_empty_parent && s->zk->attrs &&
-	       s->req->acls == STORE_ACLS_NONE;
-}
-
-/* False: memory is out. */
+/* See page_nodes.h. False: memory is out. */
 static bool add_node(struct scan *s, const struct zk_walk_node *n)
 {
 	bool is_directory = n->data.null && n->data.stat.num_children > 0;
 	bool is_prefix = slice_eq(n->path, slice_str(s->zk->root));
 	struct store_node node;
 
-	if (!is_prefix && !wants_node(s, &n->data)) {
+	if (!is_prefix && s->req->acls != STORE_ACLS_ALL &&
+	    s->req->keys == NULL) {
 		return true;
 	}
 	node =
 	    (struct store_node){.key = zk_key(s->zk->st, n->path),
 				.counter = zk_counter(&n->data.stat),
 				.children = (uint64_t)n->data.stat.num_children,
-				.has_copied_acl = has_copied_acl(&n->data),
 				.is_hidden = !is_prefix && !is_directory &&
 					     !zk_is_key(s->zk, &n->data)};
 	if (n->data.null || node.children == 0) {
@@ -407,15 +391,18 @@ static bool add_node(struct scan *s, const struct zk_walk_node *n)
 	       store_page_add_node(s->page, node);
 }
 
-static int skip_znode(struct scan *s, const struct zk_walk_node *n,
-		      size_t data_bytes, struct kv_err *err)
+/* Counts a znode that is no key. */
+static void skip_znode(struct scan *s, const struct zk_walk_node *n,
+		       size_t data_bytes)
 {
-	if (s->req->keys == NULL &&
-	    !store_page_skip(s->page, zk_key(s->zk->st, n->path), data_bytes)) {
-		return kv_fail(err, KV_NO_MEMORY,
-			       "zookeeper: no memory for a page");
+	struct store_skipped *skipped = &s->page->skipped;
+	size_t name_bytes = zk_key(s->zk->st, n->path).n;
+
+	if (s->req->keys == NULL) {
+		skipped->znodes++;
+		skipped->name_bytes += name_bytes;
+		skipped->bytes += name_bytes + data_bytes;
 	}
-	return KV_OK;
 }
 
 /* Adds the znode to the page, if it is a key. */
@@ -428,7 +415,8 @@ static int add_znode(struct scan *s, const struct zk_walk_node *n,
 		return KV_OK;
 	}
 	if (n->error == ZK_NO_AUTH && s->zk->skip_ephemerals && ephemeral) {
-		return skip_znode(s, n, 0, err);
+		skip_znode(s, n, 0);
+		return KV_OK;
 	}
 	if (n->error == ZK_NO_AUTH) {
 		return add_unreadable(s, n, err);
@@ -449,7 +437,8 @@ static int add_znode(struct scan *s, const struct zk_walk_node *n,
 			       "zookeeper: no memory for a page");
 	}
 	if (!zk_is_key_at(s->zk, n->path, &n->data)) {
-		return skip_znode(s, n, n->data.data.n, err);
+		skip_znode(s, n, n->data.data.n);
+		return KV_OK;
 	}
 	return add_pair(s, n, err);
 }

@@ -339,7 +339,7 @@ static int fill_batch(const struct zk_gather *g, struct store_batch *b,
 			b->relisted = true;
 			b->inferred_deletes = g->inferred;
 			b->known_keys = g->known;
-			b->rewritten = g->has_only_parents;
+			b->has_only_parents = g->has_only_parents;
 			break;
 		}
 		if (!change->skip && add_to_batch(b, &cap, change) != KV_OK) {

@@ -63,7 +63,7 @@ struct zk_gather {
 	uint64_t inferred;  /* inferred deletes in the unit */
 	uint64_t known;	    /* keys that they were inferred from */
 	bool announced;	    /* a batch has reported the two numbers */
-	bool has_only_parents; /* is reported with them: see creation.h */
+	bool has_only_parents; /* is reported with them: see store_batch */
 };
 
 /* Limits for value_bytes and bytes. */

@@ -6,7 +6,6 @@
  */
 #include <inttypes.h>
 
-#include "store/internal/creation.h"
 #include "store/zookeeper/tree/zk_run.h"
 #include "store/zookeeper/watch/zk_watch.h"
 
@@ -304,20 +303,13 @@ void zk_watch_armed(struct zk_watch *zw, uint64_t zxid, const struct zk_data *d)
 	zk_watch_step_later(zw);
 }
 
-/* See store_has_only_parents(). */
-static bool marks_parents(const struct zk *zk)
-{
-	unsigned both = STORE_MARKS_RECREATED | STORE_HELD_IS_LEASED;
-
-	return (zk->st->flags & both) == both;
-}
-
 void zk_watch_resumed(struct zk_watch *zw, uint64_t known)
 {
 	struct zk_gather *g = &zw->gather;
 	const struct zk_arrivals *a = &zw->arrivals;
 	bool has_survivor = g->inferred + a->recreated < known;
 	bool may_have_turned_over = a->has_data && !a->has_default;
+	bool skips_ephemerals = (zw->zk->st->flags & STORE_HELD_IS_LEASED) != 0;
 
 	PRE(zw->phase == ZK_WATCH_RESUMING);
 	/* If no known key has survived, the deletes stay inferred, so that a
@@ -327,8 +319,8 @@ void zk_watch_resumed(struct zk_watch *zw, uint64_t known)
 	if (zw->unbroken && (has_survivor || may_have_turned_over)) {
 		zk_gather_confirm_deletes(g, !has_survivor);
 	}
-	g->has_only_parents = marks_parents(zw->zk) && !has_survivor &&
-			      a->has_parent && !a->has_data;
+	g->has_only_parents =
+	    skips_ephemerals && !has_survivor && a->has_parent && !a->has_data;
 	zk_gather_end_unit(g, zw->base, known);
 	zw->phase = ZK_WATCH_LIVE;
 	zw->resume_unreported = true;

@@ -214,7 +214,7 @@ static struct write *open_writes(struct copy *c, size_t n)
 
 	c->most_ops = KV_MIN(caps->max_ops, WRITE_OPS);
 	c->most_bytes = KV_MIN(caps->max_bytes, WRITE_BYTES);
-	if (store_fills_gaps(c->target)) {
+	if (store_capabilities(c->target)->fills_gaps) {
 		c->most_ops = GAP_WRITE_OPS;
 		c->most_bytes = STORE_PACKED_BYTES;
 	}

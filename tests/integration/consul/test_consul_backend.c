@@ -369,6 +369,8 @@ static void deletes_of_the_past_are_told(void **state)
 	put(w, "t/c", "2");
 	put(w, "t/new", "1");
 	del(w, "t/d");
+	del(w, "t/a");
+	put(w, "t/a", "1");
 	watch = knower_watch(w->st, at, &k);
 	assert_int_equal(pull_init(w, watch), at);
 	b = pull(w, watch, 0, &status);
@@ -381,14 +383,17 @@ static void deletes_of_the_past_are_told(void **state)
 	store_batch_free(b);
 	b = pull(w, watch, 0, &status);
 	assert_int_equal(status, KV_OK);
-	assert_int_equal(b->n, 4);
+	assert_int_equal(b->n, 5);
 	assert_true(slice_eq(b->changes[0].key, slice_str("/b")));
 	assert_true(b->changes[0].inferred);
 	assert_true(slice_eq(b->changes[1].key, slice_str("/c")));
 	assert_true(slice_eq(b->changes[1].value, slice_str("2")));
 	assert_true(slice_eq(b->changes[2].key, slice_str("/new")));
-	assert_true(slice_eq(b->changes[3].key, slice_str("/d")));
-	assert_int_equal(b->changes[3].action, STORE_DELETE);
+	assert_false(b->changes[1].recreated || b->changes[2].recreated);
+	assert_true(slice_eq(b->changes[3].key, slice_str("/a")));
+	assert_true(b->changes[3].recreated && !b->changes[3].inferred);
+	assert_true(slice_eq(b->changes[4].key, slice_str("/d")));
+	assert_int_equal(b->changes[4].action, STORE_DELETE);
 	for (size_t i = 1; i < b->n; i++) {
 		assert_true(b->changes[i - 1].index < b->changes[i].index);
 	}

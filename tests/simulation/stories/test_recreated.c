@@ -41,7 +41,7 @@ static int like_template(void **state)
 {
 	int status = story_open(state);
 
-	east->kind.lacks_traits = true;
+	east->kind.lacks_promises = true;
 	return status;
 }
 

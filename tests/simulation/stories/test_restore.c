@@ -115,7 +115,7 @@ static void zookeeper_is_listed_after_a_restart(void **state KV_UNUSED)
 static void an_unknown_backend_is_listed_too(void **state KV_UNUSED)
 {
 	infer_deletes(east);
-	east->kind.only_newer = east->kind.lacks_traits = true;
+	east->kind.only_newer = east->kind.lacks_promises = true;
 	restore(mirror_beyond_backup(HOLDS));
 	holds();
 }

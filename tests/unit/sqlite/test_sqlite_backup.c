@@ -144,8 +144,7 @@ static void or_fail_hides_no_change(void **state KV_UNUSED)
 
 static void old_attributes_are_pruned(void **state KV_UNUSED)
 {
-	const unsigned flags = STORE_ATTRS | STORE_KEPT_FLAGS
-						 << STORE_KEPT_SHIFT;
+	const unsigned flags = STORE_ATTRS | STORE_KEEPS_FLAGS;
 	struct world w;
 
 	begin(&w, "?history=150s");
@@ -191,8 +190,7 @@ static bool view_has(struct world *w, const char *options, const char *key)
 
 static void a_null_znode_with_children_is_a_directory(void **state KV_UNUSED)
 {
-	const unsigned flags = STORE_ATTRS | STORE_KEPT_ZNODES
-						 << STORE_KEPT_SHIFT;
+	const unsigned flags = STORE_ATTRS | STORE_KEEPS_ZNODES;
 	struct world w;
 
 	begin(&w, "?history=1h");

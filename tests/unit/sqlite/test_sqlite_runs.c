@@ -181,10 +181,10 @@ static void add_flags(struct store_op *ops)
 static void runs_end_at_the_first_attribute(void **state)
 {
 	(void)state;
-	expect_no_difference((struct story){
-	    .flags = STORE_ATTRS | STORE_KEPT_FLAGS << STORE_KEPT_SHIFT,
-	    .change = add_flags,
-	    .runs = 1});
+	expect_no_difference(
+	    (struct story){.flags = STORE_ATTRS | STORE_KEEPS_FLAGS,
+			   .change = add_flags,
+			   .runs = 1});
 }
 
 static void use_binary_data(struct store_op *ops)

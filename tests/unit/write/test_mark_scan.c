@@ -16,6 +16,7 @@
 
 static struct test_loop loop;
 static struct store_registry registry;
+static struct store_ops ops;
 static struct store *st;
 static struct list dirs;
 static struct mark_dir *dir;
@@ -50,10 +51,11 @@ static int set_up(void **state KV_UNUSED)
 	registry = (struct store_registry){0};
 
 	revalidation_status = KV_OK;
-	assert_int_equal(store_register(&registry, &mem_ops, &err), KV_OK);
+	ops = mem_ops;
+	ops.revalidate = revalidate;
+	assert_int_equal(store_register(&registry, &ops, &err), KV_OK);
 	assert_int_equal(
 	    store_open(&registry, loop.sched, "mem:a", 0, &st, &err), KV_OK);
-	st->revalidate = revalidate;
 	mem_put(st, MARKS "/a", "1");
 	list_init(&dirs);
 	dir = mark_dir_get(&dirs, st, NULL, MARK_PRIMARY);
