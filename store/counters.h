@@ -37,19 +37,6 @@ struct store_counters {
 	/* [in] or NULL: is the key copied? A parent is left alone unless it or
 	 * a child is copied, or a child of any name would be. */
 	bool (*carries)(void *ctx, struct slice key);
-	void *ctx;
-	store_counters_cb cb;
-	void *data; /* the caller's */
-	struct kv_err err;
-	/* out, even after an error: how many counters were raised, and by how
-	 * many steps in total. */
-	uint64_t raised;
-	uint64_t steps;
-	uint64_t read; /* out: how many keys of `from` were looked at */
-	/* out: counters that are still behind; the first STORE_BEHIND_MAX are
-	 * in `behind`. Its memory is freed when the callback returns. */
-	uint64_t n_behind;
-	struct store_behind *behind;
 	/* [in] Change nothing: only list the counters that would stay behind.
 	 */
 	bool dry_run;
@@ -62,6 +49,19 @@ struct store_counters {
 	/* [in] with `names`, or NULL: the lowest value for the counter of this
 	 * parent ("/" is the prefix). It covers children that are gone. */
 	uint64_t (*least)(void *ctx, struct slice parent);
+	void *ctx; /* for `carries` and `least` */
+	store_counters_cb cb;
+	void *data; /* the caller's */
+	struct kv_err err;
+	/* out, even after an error: how many counters were raised, and by how
+	 * many steps in total. */
+	uint64_t raised;
+	uint64_t steps;
+	uint64_t read; /* out: how many keys of `from` were looked at */
+	/* out: counters that are still behind; the first STORE_BEHIND_MAX are
+	 * in `behind`. Its memory is freed when the callback returns. */
+	uint64_t n_behind;
+	struct store_behind *behind;
 	/* out, with `names`: the server is known to have no TTL znodes. */
 	bool no_ttl;
 };

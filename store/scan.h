@@ -124,15 +124,15 @@ struct store_scan {
 	 * their number in `total`. dir, after, keys and limit are ignored.
 	 * KV_CALL_NOT_SUPPORTED: this backend has no such names. */
 	bool unslashed;
+	enum store_acls acls; /* [in] */
+	/* [in] with `keys`: set page->lease_left_ms. Only etcd can, with a
+	 * request for each leased key. */
+	bool lease_left;
 	store_scan_cb cb;
 	void *data;	   /* the caller's */
 	struct kv_err err; /* out */
 	/* out: the callback must free it; NULL after an error */
 	struct store_page *page;
-	enum store_acls acls; /* [in] */
-	/* [in] with `keys`: set page->lease_left_ms. Only etcd can, with a
-	 * request for each leased key. */
-	bool lease_left;
 };
 int store_scan(struct store *st, struct store_scan *req) KV_MUSTCHECK;
 

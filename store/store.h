@@ -444,6 +444,20 @@ struct store_lock_req {
 	/* [in] lock: how long to wait while it is taken; 0: no limit. When the
 	 * time is up, one last attempt is made. */
 	uint32_t wait_ms;
+	/* [in] lock: `value` can also be read at `key` while the lock is held,
+	 * as in libkv. The key is created when the lock is taken, and deleted
+	 * when it is released or expires. Do not write to it meanwhile. Holders
+	 * with and without this flag exclude each other. */
+	bool at_key;
+	/* [in] lock: do not wait, but take the lock from its holder, ahead of
+	 * those that wait for it. The holder loses it as if it had expired.
+	 * Not with `at_key`; in ZooKeeper, not from such a holder either. */
+	bool seize;
+	/* [in] lock: all that depends on the lock is fenced, so it does no harm
+	 * if it ends a little early. A server that ends locks late is then
+	 * asked for less than ttl_ms: Consul for half, as it doubles the TTL,
+	 * and ZooKeeper for a second less, as it rounds up to its tick. */
+	bool fenced;
 	/* [in] lock; or NULL. Called once if the lock is lost, or can no longer
 	 * be confirmed as held. It runs on the loop thread after `cb`, and
 	 * never after store_unlock() or store_close(). */
@@ -464,20 +478,6 @@ struct store_lock_req {
 	struct store_hold *hold;  /* private */
 	struct sched_timer limit; /* private: of wait_ms */
 	bool late;		  /* private: wait_ms has passed */
-	/* [in] lock: `value` can also be read at `key` while the lock is held,
-	 * as in libkv. The key is created when the lock is taken, and deleted
-	 * when it is released or expires. Do not write to it meanwhile. Holders
-	 * with and without this flag exclude each other. */
-	bool at_key;
-	/* [in] lock: do not wait, but take the lock from its holder, ahead of
-	 * those that wait for it. The holder loses it as if it had expired.
-	 * Not with `at_key`; in ZooKeeper, not from such a holder either. */
-	bool seize;
-	/* [in] lock: all that depends on the lock is fenced, so it does no harm
-	 * if it ends a little early. A server that ends locks late is then
-	 * asked for less than ttl_ms: Consul for half, as it doubles the TTL,
-	 * and ZooKeeper for a second less, as it rounds up to its tick. */
-	bool fenced;
 };
 
 /* Acquires a lock. If another holder has it, waits until it is free, unless

@@ -33,6 +33,10 @@ struct store_op {
 	 * opened without STORE_LEASES: there a put alone leaves the key with
 	 * the session that holds it. */
 	bool unbind;
+	/* [in] delete, in a tree of nodes: 0, or the length of a key above this
+	 * one. From that key down, parents without data are deleted with their
+	 * last child, no matter who created them. */
+	size_t purge_from;
 	/* out: KV_OK if this operation was done. These mean that it was not:
 	 *   KV_KEY_EXISTS     STORE_GUARD_ABSENT, and the key exists
 	 *   KV_KEY_MODIFIED   STORE_GUARD_VERSION, and the key has another
@@ -46,10 +50,6 @@ struct store_op {
 	int status;
 	struct store_version version; /* out: after a put that was done */
 	uint64_t index; /* out: the operation's index, if it was done */
-	/* [in] delete, in a tree of nodes: 0, or the length of a key above this
-	 * one. From that key down, parents without data are deleted with their
-	 * last child, no matter who created them. */
-	size_t purge_from;
 };
 
 /* Private to the store: a write's position in a pipeline; see store_turn.c. */
@@ -116,6 +116,13 @@ struct store_write {
 	 * check counts as one operation toward the limit. */
 	struct slice lock_key;
 	uint64_t lock_token;
+	/* [in] Only after store_fence(): empty, or a key that does not exist
+	 * yet in the tree of `locks`. It is put in the same transaction: if any
+	 * operation is done, the note is written. It may also be written if
+	 * none is done. Its bytes count toward caps.max_bytes. If the server
+	 * refuses the note, the write fails, and no operation is blamed. */
+	struct slice note_key;
+	struct slice note_value;
 	/* [in] Another write may be sent behind this one. */
 	bool leads;
 	/* [in] NULL, or a write that is in flight, has none of these keys, and
@@ -134,13 +141,6 @@ struct store_write {
 	struct store_origin origin; /* out, if a server answered */
 	struct slice record;	    /* private: the key that stores the lock */
 	struct store_write_turn turn; /* private */
-	/* [in] Only after store_fence(): empty, or a key that does not exist
-	 * yet in the tree of `locks`. It is put in the same transaction: if any
-	 * operation is done, the note is written. It may also be written if
-	 * none is done. Its bytes count toward caps.max_bytes. If the server
-	 * refuses the note, the write fails, and no operation is blamed. */
-	struct slice note_key;
-	struct slice note_value;
 	struct store_write_lock lock; /* private */
 };
 int store_write(struct store *st, struct store_write *req) KV_MUSTCHECK;

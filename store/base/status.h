@@ -87,7 +87,7 @@ enum kv_tag {
 	KV_TAG_CLIENT_REFUSED = 1 << 12,
 };
 
-/* Text and tags take 512 bytes together: compiled programs rely on that. */
+/* The size of an error's text, with its NUL. */
 #define KV_ERR_TEXT_MAX 508
 
 /* An error: a code, and a line of text that says what failed, where, and what
