@@ -5,12 +5,13 @@ find_program(PROTOC_C NAMES protoc-c REQUIRED)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON) # for kvstore
 
 kv_library(kv_base base/*.c base/*/*.c)
-target_link_libraries(kv_base PUBLIC PkgConfig::UV PkgConfig::XXHASH Threads::Threads)
+target_link_libraries(kv_base PUBLIC PkgConfig::UV PkgConfig::XXHASH PkgConfig::OPENSSL
+  Threads::Threads)
 kv_library(kv_store *.c calls/*.c internal/*.c lock/*.c relist/*.c watch/*.c
   EXCEPT "/backends\\.c$")
 target_link_libraries(kv_store PUBLIC kv_base)
 kv_library(kv_net net/*.c)
-target_link_libraries(kv_net PUBLIC kv_base PkgConfig::OPENSSL)
+target_link_libraries(kv_net PUBLIC kv_base)
 kv_library(kv_sqlite sqlite/*.c)
 target_link_libraries(kv_sqlite PUBLIC kv_store PkgConfig::SQLITE)
 kv_library(kv_document document/*.c)
@@ -18,7 +19,7 @@ target_link_libraries(kv_document PUBLIC kv_base PkgConfig::YAML)
 kv_library(kv_dir dir/*.c)
 target_link_libraries(kv_dir PUBLIC kv_store kv_document)
 kv_library(kv_file file/*.c file/*/*.c)
-target_link_libraries(kv_file PUBLIC kv_store kv_document PkgConfig::OPENSSL)
+target_link_libraries(kv_file PUBLIC kv_store kv_document)
 
 # etcd's messages: generated code is not held to our warnings.
 set(ETCD_PROTO ${CMAKE_CURRENT_SOURCE_DIR}/etcd/etcd.proto)

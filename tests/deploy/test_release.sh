@@ -25,6 +25,7 @@ refuse_old_library() {
 }
 refuse_old_library libcurl 7.84.0 7.85
 refuse_old_library sqlite3 3.36.0 3.37
+refuse_old_library openssl 1.1.1 3.0
 
 check configure "${configure[@]}"
 # A build that is already configured must notice the file, and copy it unchanged.

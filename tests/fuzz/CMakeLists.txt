@@ -65,7 +65,8 @@ file(GLOB_RECURSE FUZZ_HEADERS CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/store/*.h
   ${CMAKE_CURRENT_SOURCE_DIR}/*.h)
 file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/bin)
 set(BASE store/base/text/err_text.c store/base/mem.c store/base/slice.c
-  store/base/status.c)
+  store/base/status.c store/base/text/decimal.c store/base/text/percent.c
+  -lcrypto)
 fuzz_test(fuzz_zk_frame ${FUZZ_RUNS} ${BASE} store/zookeeper/client/jute.c
   store/zookeeper/client/zk_proto.c store/zookeeper/client/zk_frame.c)
 fuzz_test(fuzz_zk_conn ${FUZZ_RUNS} ${BASE} store/base/sched.c
@@ -74,14 +75,15 @@ fuzz_test(fuzz_zk_conn ${FUZZ_RUNS} ${BASE} store/base/sched.c
   store/zookeeper/client/zk_conn_receive.c store/zookeeper/client/zk_conn_auth.c)
 fuzz_test(fuzz_glob ${FUZZ_RUNS} ${BASE} store/base/text/shown.c conf/glob.c
   agent/rules/filter.c)
-fuzz_test(fuzz_uri ${FUZZ_RUNS} ${BASE} store/uri.c store/base/text/no_scheme.c)
+fuzz_test(fuzz_uri ${FUZZ_RUNS} ${BASE} store/uri.c store/base/text/no_scheme.c
+  store/base/text/host.c)
 fuzz_test(fuzz_options 20000 ${BASE} store/base/options.c store/base/text/duration.c
   store/base/text/relative_path.c store/base/text/shown.c)
 # libyaml is not seen by the fuzzer, and slow.
 fuzz_test(fuzz_conf 5000 ${BASE} conf/conf.c conf/conf_route.c conf/settings.c conf/glob.c
   conf/expand.c conf/listen.c conf/load.c conf/mistakes.c conf/tree.c store/base/options.c
   conf/lint.c conf/suggest.c store/base/files/path.c store/base/text/no_scheme.c
-  store/base/text/no_break.c store/base/text/relative_path.c
+  store/base/text/host.c store/base/text/no_break.c store/base/text/relative_path.c
   store/base/text/duration.c store/base/text/shell_word.c store/base/text/shown.c -lyaml)
 fuzz_test(fuzz_consul_names ${FUZZ_RUNS} ${BASE} store/consul/read/consul_names.c -ljansson)
 fuzz_test(fuzz_consul_txn ${FUZZ_RUNS} ${BASE} store/consul/client/consul_txn.c
@@ -102,4 +104,4 @@ list(FILTER DOCUMENT EXCLUDE REGEX "/warnings\\.c$") # it only logs
 fuzz_test(fuzz_document 20000 ${BASE} ${DOCUMENT} store/base/text/base64.c
   store/base/text/no_break.c -lyaml -ljansson)
 fuzz_test(fuzz_snapshot ${FUZZ_RUNS} ${BASE} store/file/snapshot/bolt.c
-  store/file/snapshot/database.c store/file/snapshot/record.c -lcrypto)
+  store/file/snapshot/database.c store/file/snapshot/record.c)

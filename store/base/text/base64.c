@@ -1,4 +1,6 @@
-/* base64.c: bytes as base64 text (RFC 4648), and back. */
+/* base64.c: bytes as base64 text (RFC 4648), and back. OpenSSL's encoder is
+ * slower and lacks BASE64_URL. Its decoder also accepts "Y=Q=", and counts the
+ * padding as data. */
 #include "store/base/text/base64.h"
 
 #define COMMON "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
