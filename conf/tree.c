@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <yaml.h>
 
+#include "store/base/text/file_encoding.h"
 #include "store/base/text/no_break.h"
 
 /* The manual states these limits. */
@@ -118,7 +119,7 @@ static void parser_failed(struct reader *r)
 		       p->context == NULL ? "" : p->context,
 		       p->context == NULL ? "" : ", ",
 		       p->problem == NULL ? "?" : p->problem,
-		       encoding ? "; save the file as UTF-8" : "");
+		       encoding ? "; " ENCODING_ADVICE : "");
 	add_no_break_advice(r, why, sizeof why);
 	stop(r, (encoding ? line : p->problem_mark.line) + 1,
 	     !encoding && i < r->n && r->bytes[i] == '\t'

@@ -20,6 +20,8 @@
 #include "agent/admin/tcp_socket.h"
 #include "agent/context/text/topic.h"
 #include "store/base/files/secret_file.h"
+#include "store/base/text/file_encoding.h"
+#include "store/base/text/host.h"
 
 enum kind { LOCAL, ADMIN, HEALTH, KINDS };
 
@@ -57,18 +59,26 @@ struct endpoint_change {
 static int read_token(struct entrance *d, struct kv_err *err)
 {
 	int status = file_text_read(&d->token, err);
-	const char *text = d->token.text;
+	char *text = d->token.text;
 	size_t n = 0;
 
-	while (text != NULL && text[n] > ' ' && text[n] <= '~') {
+	if (text == NULL) {
+		return status;
+	}
+	if (encoding_make_string(text, (size_t)d->token.seen.st_size, err) !=
+	    KV_OK) {
+		file_text_clear(&d->token);
+		return kv_wrap(err, "%s", d->token.path);
+	}
+	while (text[n] > ' ' && text[n] <= '~') {
 		n++;
 	}
-	if (text != NULL && (n == 0 || strchr("\r\n", text[n]) == NULL)) {
+	if (n == 0 || strchr("\r\n", text[n]) == NULL) {
 		LOG_WARN("no client can send this token: the file must begin "
-			 "with the token, without spaces or a byte-order mark",
+			 "with the token, in ASCII and without spaces",
 			 LOG_S("file", d->token.path));
 	}
-	return status;
+	return KV_OK;
 }
 
 /* The token as the file has it now. NULL: there is none. */
@@ -176,11 +186,8 @@ static bool listens_at(const struct entrance *d, const char *address)
 static int listen_tcp(struct entrance *d, const struct entrance *old, int *fd,
 		      struct kv_err *err)
 {
-	struct sockaddr_storage address;
-	socklen_t n;
-
-	d->loopback = conf_address(d->conf.listen, &address, &n) &&
-		      conf_is_loopback(&address);
+	d->loopback =
+	    host_is_loopback(host_split(slice_str(d->conf.listen)).host);
 	if (old == NULL || !listens_at(old, d->conf.listen)) {
 		return tcp_socket_open(d->conf.listen, fd, err);
 	}

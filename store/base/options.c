@@ -11,7 +11,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "store/base/text/decimal.h"
 #include "store/base/text/duration.h"
+#include "store/base/text/file_encoding.h"
 #include "store/base/text/relative_path.h"
 #include "store/base/text/shown.h"
 
@@ -133,19 +135,9 @@ static ssize_t read_up_to(int fd, char *buf, size_t cap)
 	return (ssize_t)n;
 }
 
-/* Does the text begin with a byte-order mark, for UTF-8 or UTF-16? Some editors
- * on Windows add one. */
-static bool begins_with_bom(const char *text, size_t n)
-{
-	bool utf8 = n >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0;
-	bool utf16 = n >= 2 && (memcmp(text, "\xff\xfe", 2) == 0 ||
-				memcmp(text, "\xfe\xff", 2) == 0);
-
-	return utf8 || utf16;
-}
-
-static int check_file(const char *name, const char *path, const char *text,
-		      ssize_t n, struct kv_err *err)
+/* Checks the result of read_up_to(), and makes a string of the text. */
+static int take_text(const char *name, const char *path, char *text, ssize_t n,
+		     struct kv_err *err)
 {
 	if (n < 0) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
@@ -158,17 +150,8 @@ static int check_file(const char *name, const char *path, const char *text,
 			       "file that contains only the value",
 			       name, shown_path(path), FILE_MAX - 1);
 	}
-	if (begins_with_bom(text, (size_t)n)) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "option %s: %s begins with a byte-order mark; "
-			       "save it as plain UTF-8 text without the mark",
-			       name, shown_path(path));
-	}
-	if (memchr(text, '\0', (size_t)n) != NULL) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "option %s: %s contains a NUL byte; use a text file", name,
-		    shown_path(path));
+	if (encoding_make_string(text, (size_t)n, err) != KV_OK) {
+		return kv_wrap(err, "option %s: %s", name, shown_path(path));
 	}
 	return KV_OK;
 }
@@ -222,12 +205,12 @@ static int read_file(const char *name, const char *path, char **out,
 		goto out_fd;
 	}
 	n = read_up_to(fd, text, FILE_MAX);
-	rv = check_file(name, path, text, n, err);
+	rv = take_text(name, path, text, n, err);
 	if (rv != KV_OK) {
 		kv_free(text);
 		goto out_fd;
 	}
-	text[length_of_value(text, (size_t)n)] = '\0';
+	text[length_of_value(text, strlen(text))] = '\0';
 	*out = text;
 out_fd:
 	(void)close(fd);
@@ -328,24 +311,6 @@ int option_text(const struct option_row *rows, const struct option_value *given,
 	return KV_OK;
 }
 
-static bool parse_uint(const char *text, uint64_t *out)
-{
-	uint64_t x = 0;
-
-	if (*text == '\0') {
-		return false;
-	}
-	for (; *text != '\0'; text++) {
-		if (*text < '0' || *text > '9' ||
-		    __builtin_mul_overflow(x, (uint64_t)10, &x) ||
-		    __builtin_add_overflow(x, (uint64_t)(*text - '0'), &x)) {
-			return false;
-		}
-	}
-	*out = x;
-	return true;
-}
-
 static bool parse_ms(const char *text, uint64_t *out)
 {
 	static const struct duration_bounds any = {.max_ms = UINT64_MAX,
@@ -410,7 +375,7 @@ static int parse_number(const struct option_row *row, const char *given,
 				       "milliseconds, or a time such as 10s",
 				       err);
 	}
-	return parse_uint(value, out)
+	return decimal_parse(slice_str(value), out)
 		   ? KV_OK
 		   : fail_type(row, given, "a whole number", err);
 }

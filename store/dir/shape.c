@@ -2,7 +2,7 @@
  * names and values. */
 #include "store/dir/shape.h"
 
-#define BOM "\xef\xbb\xbf"
+#include "store/base/text/file_encoding.h"
 
 static const struct {
 	const char *option;
@@ -158,10 +158,7 @@ struct slice shape_value(const struct shape *s, struct slice content)
 	if (!s->trims) {
 		return content;
 	}
-	if (slice_starts(content, slice_str(BOM))) {
-		content.p += strlen(BOM);
-		content.n -= strlen(BOM);
-	}
+	content = encoding_skip_bom(content);
 	if (ends_with(content, '\n')) {
 		content.n--;
 		if (ends_with(content, '\r')) {

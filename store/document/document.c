@@ -77,7 +77,7 @@ int document_parse(enum document_format format, enum document_lists lists,
 	if (!is_export && text.n > DOCUMENT_TEXT_MAX) {
 		doc_refuse(&r, "the file is too large to expand (over %zu MiB)",
 			   DOCUMENT_TEXT_MAX >> 20);
-	} else if (doc_open(&r, text, format == DOCUMENT_PROPERTIES)) {
+	} else if (doc_open(&r, text)) {
 		read_pairs(&r, format);
 		sort_pairs(&r);
 	}

@@ -450,7 +450,7 @@ int document_guess(const char *name, struct slice text,
 	struct doc_reader r = {0};
 	int chosen = UNKNOWN;
 
-	if (doc_open(&r, text, true)) {
+	if (doc_open(&r, text)) {
 		chosen = choose_by_name_and_text(&r, name);
 	}
 	r.line = 1;

@@ -113,7 +113,6 @@ void doc_add_setting(struct doc_reader *r, struct slice value)
 
 int doc_finish(struct doc_reader *r, struct kv_err *err)
 {
-	kv_free(r->converted.p);
 	kv_free(r->key.p);
 	kv_free(r->value.p);
 	arena_free(&r->nodes);

@@ -1,6 +1,6 @@
 /* reader.h: what the parsers share.
  *
- *   text.c          converts the file to UTF-8, and refuses what is not text
+ *   text.c          refuses what is not UTF-8 text
  *   yaml.c, json.c  text to nodes
  *   node.c          builds nodes: limits, duplicate names and merge keys
  *   expand.c        nodes to pairs
@@ -31,7 +31,6 @@ struct doc_buffer {
 struct doc_reader {
 	struct slice rest; /* UTF-8 that is not read yet */
 	uint32_t line;	   /* the position, for errors and new nodes */
-	struct doc_buffer converted;  /* the text, if it was not UTF-8 */
 	struct doc_buffer key, value; /* scratch space */
 	struct arena nodes;
 	size_t node_bytes, pair_bytes; /* counted against DOC_EXPANDED_MIB */
@@ -132,8 +131,8 @@ int doc_finish(struct doc_reader *r, struct kv_err *err);
 
 /* ---- text.c ---- */
 
-/* Sets r->rest to the text as UTF-8, without a BOM. Returns doc_ok(). */
-bool doc_open(struct doc_reader *r, struct slice text, bool allow_latin1);
+/* Sets r->rest to the text without a BOM, and checks it. Returns doc_ok(). */
+bool doc_open(struct doc_reader *r, struct slice text);
 /* Removes the first line, and returns it without its LF, CRLF or CR. */
 struct slice doc_take_line(struct slice *text);
 /* The number of the line that contains this offset. */

@@ -66,7 +66,7 @@ file(GLOB_RECURSE FUZZ_HEADERS CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/store/*.h
 file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/bin)
 set(BASE store/base/text/err_text.c store/base/mem.c store/base/slice.c
   store/base/status.c store/base/text/decimal.c store/base/text/percent.c
-  -lcrypto)
+  store/base/text/file_encoding.c -lcrypto)
 fuzz_test(fuzz_zk_frame ${FUZZ_RUNS} ${BASE} store/zookeeper/client/jute.c
   store/zookeeper/client/zk_proto.c store/zookeeper/client/zk_frame.c)
 fuzz_test(fuzz_zk_conn ${FUZZ_RUNS} ${BASE} store/base/sched.c

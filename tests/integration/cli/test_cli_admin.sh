@@ -210,11 +210,15 @@ ask 401 -H "Authorization: Bearer ${TOKEN%?}" "http://$D/api/v1/status"
 ask 200 -H "Authorization: Bearer $TOKEN" -H "$JSON" -d '{}' "http://$D/api/v1/reload"
 ask 421 -H "Authorization: Bearer $TOKEN" -H "Host: mirror.example.com" "http://$D/livez"
 # A new token counts from the next request on. Nobody can send this one.
-printf '\xef\xbb\xbfanother-token\r\n' >token.new
+printf ' another-token\n' >token.new
 mv token.new token
 ask 401 -H "Authorization: Bearer another-token" "http://$D/api/v1/status"
 grep -q "no client can send this token" agent.log || fail "no warning of the token"
-printf 'another-token\n' >token.new
+printf 'another-token\n\xff' >token.new
+mv token.new token
+ask 401 -H "Authorization: Bearer another-token" -H "$JSON" -d '{}' "http://$D/api/v1/reload"
+grep -q "token: line 2: invalid UTF-8; convert the file" agent.log || fail "no warning of the encoding"
+printf '\xef\xbb\xbfanother-token\r\n' >token.new
 mv token.new token
 ask 401 -H "Authorization: Bearer $TOKEN" "http://$D/api/v1/status"
 ask 200 -H "Authorization: Bearer another-token" "http://$D/api/v1/status"

@@ -167,10 +167,10 @@ for options in 'etcd:user=joe&password=file:both' zk:digest=file:both \
 done
 
 # ---- what a file must not be -------------------------------------------------
-replace mark $'\xef\xbb\xbftoken'
-refuse "a byte-order mark" 2 "$KVMIRROR" store get \
-	"$(consul_uri c /app)?token=file:mark" /a
-grep -q "option token: mark begins with a byte-order mark" check.out ||
+replace latin $'a\nt\xf6ken'
+refuse "another encoding" 2 "$KVMIRROR" store get \
+	"$(consul_uri c /app)?token=file:latin" /a
+grep -q "option token: latin: line 2: invalid UTF-8; convert the file" check.out ||
 	fail "$(cat check.out)"
 
 # What everybody may read is told, once; a folder above it may close it.

@@ -175,7 +175,10 @@ static void files(void **state KV_UNUSED)
 	assert_int_equal(text_of_file("\xef\xbb\xbf"
 				      "a",
 				      4, &text),
-			 KV_BAD_ARGUMENT);
+			 KV_OK);
+	assert_string_equal(text, "a");
+	kv_free(text);
+	assert_int_equal(text_of_file("p\xe4ss", 4, &text), KV_BAD_ARGUMENT);
 	assert_int_equal(text_of_file("\xff\xfe"
 				      "a\0",
 				      4, &text),

@@ -250,7 +250,7 @@ static const struct {
     {HEAD "? [a]\n: b\n", 5, "name of a setting"},
     {HEAD "state: *nowhere\n", 5, "alias"},
     {HEAD "  exclude: [**/x]\n", 5, "put the pattern in quotes"},
-    {HEAD "state: \xff\xfe\n", 5, "save the file as UTF-8"},
+    {HEAD "state: \xff\xfe\n", 5, "convert the file with `iconv"},
 };
 
 static void test_bad(void **state)

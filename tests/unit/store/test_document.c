@@ -67,7 +67,7 @@ static const struct row {
      "/a=12345678901234567890;/b=;/c=[-1E+2,`\\n\\u0000/`];"},
     {P, "#c\\\n a.b = 1 \nc:x\\\n  #y\nd\ne\\ f \\t\\ud83d\\ude00",
      "/a.b=1 ;/c=x#y;/d=;/e f=%09%F0%9F%98%80;"},
-    {P, "a=\xfc", "/a=%C3%BC;"},
+    {P, "a=\xd0\x9f\xc3\xbc", "/a=%D0%9F%C3%BC;"},
     {NULL, "a=b: c", "/a=b: c;"},
     {NULL, "# c\na: b=c", "/a=b=c;"},
     {NULL, CONSUL, "d/<=%00%FF%0A flags 18446744073709551615;"},
@@ -134,6 +134,10 @@ static const struct row bad[] = {
     {NULL, "a: 'SECRET\nb: 1", "begins in line 1"},
     {Y, "a: 1\nb: \xfc", "line 2: invalid UTF-8"},
     {P, "a=\xc3\xbc\xfc", "invalid UTF-8"},
+    {P, "a=\xfc", "line 1: invalid UTF-8; convert the file with `iconv"},
+    {P, "a=1\nb=\xcf\xf0\xe8\xe2\xe5\xf2", "line 2: invalid UTF-8"},
+    {NULL, "a=1\nb=\xcf\xf0\xe8\xe2\xe5\xf2", "line 2: invalid UTF-8"},
+    {J, "{\n`a`:`\xa4`}", "line 2: invalid UTF-8"},
     {P, "a=1\n<<<<<<< HEAD", "line 2: a git conflict"},
     {P, "version https://git-lfs.github.com/spec/v1\nsize 1", "LFS"},
     {P, "a=C:\\users", "\\u escape"},
@@ -295,23 +299,21 @@ static void refused(const char *name, struct slice text, const char *why)
 	assert_null(strstr(r.text, "SECRET"));
 }
 
-static enum saved ways_to_save(const struct row *row)
-{
-	return slice_is_utf8(slice_str(row->text)) ? WAYS : BOM;
-}
-
 static void test_keys(void **state KV_UNUSED)
 {
 	char text[TEXT_MAX], want[TEXT_MAX];
 
 	for (size_t i = 0; i < KV_COUNT(good); i++) {
 		save(good[i].result, PLAIN, want);
-		for (enum saved how = PLAIN; how < ways_to_save(&good[i]);
-		     how++) {
+		for (enum saved how = PLAIN; how <= BOM; how++) {
 			struct result r =
 			    load(good[i].name, save(good[i].text, how, text));
 
 			assert_string_equal(r.text, want);
+		}
+		for (enum saved how = UTF16_LE; how <= UTF16_BE; how++) {
+			refused(good[i].name, save(good[i].text, how, text),
+				"line 1: invalid UTF-8");
 		}
 	}
 }
@@ -332,8 +334,7 @@ static void test_errors(void **state KV_UNUSED)
 	char text[TEXT_MAX];
 
 	for (size_t i = 0; i < KV_COUNT(bad); i++) {
-		for (enum saved how = PLAIN; how < ways_to_save(&bad[i]);
-		     how++) {
+		for (enum saved how = PLAIN; how <= BOM; how++) {
 			refused(bad[i].name, save(bad[i].text, how, text),
 				bad[i].result);
 		}
@@ -347,15 +348,17 @@ static int load_row(void *ctx)
 	const struct row *row = ctx;
 	char text[TEXT_MAX];
 
-	return load(row->name, save(row->text, UTF16_LE, text)).status;
+	return load(row->name, save(row->text, BOM, text)).status;
 }
 
 static void test_no_memory(void **state KV_UNUSED)
 {
 	for (size_t i = 0; i < KV_COUNT(good); i++) {
 		struct row row = good[i];
+		bool has_keys = row.result[0] != '\0';
 
-		assert_true(sweep_run(load_row, &row) > 0);
+		/* A document without keys may need no memory. */
+		assert_true(sweep_run(load_row, &row) > 0 || !has_keys);
 	}
 }
 
