@@ -10,6 +10,8 @@
 
 #include "store/base/mem.h"
 #include "store/base/options.h"
+#include "store/base/text/decimal.h"
+#include "store/base/text/host.h"
 #include "store/base/text/shown.h"
 
 #define AT(member) offsetof(struct conf_listen, member)
@@ -35,50 +37,31 @@ static char **text_at(const struct conf_listen *l,
 
 bool conf_address(const char *text, struct sockaddr_storage *out, socklen_t *n)
 {
-	const char *colon = strrchr(text, ':');
+	struct host_port e = host_split(slice_str(text));
 	struct sockaddr_in *v4 = (struct sockaddr_in *)out;
 	struct sockaddr_in6 *v6 = (struct sockaddr_in6 *)out;
-	char host[64];
-	size_t len = colon == NULL ? 0 : (size_t)(colon - text);
-	unsigned long port;
+	char host[64] = "";
+	uint64_t port;
 
 	*out = (struct sockaddr_storage){0};
-	if (colon == NULL || len >= sizeof host || colon[1] == '\0' ||
-	    strspn(colon + 1, "0123456789") != strlen(colon + 1) ||
-	    strlen(colon + 1) > 5) {
+	if (e.host.n >= sizeof host || !decimal_parse(e.port, &port) ||
+	    port > UINT16_MAX) {
 		return false;
 	}
-	port = strtoul(colon + 1, NULL, 10);
-	if (port > UINT16_MAX) {
-		return false;
-	}
-	if (len > 1 && text[0] == '[' && text[len - 1] == ']') {
-		(void)snprintf(host, sizeof host, "%.*s", (int)len - 2,
-			       text + 1);
+	memcpy(host, e.host.p, e.host.n);
+	if (e.in_brackets) {
 		v6->sin6_family = AF_INET6;
 		v6->sin6_port = htons((uint16_t)port);
 		*n = sizeof *v6;
 		return inet_pton(AF_INET6, host, &v6->sin6_addr) == 1;
 	}
-	(void)snprintf(host, sizeof host, "%.*s", (int)len, text);
 	v4->sin_family = AF_INET;
 	v4->sin_port = htons((uint16_t)port);
 	*n = sizeof *v4;
-	return len == 0 ||
+	return e.host.n == 0 ||
 	       inet_pton(AF_INET,
 			 strcmp(host, "localhost") == 0 ? "127.0.0.1" : host,
 			 &v4->sin_addr) == 1;
-}
-
-bool conf_is_loopback(const struct sockaddr_storage *address)
-{
-	const struct sockaddr_in *v4 = (const struct sockaddr_in *)address;
-	const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)address;
-
-	if (address->ss_family == AF_INET) {
-		return ntohl(v4->sin_addr.s_addr) >> 24 == 127;
-	}
-	return IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr);
 }
 
 bool conf_is_dual_stack(const struct sockaddr_storage *address)
@@ -223,8 +206,6 @@ int conf_listen_check(const struct conf_listen *admin,
 		      const struct conf_listen *health, unsigned *line,
 		      struct kv_err *err)
 {
-	struct sockaddr_storage address;
-	socklen_t n;
 	int status = check_tls("admin", admin, err);
 
 	*line = admin->line;
@@ -234,8 +215,7 @@ int conf_listen_check(const struct conf_listen *admin,
 	}
 	if (status == KV_OK && admin->listen != NULL &&
 	    admin->token_file == NULL && admin->client_ca_file == NULL &&
-	    conf_address(admin->listen, &address, &n) &&
-	    !conf_is_loopback(&address)) {
+	    !host_is_loopback(host_split(slice_str(admin->listen)).host)) {
 		*line = admin->line;
 		status = kv_fail(
 		    err, KV_BAD_ARGUMENT,

@@ -53,8 +53,6 @@ void conf_listen_clear(struct conf_listen *l);
 
 /* Parses ADDRESS:PORT, [ADDRESS]:PORT or localhost:PORT. False: it is none. */
 bool conf_address(const char *text, struct sockaddr_storage *out, socklen_t *n);
-/* Can only processes of this machine connect to it? */
-bool conf_is_loopback(const struct sockaddr_storage *address);
 /* Is it [::], which covers every address of both families? */
 bool conf_is_dual_stack(const struct sockaddr_storage *address);
 

@@ -4,6 +4,8 @@
 
 #include "store/base/options.h"
 #include "store/base/share.h"
+#include "store/base/text/decimal.h"
+#include "store/base/text/host.h"
 #include "store/base/text/shown.h"
 #include "store/calls/store_impl.h"
 
@@ -148,7 +150,7 @@ static char *list_schemes(const struct store_registry *r, char *buf, size_t cap)
 }
 
 /* The scheme of the store that usually listens on this port, or NULL. */
-static const char *scheme_of_port(unsigned long port, bool tls)
+static const char *scheme_of_port(uint64_t port, bool tls)
 {
 	switch (port) {
 	case 2379:
@@ -165,20 +167,15 @@ static const char *scheme_of_port(unsigned long port, bool tls)
 }
 
 /* The port of the first server, or 0. */
-static unsigned long first_port(const struct uri *u)
+static uint64_t first_port(const struct uri *u)
 {
-	const char *port = "";
-	unsigned long number;
-	char *end;
-
 	/* HOST:PORT is parsed as the scheme HOST with the path PORT. */
-	if (u->n_endpoints == 0) {
-		port = u->path;
-	} else if (strrchr(u->endpoints[0], ':') != NULL) {
-		port = strrchr(u->endpoints[0], ':') + 1;
-	}
-	number = strtoul(port, &end, 10);
-	return strchr(",/", *end) != NULL ? number : 0;
+	struct slice port = u->n_endpoints == 0
+				? slice_of(u->path, strcspn(u->path, ",/"))
+				: host_split(slice_str(u->endpoints[0])).port;
+	uint64_t number;
+
+	return decimal_parse(port, &number) ? number : 0;
 }
 
 /* The scheme of the backend that "zookeeper", "etcdv3" or "consol" means, or

@@ -10,20 +10,14 @@
 
 #include <ctype.h>
 
+#include "store/base/text/decimal.h"
+#include "store/base/text/host.h"
 #include "store/base/text/no_scheme.h"
+#include "store/base/text/percent.h"
 
 static int fail_memory(struct kv_err *err)
 {
 	return kv_fail(err, KV_NO_MEMORY, "URI: out of memory");
-}
-
-static int hex_digit(char c)
-{
-	if (IN('0', c, '9')) {
-		return c - '0';
-	}
-	c = (char)(c | 0x20);
-	return IN('a', c, 'f') ? c - 'a' + 10 : -1;
 }
 
 /* Decodes the %XX in n bytes of text into a new string, and sets *out_n to its
@@ -32,30 +26,18 @@ static int decode(const char *text, size_t n, char **out, size_t *out_n,
 		  struct kv_err *err)
 {
 	char *p = kv_malloc(n + 1);
-	size_t i, len = 0;
-	int high, low;
+	size_t len;
 
 	if (p == NULL) {
 		return fail_memory(err);
 	}
-	for (i = 0; i < n; i++) {
-		if (text[i] != '%') {
-			p[len++] = text[i];
-			continue;
-		}
-		high = i + 1 < n ? hex_digit(text[i + 1]) : -1;
-		low = i + 2 < n ? hex_digit(text[i + 2]) : -1;
-		if (high < 0 || low < 0 || (high + low == 0 && out_n == NULL)) {
-			kv_free(p);
-			return kv_fail(
-			    err, KV_BAD_ARGUMENT,
-			    "URI: a percent sign is not followed by a valid "
-			    "code; write the sign itself as %%25");
-		}
-		p[len++] = (char)(high * 16 + low);
-		i += 2;
+	if (!percent_decode(slice_of(text, n), p, n + 1, &len) ||
+	    (out_n == NULL && strlen(p) != len)) {
+		kv_free(p);
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "URI: a percent sign is not followed by a valid "
+			       "code; write the sign itself as %%25");
 	}
-	p[len] = '\0';
 	*out = p;
 	if (out_n != NULL) {
 		*out_n = len;
@@ -85,18 +67,12 @@ static int parse_scheme(struct uri *u, const char *text, const char **rest,
 
 /* ---- endpoints ----------------------------------------------------------- */
 
-static bool is_port(const char *p, size_t n)
+static bool is_port(struct slice text)
 {
-	unsigned port = 0;
-	size_t i;
+	uint64_t port;
 
-	for (i = 0; i < n; i++) {
-		if (!IN('0', p[i], '9') || n > 5) {
-			return false;
-		}
-		port = port * 10 + (unsigned)(p[i] - '0');
-	}
-	return n > 0 && IN(1, port, 65535);
+	return text.n <= 5 && decimal_parse(text, &port) &&
+	       IN(1, port, UINT16_MAX);
 }
 
 static bool is_host(const char *p, size_t n, bool v6)
@@ -116,34 +92,10 @@ static bool is_host(const char *p, size_t n, bool v6)
 }
 
 /* host, host:port, [v6], [v6]:port */
-static bool is_endpoint(const char *p, size_t n)
+static bool is_endpoint(struct host_port e)
 {
-	bool v6 = n > 0 && p[0] == '[';
-	const char *host_end;
-	size_t host;
-
-	if (v6) {
-		host_end = memchr(p, ']', n);
-		if (host_end == NULL) {
-			return false;
-		}
-		p++;
-		host = (size_t)(host_end - p);
-		n -= host + 2;
-		if (!is_host(p, host, true)) {
-			return false;
-		}
-		p = host_end + 1;
-	} else {
-		host_end = memchr(p, ':', n);
-		host = host_end == NULL ? n : (size_t)(host_end - p);
-		if (!is_host(p, host, false)) {
-			return false;
-		}
-		p += host;
-		n -= host;
-	}
-	return n == 0 || (p[0] == ':' && is_port(p + 1, n - 1));
+	return is_host((const char *)e.host.p, e.host.n, e.in_brackets) &&
+	       (e.port.p == NULL || is_port(e.port));
 }
 
 static int refuse_password(struct kv_err *err)
@@ -159,7 +111,7 @@ static int add_endpoint(struct uri *u, const char *p, size_t n, size_t *cap,
 {
 	void *items = u->endpoints;
 
-	if (!is_endpoint(p, n)) {
+	if (!is_endpoint(host_split(slice_of(p, n)))) {
 		/* With a user and password before the host, the servers seem to
 		 * end at the first slash or question mark of the password. */
 		if (strchr(p, '@') != NULL) {
@@ -305,7 +257,7 @@ static int set_path(struct uri *u, const char *p, size_t n, struct kv_err *err)
  * follows, or at n. Other commas belong to the path. */
 static size_t path_end(const char *p, size_t n)
 {
-	const char *colon;
+	struct host_port next;
 	size_t i, end;
 
 	for (i = 0; i < n; i = end) {
@@ -316,10 +268,8 @@ static size_t path_end(const char *p, size_t n)
 		while (end < n && p[end] != '/' && p[end] != ',') {
 			end++;
 		}
-		colon = memrchr(p + i, ':', end - i);
-		if (colon != NULL &&
-		    is_port(colon + 1, (size_t)(p + end - colon) - 1) &&
-		    is_endpoint(p + i + 1, end - i - 1)) {
+		next = host_split(slice_of(p + i + 1, end - i - 1));
+		if (next.port.p != NULL && is_endpoint(next)) {
 			return i;
 		}
 	}

@@ -10,46 +10,19 @@
  */
 #include "agent/admin/access.h"
 
-#include <arpa/inet.h>
 #include <strings.h>
 
-/* The length of a host name without its port and its brackets; *name is moved
- * past an opening bracket. */
-static size_t host_length(const char **name)
+#include "store/base/text/host.h"
+
+static bool same_host(struct slice host, const char *allowed)
 {
-	if (**name == '[') {
-		++*name;
-		return strcspn(*name, "]");
-	}
-	return strcspn(*name, ":");
+	return host.n > 0 && host_eq(host, host_split(slice_str(allowed)).host);
 }
 
-static bool same_host(const char *host, const char *allowed)
+static bool host_is_ours(const struct conf_listen *conf, const char *header)
 {
-	size_t n = host_length(&host), m = host_length(&allowed);
-
-	return n == m && n > 0 && strncasecmp(host, allowed, n) == 0;
-}
-
-static bool is_loopback_name(const char *host)
-{
-	size_t n = host_length(&host);
-	char text[INET6_ADDRSTRLEN];
-	struct in_addr v4;
-
-	if (n == 0 || n >= sizeof text) {
-		return false;
-	}
-	memcpy(text, host, n);
-	text[n] = '\0';
-	return strcasecmp(text, "localhost") == 0 || strcmp(text, "::1") == 0 ||
-	       (inet_pton(AF_INET, text, &v4) == 1 &&
-		ntohl(v4.s_addr) >> 24 == 127);
-}
-
-static bool host_is_ours(const struct conf_listen *conf, const char *host)
-{
-	bool ours = is_loopback_name(host) || same_host(host, conf->listen);
+	struct slice host = host_split(slice_str(header)).host;
+	bool ours = host_is_loopback(host) || same_host(host, conf->listen);
 
 	for (size_t i = 0; i < conf->n_hosts; i++) {
 		ours = ours || same_host(host, conf->hosts[i]);

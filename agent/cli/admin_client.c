@@ -1,7 +1,6 @@
 /* admin_client.c: asks a running agent over HTTP, and waits for the answer. */
 #include "agent/cli/admin_client.h"
 
-#include <ctype.h>
 #include <curl/curl.h>
 #include <errno.h>
 
@@ -9,6 +8,8 @@
 #include "conf/suggest.h"
 #include "store/base/files/ca_bundle.h"
 #include "store/base/options.h"
+#include "store/base/text/host.h"
+#include "store/base/text/percent.h"
 #include "store/uri.h"
 
 #define CONNECT_MS 5000
@@ -260,8 +261,8 @@ static bool is_local(const struct admin_client *c)
 {
 	const char *host = strstr(c->base, "://") + 3;
 
-	return c->socket != NULL || strncmp(host, "localhost", 9) == 0 ||
-	       strncmp(host, "127.", 4) == 0 || strncmp(host, "[::1]", 5) == 0;
+	return host_is_loopback(
+	    host_split(slice_of(host, strcspn(host, "/"))).host);
 }
 
 static void set_options(struct admin_client *c, const char *url,
@@ -340,14 +341,8 @@ static char *append_escaped(char *path, struct slice text)
 {
 	size_t n = strlen(path);
 
-	path = kv_realloc(path, n + 3 * text.n + 1);
-	for (size_t i = 0; i < text.n; i++) {
-		int c = text.p[i];
-		bool plain =
-		    isalnum(c) || (c != 0 && strchr("-._~", c) != NULL);
-
-		n += (size_t)snprintf(path + n, 4, plain ? "%c" : "%%%02X", c);
-	}
+	path = kv_realloc(path, n + PERCENT_ROOM(text.n));
+	percent_encode(text, "-._~", path + n);
 	return path;
 }
 

@@ -6,9 +6,9 @@
 #include <ctype.h>
 #include <limits.h>
 #include <stdlib.h>
-#include <strings.h>
 #include <sys/stat.h>
 
+#include "store/base/text/host.h"
 #include "store/calls/store_impl.h"
 #include "store/internal/nesting.h"
 
@@ -52,56 +52,18 @@ struct slice store_relative_key(const struct store *st, struct slice stored)
 
 /* ---- do two stores have the same keys? ----------------------------------- */
 
-struct endpoint {
-	struct slice host; /* without brackets */
-	struct slice port; /* may be empty */
-};
-
-static struct endpoint split_endpoint(const char *text)
-{
-	struct endpoint e = {0};
-	const char *end, *colon;
-
-	if (text[0] == '[' && (end = strchr(text, ']')) != NULL) {
-		e.host = slice_of(text + 1, (size_t)(end - text - 1));
-		e.port = slice_str(end[1] == ':' ? end + 2 : "");
-		return e;
-	}
-	colon = strrchr(text, ':');
-	if (colon == NULL) {
-		e.host = slice_str(text);
-	} else {
-		e.host = slice_of(text, (size_t)(colon - text));
-		e.port = slice_str(colon + 1);
-	}
-	return e;
-}
-
-static bool is_name(struct slice s, const char *name)
-{
-	return s.n == strlen(name) &&
-	       strncasecmp((const char *)s.p, name, s.n) == 0;
-}
-
-static bool is_local(struct slice host)
-{
-	return is_name(host, "localhost") || is_name(host, "::1") ||
-	       slice_starts(host, slice_str("127."));
-}
-
 /* If a port is missing, it is the backend's default, which is not known here.
  * Then the ports may be the same. */
 static bool same_endpoint(const char *a, const char *b)
 {
-	struct endpoint x = split_endpoint(a), y = split_endpoint(b);
+	struct host_port x = host_split(slice_str(a));
+	struct host_port y = host_split(slice_str(b));
 
 	if (x.port.n > 0 && y.port.n > 0 && !slice_eq(x.port, y.port)) {
 		return false;
 	}
-	return (is_local(x.host) && is_local(y.host)) ||
-	       (x.host.n == y.host.n &&
-		strncasecmp((const char *)x.host.p, (const char *)y.host.p,
-			    x.host.n) == 0);
+	return (host_is_loopback(x.host) && host_is_loopback(y.host)) ||
+	       host_eq(x.host, y.host);
 }
 
 static bool common_endpoint(const struct uri *a, const struct uri *b)
@@ -489,8 +451,9 @@ static void add_file(struct keys *k, const char *path)
 /* An endpoint without a port matches all ports, see same_endpoint(). */
 static void add_endpoint(struct keys *k, const char *text)
 {
-	struct endpoint e = split_endpoint(text);
-	struct slice host = is_local(e.host) ? slice_str("localhost") : e.host;
+	struct host_port e = host_split(slice_str(text));
+	struct slice host =
+	    host_is_loopback(e.host) ? slice_str("localhost") : e.host;
 
 	add_key(k, kv_asprintf("%.*s", (int)host.n, host.p), e.port.n > 0);
 	if (e.port.n > 0) {

@@ -8,7 +8,7 @@
 #include "store/base/files/secret_file.h"
 #include "store/base/log.h"
 #include "store/base/mem.h"
-#include "store/net/endpoint.h"
+#include "store/base/text/host.h"
 #include "store/net/secret.h"
 
 #define TIMEOUT_MAX_MS ((uint64_t)3600 * 1000)
@@ -103,9 +103,6 @@ static int check_files(const struct servers_text *text, const struct servers *s,
 static int read_endpoints(const struct servers_text *t, struct servers *s,
 			  struct kv_err *err)
 {
-	int rv = KV_OK;
-	size_t i;
-
 	if (t->n_endpoints == 0) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "%s: the URI names no endpoint (%s://host:port)",
@@ -116,13 +113,21 @@ static int read_endpoints(const struct servers_text *t, struct servers *s,
 		return kv_fail(err, KV_NO_MEMORY, "%s: no memory to open",
 			       t->who);
 	}
-	for (i = 0; i < t->n_endpoints && rv == KV_OK; i++) {
+	for (size_t i = 0; i < t->n_endpoints; i++) {
+		struct host_port e = host_split(slice_str(t->endpoints[i]));
+		struct slice port =
+		    e.port.n > 0 ? e.port : slice_str(t->default_port);
+
 		s->n = i + 1;
 		s->all[i].listed = i;
-		rv = endpoint_split(t->who, t->endpoints[i], t->default_port,
-				    &s->all[i].host, &s->all[i].port, err);
+		s->all[i].host = kv_memdup(e.host.p, e.host.n);
+		s->all[i].port = kv_memdup(port.p, port.n);
+		if (s->all[i].host == NULL || s->all[i].port == NULL) {
+			return kv_fail(err, KV_NO_MEMORY,
+				       "%s: no memory to open", t->who);
+		}
 	}
-	return rv;
+	return KV_OK;
 }
 
 int servers_read(const struct servers_text *t, struct servers *out,
@@ -152,12 +157,6 @@ int servers_read(const struct servers_text *t, struct servers *out,
 
 /* ---- warnings ------------------------------------------------------------ */
 
-static bool is_loopback(const char *host)
-{
-	return strcmp(host, "localhost") == 0 ||
-	       strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0;
-}
-
 void servers_warn(const struct servers_text *text, const struct servers *s,
 		  bool credentials)
 {
@@ -166,7 +165,7 @@ void servers_warn(const struct servers_text *text, const struct servers *s,
 	if (text->only_check) {
 		return;
 	}
-	while (i < s->n && is_loopback(s->all[i].host)) {
+	while (i < s->n && host_is_loopback(slice_str(s->all[i].host))) {
 		i++;
 	}
 	if (credentials && !s->use_tls && i < s->n) {

@@ -2,6 +2,7 @@
 #include "agent/cli/edits/route_ends.h"
 
 #include "agent/route/identity/fingerprint.h"
+#include "store/base/text/host.h"
 
 bool route_ends_of_conf(struct route_ends *e,
 			const struct store_registry *registry,
@@ -58,16 +59,15 @@ static bool overlap(const struct store *a, const struct store *b)
  * stores are of one backend, or NULL. */
 static bool has_switched_tls(const struct store *a, const struct store *b)
 {
-	const char *server, *port;
+	struct host_port x, y;
 
 	if (a == NULL || b == NULL ||
 	    strcmp(store_uri(a)->scheme, store_uri(b)->scheme) == 0) {
 		return false;
 	}
-	server = store_uri(a)->endpoints[0];
-	port = strrchr(server, ':');
-	return port != NULL && strncmp(server, store_uri(b)->endpoints[0],
-				       (size_t)(port + 1 - server)) == 0;
+	x = host_split(slice_str(store_uri(a)->endpoints[0]));
+	y = host_split(slice_str(store_uri(b)->endpoints[0]));
+	return x.port.n > 0 && y.port.n > 0 && host_eq(x.host, y.host);
 }
 
 /* Do they list the same server first, whatever their options? */

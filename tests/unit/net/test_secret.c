@@ -213,9 +213,15 @@ static void who_stands_between(void **state)
 	struct world *w = *state;
 	char near[][16] = {"localhost:2", "127.0.0.9", "[::1]:2"};
 	char far[] = "db.example:2";
+	char look_near[][24] = {"127.example.com:2", "localhost.corp:2"};
 
 	for (size_t i = 0; i < KV_COUNT(near); i++) {
 		assert_string_equal(warned(w, "test", near[i], NULL, true), "");
+	}
+	for (size_t i = 0; i < KV_COUNT(look_near); i++) {
+		assert_non_null(
+		    strstr(warned(w, "test", look_near[i], NULL, true),
+			   "unencrypted"));
 	}
 	assert_string_equal(warned(w, "test", far, NULL, false), "");
 	assert_string_equal(warned(w, "tests", far, NULL, true), "");
