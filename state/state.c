@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "state/state_int.h"
+#include "store/base/text/percent.h"
 
 #define BUSY_MS 5000
 #define BUSY_CHECKPOINT_MS 100
@@ -273,35 +274,14 @@ static int open_write(struct state *st, struct kv_err *err)
 
 /* ---- a file, to read */
 
-static bool is_plain_char(unsigned c)
-{
-	return IN('0', c, '9') || IN('a', c, 'z') || IN('A', c, 'Z') ||
-	       c == '/' || c == '.' || c == '-' || c == '_';
-}
-
 /* Makes a "file:" URI of the path, with all but plain characters escaped. */
 static char *immutable_uri(const char *path)
 {
-	static const char hex[] = "0123456789ABCDEF";
-	static const char tail[] = "?immutable=1";
-	size_t n = strlen(path);
-	char *uri = kv_malloc(5 + 3 * n + sizeof tail);
-	char *p = uri;
+	char *escaped = kv_malloc(PERCENT_ROOM(strlen(path))), *uri;
 
-	memcpy(p, "file:", 5);
-	p += 5;
-	for (size_t i = 0; i < n; i++) {
-		unsigned c = (unsigned char)path[i];
-
-		if (is_plain_char(c)) {
-			*p++ = (char)c;
-			continue;
-		}
-		*p++ = '%';
-		*p++ = hex[c >> 4];
-		*p++ = hex[c & 15];
-	}
-	memcpy(p, tail, sizeof tail);
+	percent_encode(slice_str(path), "/.-_", escaped);
+	uri = kv_asprintf("file:%s?immutable=1", escaped);
+	kv_free(escaped);
 	return uri;
 }
 

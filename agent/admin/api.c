@@ -8,6 +8,7 @@
 #include "agent/report/no_route.h"
 #include "conf/suggest.h"
 #include "store/base/text/err_text.h"
+#include "store/base/text/percent.h"
 #include "store/base/text/shown.h"
 #include "store/internal/login_retry.h"
 
@@ -190,45 +191,14 @@ const struct api_path *api_find(const char *method, const char *path,
 	return NULL;
 }
 
-static int digit(uint8_t c)
-{
-	if (IN('0', c, '9')) {
-		return c - '0';
-	}
-	if (IN('a', c, 'f')) {
-		return c - 'a' + 10;
-	}
-	if (IN('A', c, 'F')) {
-		return c - 'A' + 10;
-	}
-	return -1;
-}
-
 char *api_decode(struct slice text, size_t *n)
 {
 	char *out = kv_malloc(text.n + 1);
-	size_t i, k = 0;
 
-	for (i = 0; i < text.n; i++) {
-		int high = -1, low = -1;
-
-		if (text.p[i] != '%') {
-			out[k++] = (char)text.p[i];
-			continue;
-		}
-		if (i + 2 < text.n) {
-			high = digit(text.p[i + 1]);
-			low = digit(text.p[i + 2]);
-		}
-		if (high < 0 || low < 0) {
-			kv_free(out);
-			return NULL;
-		}
-		out[k++] = (char)(high * 16 + low);
-		i += 2;
+	if (!percent_decode(text, out, text.n + 1, n)) {
+		kv_free(out);
+		return NULL;
 	}
-	out[k] = '\0';
-	*n = k;
 	return out;
 }
 

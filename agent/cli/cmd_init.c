@@ -3,6 +3,7 @@
 #include "agent/cli/cli.h"
 #include "agent/cli/out.h"
 #include "agent/route/route.h"
+#include "store/base/text/utf8.h"
 
 static const char head[] =
     "# kvmirror configuration. kvmirror.yaml(5) describes all settings.\n"
@@ -55,38 +56,6 @@ static const char tail[] =
     "    # include: [\"/config/**\"]\n"
     "    # exclude: [\"**/*.tmp\"]\n";
 
-static size_t utf8_length(uint8_t first)
-{
-	if (first < 0x80) {
-		return 1;
-	}
-	if (first < 0xe0) {
-		return 2;
-	}
-	return first < 0xf0 ? 3 : 4;
-}
-
-/* Decodes the character at the start of a UTF-8 string, and returns its length
- * in bytes. Returns 0 if the bytes are not valid UTF-8. */
-static size_t decode(const char *text, uint32_t *out)
-{
-	static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-	const uint8_t *p = (const uint8_t *)text;
-	size_t n = utf8_length(p[0]);
-
-	*out = n == 1 ? p[0] : p[0] & (0x7fU >> n);
-	for (size_t i = 1; i < n; i++) {
-		if ((p[i] & 0xc0) != 0x80) {
-			return 0;
-		}
-		*out = *out << 6 | (p[i] & 0x3fU);
-	}
-	return IN(0x80, p[0], 0xbf) || p[0] > 0xf4 || *out < least[n] ||
-		       *out > 0x10ffff || IN(0xd800, *out, 0xdfff)
-		   ? 0
-		   : n;
-}
-
 /* Prints `key: "uri"`. Characters that YAML forbids, or reads as a line break,
  * are escaped. The URI must have passed check_end. */
 static void print_uri(struct out *o, const char *key, const char *uri)
@@ -94,7 +63,7 @@ static void print_uri(struct out *o, const char *key, const char *uri)
 	uint32_t c;
 
 	out_text(o, "    %s: \"", key);
-	for (size_t n; *uri != '\0' && (n = decode(uri, &c)) > 0; uri += n) {
+	for (size_t n; (n = utf8_decode(slice_str(uri), &c)) > 0; uri += n) {
 		if (c < 0x20 || IN(0x7f, c, 0x9f) || IN(0x2028, c, 0x2029) ||
 		    c == 0xfeff || IN(0xfffe, c, 0xffff)) {
 			out_text(o, "\\u%04X", (unsigned)c);
@@ -112,19 +81,13 @@ static void print_uri(struct out *o, const char *key, const char *uri)
 static int check_end(const struct cli *cli, const char *side, const char *uri,
 		     struct store **out, struct kv_err *err)
 {
-	const char *p = uri;
-	uint32_t c;
-
-	for (size_t n; *p != '\0' && (n = decode(p, &c)) > 0;) {
-		p += n;
-	}
-	if (*p != '\0') {
+	if (!slice_is_utf8(slice_str(uri))) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "%s: the URI is not valid UTF-8; write other "
 			       "bytes as %%XX",
 			       side);
 	}
-	if (p - uri > CONF_TEXT_MAX) {
+	if (strlen(uri) > CONF_TEXT_MAX) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "%s: the URI is longer than %d bytes", side,
 			       CONF_TEXT_MAX);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "agent/cli/errors.h"
+#include "store/base/text/utf8.h"
 
 void out_init(struct out *o)
 {
@@ -26,12 +27,9 @@ static void note(struct out *o, bool failed)
 
 size_t out_printable(struct slice s)
 {
-	size_t n = slice_utf8_char(s);
-	uint32_t c = n > 1 ? s.p[0] & (0x7fU >> n) : s.p[0];
+	uint32_t c;
+	size_t n = utf8_decode(s, &c);
 
-	for (size_t i = 1; i < n; i++) {
-		c = c << 6 | (s.p[i] & 0x3fU);
-	}
 	return c < 0x20 || IN(0x7f, c, 0x9f) || c == 0x61c ||
 		       IN(0x200e, c, 0x200f) || IN(0x2028, c, 0x202e) ||
 		       IN(0x2066, c, 0x2069)

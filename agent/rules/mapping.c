@@ -4,30 +4,13 @@
  *   znode path --decode--> any bytes, encoded again to check the name */
 #include "agent/rules/mapping.h"
 
+#include <openssl/crypto.h>
+
+#include "store/base/text/utf8.h"
+#include "store/internal/znode_name.h"
 #include "store/store.h"
 
 static const char hex[] = "0123456789ABCDEF";
-
-/* The code point of a well-formed UTF-8 sequence of n bytes. */
-static uint32_t code_point(const uint8_t *p, size_t n)
-{
-	static const uint8_t lead[] = {0, 0x7f, 0x1f, 0x0f, 0x07};
-	uint32_t c = p[0] & lead[n];
-	size_t i;
-
-	for (i = 1; i < n; i++) {
-		c = c << 6 | (p[i] & 0x3f);
-	}
-	return c;
-}
-
-/* Can a znode's name hold this character? ZooKeeper checks UTF-16 units and
- * refuses surrogates, so it refuses every character that needs two units. */
-static bool is_allowed_in_name(uint32_t c)
-{
-	return c > 0x1f && c != '%' && !IN(0x7f, c, 0x9f) &&
-	       !IN(0xd800, c, 0xf8ff) && c < 0xfff0;
-}
 
 /* Collects the output. The first pass only counts the bytes; the second one
  * writes them. */
@@ -73,9 +56,10 @@ static void encode_segment(struct sink *s, struct slice seg, bool first)
 		i = 1;
 	}
 	while (i < seg.n) {
-		size_t n = slice_utf8_char(slice_of(seg.p + i, seg.n - i));
+		uint32_t c;
+		size_t n = utf8_decode(slice_of(seg.p + i, seg.n - i), &c);
 
-		if (n == 0 || !is_allowed_in_name(code_point(seg.p + i, n))) {
+		if (n == 0 || c == '%' || !znode_name_allows(c)) {
 			n = KV_MAX(n, 1);
 			put_escaped(s, slice_of(seg.p + i, n));
 		} else {
@@ -112,15 +96,6 @@ static struct slice encode(struct slice key, struct arena *arena)
 	return slice_of(s.p, s.n);
 }
 
-/* The value of an upper-case hex digit, or -1. */
-static int hex_value(uint8_t c)
-{
-	if (IN('0', c, '9')) {
-		return c - '0';
-	}
-	return IN('A', c, 'F') ? c - 'A' + 10 : -1;
-}
-
 /* Decodes every well-formed escape. Mistakes are not reported here: the caller
  * encodes the result again and compares. */
 static void decode_into(struct sink *s, struct slice key)
@@ -128,8 +103,9 @@ static void decode_into(struct sink *s, struct slice key)
 	size_t i = 0;
 
 	while (i < key.n) {
-		int high = i + 2 < key.n ? hex_value(key.p[i + 1]) : -1;
-		int low = i + 2 < key.n ? hex_value(key.p[i + 2]) : -1;
+		bool has_room = key.p[i] == '%' && i + 2 < key.n;
+		int high = has_room ? OPENSSL_hexchar2int(key.p[i + 1]) : -1;
+		int low = has_room ? OPENSSL_hexchar2int(key.p[i + 2]) : -1;
 
 		if (key.p[i] != '%') {
 			put(s, key.p[i]);

@@ -16,8 +16,10 @@
 #include <sys/random.h>
 #include <time.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 #include "store/base/text/time_text.h"
+#include "store/base/text/utf8.h"
 
 #define LINE_MAX_BYTES 8192
 #define TAIL_ROOM 32	  /* for truncated=true and the end of the line */
@@ -118,15 +120,10 @@ static void KV_PRINTF(2, 3) put_fmt(struct line *l, const char *fmt, ...)
  * U+0080 to U+009F.) */
 static size_t plain_char(struct slice s)
 {
-	size_t n = slice_utf8_char(s);
+	uint32_t c;
+	size_t n = utf8_decode(s, &c);
 
-	if (n == 1 && (s.p[0] < 0x20 || s.p[0] == 0x7f)) {
-		return 0;
-	}
-	if (n == 2 && s.p[0] == 0xc2 && s.p[1] < 0xa0) {
-		return 0;
-	}
-	return n;
+	return c < 0x20 || IN(0x7f, c, 0x9f) ? 0 : n;
 }
 
 /* Escapes one byte. In JSON, a control character is written as \u00XX. A byte
@@ -388,17 +385,6 @@ void log_line(enum log_level level, const char *msg,
 	}
 }
 
-/* The FNV-1a hash of the line without its time. */
-static uint64_t hash_of(const struct line *l)
-{
-	uint64_t h = UINT64_C(14695981039346656037);
-
-	for (size_t i = l->past_time; i < l->n; i++) {
-		h = (h ^ (uint8_t)l->buf[i]) * UINT64_C(1099511628211);
-	}
-	return h;
-}
-
 void log_line_once(enum log_level level, const char *msg,
 		   const struct log_field *fields, size_t n)
 {
@@ -408,7 +394,7 @@ void log_line_once(enum log_level level, const char *msg,
 	if (!make_line(&l, level, msg, fields, n)) {
 		return;
 	}
-	hash = hash_of(&l);
+	hash = XXH3_64bits(l.buf + l.past_time, l.n - l.past_time);
 	for (size_t i = 0; i < SAID_MAX; i++) {
 		if (atomic_load(&log_state.said[i]) == hash) {
 			return;

@@ -1,6 +1,8 @@
 /* slice.c: compares, copies and prints slices. */
 #include "store/base/slice.h"
 
+#include "store/base/text/utf8.h"
+
 int slice_cmp(struct slice a, struct slice b)
 {
 	size_t n = KV_MIN(a.n, b.n);
@@ -87,51 +89,19 @@ char *slice_print(struct slice s, char *buf, size_t cap)
 	return buf;
 }
 
-/* The limits of the second byte exclude overlong forms, surrogates, and
- * characters above U+10FFFF. */
 size_t slice_utf8_char(struct slice s)
 {
-	uint8_t low = 0x80, high = 0xbf;
-	size_t n, i;
-	uint8_t c;
+	uint32_t c;
 
-	if (s.n == 0) {
-		return 0;
-	}
-	c = s.p[0];
-	if (c < 0x80) {
-		return 1;
-	}
-	if (IN(0xc2, c, 0xdf)) {
-		n = 2;
-	} else if (IN(0xe0, c, 0xef)) {
-		n = 3;
-		low = c == 0xe0 ? 0xa0 : 0x80;
-		high = c == 0xed ? 0x9f : 0xbf;
-	} else if (IN(0xf0, c, 0xf4)) {
-		n = 4;
-		low = c == 0xf0 ? 0x90 : 0x80;
-		high = c == 0xf4 ? 0x8f : 0xbf;
-	} else {
-		return 0;
-	}
-	if (s.n < n || !IN(low, s.p[1], high)) {
-		return 0;
-	}
-	for (i = 2; i < n; i++) {
-		if ((s.p[i] & 0xc0) != 0x80) {
-			return 0;
-		}
-	}
-	return n;
+	return utf8_decode(s, &c);
 }
 
 bool slice_is_utf8(struct slice s)
 {
-	size_t n;
-
 	while (s.n > 0) {
-		n = slice_utf8_char(s);
+		uint32_t c;
+		size_t n = utf8_decode(s, &c);
+
 		if (n == 0) {
 			return false;
 		}

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "store/base/text/base64.h"
+#include "store/base/text/percent.h"
 
 /* Returns room for n more bytes; NULL: no memory. */
 static uint8_t *room(struct consul_buf *b, size_t n)
@@ -61,23 +62,12 @@ void buf_json(struct consul_buf *b, struct slice s)
 	}
 }
 
-static bool is_plain(uint8_t c)
-{
-	return IN('a', c, 'z') || IN('A', c, 'Z') || IN('0', c, '9') ||
-	       c == '-' || c == '_' || c == '.' || c == '~' || c == '/';
-}
-
 void buf_url(struct consul_buf *b, struct slice s)
 {
-	char code[4];
+	uint8_t *to = s.n == 0 ? NULL : room(b, PERCENT_ROOM(s.n));
 
-	for (size_t i = 0; i < s.n; i++) {
-		if (is_plain(s.p[i])) {
-			buf_add(b, s.p + i, 1);
-		} else {
-			(void)snprintf(code, sizeof code, "%%%02X", s.p[i]);
-			buf_str(b, code);
-		}
+	if (to != NULL) {
+		b->n += percent_encode(s, "-_.~/", (char *)to);
 	}
 }
 

@@ -3,8 +3,10 @@
  * I/O. */
 #include "store/consul/read/consul_names.h"
 
+#include <openssl/crypto.h>
 #include <stdlib.h>
 
+#include "store/base/text/utf8.h"
 #include "store/internal/garbled.h"
 
 /* ---- the list ------------------------------------------------------------ */
@@ -179,30 +181,11 @@ static void put(struct names_reader *r, const uint8_t *p, size_t n)
 	}
 }
 
-static size_t continuation_bytes(uint32_t c)
-{
-	if (c < 0x80) {
-		return 0;
-	}
-	if (c < 0x800) {
-		return 1;
-	}
-	return c < 0x10000 ? 2 : 3;
-}
-
-/* Adds a character as UTF-8: a first byte that gives the length, then 6 bits in
- * each further byte. */
 static void put_char(struct names_reader *r, uint32_t c)
 {
-	static const uint8_t first[] = {0x00, 0xc0, 0xe0, 0xf0};
-	size_t more = continuation_bytes(c);
-	uint8_t b[4];
+	uint8_t bytes[UTF8_LENGTH_MAX];
 
-	for (size_t i = more; i > 0; i--, c >>= 6) {
-		b[i] = (uint8_t)(0x80 | (c & 0x3f));
-	}
-	b[0] = (uint8_t)(first[more] | c);
-	put(r, b, more + 1);
+	put(r, bytes, utf8_encode(c, bytes));
 }
 
 /* \uXXXX is complete: a character, or half of one. */
@@ -233,19 +216,13 @@ static void take_code(struct names_reader *r)
 
 static void take_hex(struct names_reader *r, uint8_t c)
 {
-	uint32_t d;
+	int digit = OPENSSL_hexchar2int(c);
 
-	if (IN('0', c, '9')) {
-		d = (uint32_t)c - '0';
-	} else if (IN('a', c, 'f')) {
-		d = (uint32_t)c - 'a' + 10;
-	} else if (IN('A', c, 'F')) {
-		d = (uint32_t)c - 'A' + 10;
-	} else {
+	if (digit < 0) {
 		(void)broken(r);
 		return;
 	}
-	r->code = r->code << 4 | d;
+	r->code = r->code << 4 | (uint32_t)digit;
 	if (--r->digits == 0) {
 		take_code(r);
 	}

@@ -4,6 +4,8 @@
  *   znode with data, or a leaf --> key      null data and children --> none,
  *                                           but for an ACL to be copied
  */
+#include "store/base/text/utf8.h"
+#include "store/internal/znode_name.h"
 #include "store/zookeeper/tree/zk_impl.h"
 
 struct slice zk_path(const struct store *st, struct arena *a, struct slice key)
@@ -154,35 +156,17 @@ uint64_t zk_counter(const struct zk_stat *s)
 
 /* ---- names --------------------------------------------------------------- */
 
-/* The code point of the UTF-8 character of n bytes. */
-static uint32_t code_point(const uint8_t *p, size_t n)
-{
-	static const uint8_t first[] = {0, 0x7f, 0x1f, 0x0f, 0x07};
-	uint32_t c = p[0] & first[n];
-	size_t i;
-
-	for (i = 1; i < n; i++) {
-		c = c << 6 | (p[i] & 0x3fu);
-	}
-	return c;
-}
-
-/* Why a name cannot contain the character; NULL: it can. The server stores
- * names as UTF-16 and refuses these units. Surrogates are among them, so no
- * character beyond U+FFFF is possible. */
+/* Why a name cannot contain the character; NULL: it can. */
 static const char *char_fault(uint32_t c)
 {
-	if (c == 0) {
-		return "a NUL";
+	if (znode_name_allows(c)) {
+		return NULL;
 	}
-	if (c <= 0x1f || IN(0x7f, c, 0x9f)) {
-		return "a control character";
+	if (c <= 0x9f) {
+		return c == 0 ? "a NUL" : "a control character";
 	}
-	if (IN(0xd800, c, 0xf8ff) || c >= 0xfff0) {
-		return "a character that ZooKeeper refuses (private use, "
-		       "special, or beyond U+FFFF)";
-	}
-	return NULL;
+	return "a character that ZooKeeper refuses (private use, special, or "
+	       "beyond U+FFFF)";
 }
 
 static const char *segment_fault(struct slice s)
@@ -197,11 +181,13 @@ static const char *segment_fault(struct slice s)
 		return "a segment . or ..";
 	}
 	for (i = 0; i < s.n && fault == NULL; i += n) {
-		n = slice_utf8_char(slice_of(s.p + i, s.n - i));
+		uint32_t c;
+
+		n = utf8_decode(slice_of(s.p + i, s.n - i), &c);
 		if (n == 0) {
 			return "bytes that are not UTF-8";
 		}
-		fault = char_fault(code_point(s.p + i, n));
+		fault = char_fault(c);
 	}
 	return fault;
 }

@@ -18,10 +18,12 @@
 #include "store/zookeeper/write/zk_lease.h"
 
 #include <inttypes.h>
+#include <openssl/crypto.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "store/base/log.h"
+#include "store/base/text/decimal.h"
 #include "store/zookeeper/write/zk_write.h"
 
 #define SESSION_SLACK_MS 5000U
@@ -132,14 +134,6 @@ static void write_id(const struct zk_lasting_session *session,
 	(void)snprintf(id + n, STORE_LEASE_MAX - n, "-%u", session->granted_ms);
 }
 
-static int hex_of(char c)
-{
-	if (IN('0', c, '9')) {
-		return c - '0';
-	}
-	return IN('a', c, 'f') ? c - 'a' + 10 : -1;
-}
-
 /* Reads an id that write_id has written. False: it is none. */
 static bool read_id(const char *id, struct zk_ident *ident, uint32_t *ms)
 {
@@ -151,20 +145,20 @@ static bool read_id(const char *id, struct zk_ident *ident, uint32_t *ms)
 		return false;
 	}
 	for (i = 0, at++; i < ZK_PASSWORD_SIZE; i++, at += 2) {
-		int high = hex_of(at[0]), low = high < 0 ? -1 : hex_of(at[1]);
+		int high = OPENSSL_hexchar2int((uint8_t)at[0]);
+		int low = high < 0 ? -1 : OPENSSL_hexchar2int((uint8_t)at[1]);
 
 		if (low < 0) {
 			return false;
 		}
 		ident->password[i] = (uint8_t)(high << 4 | low);
 	}
-	if (*at != '-' || !IN('0', at[1], '9')) {
+	if (*at != '-' || !decimal_parse(slice_str(at + 1), &time)) {
 		return false;
 	}
-	time = strtoull(at + 1, &at, 10);
 	ident->session = (int64_t)session;
 	*ms = (uint32_t)KV_MIN(KV_MAX(time, (uint64_t)1), (uint64_t)INT32_MAX);
-	return *at == '\0';
+	return true;
 }
 
 /* ---- checking the session ------------------------------------------------ */
