@@ -12,6 +12,7 @@
 #include "agent/process/recent.h"
 #include "conf/suggest.h"
 #include "store/base/job.h"
+#include "store/base/text/decimal.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shell_word.h"
 
@@ -296,15 +297,15 @@ static int read_list(struct read_job *j, struct state *st, json_t **out)
 /* A number from 1 to REPORT_PAGE_MAX; 0: the text is none. */
 static size_t parse_limit(const char *text)
 {
-	char *end;
-	unsigned long n;
+	uint64_t n;
 
 	if (text == NULL) {
 		return LIMIT;
 	}
-	n = strtoul(text, &end, 10);
-	return *end == '\0' && text[0] != '-' && IN(1, n, REPORT_PAGE_MAX) ? n
-									   : 0;
+	if (!decimal_parse(slice_str(text), &n) || n > REPORT_PAGE_MAX) {
+		return 0;
+	}
+	return n;
 }
 
 void api_list(struct api_call *c)

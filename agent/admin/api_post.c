@@ -8,6 +8,7 @@
 #include "agent/admin/api.h"
 #include "agent/context/text/topic.h"
 #include "store/base/log.h"
+#include "store/base/text/decimal.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shown.h"
 
@@ -289,12 +290,9 @@ static int take_for(struct order *o, const json_t *body, struct kv_err *err)
 static int take_hold(struct order *o, json_t *value, struct kv_err *err)
 {
 	const char *text = json_string_value(value);
-	char *end = NULL;
 
-	if (text != NULL && IN('0', text[0], '9')) {
-		o->command.hold = strtoull(text, &end, 10);
-	}
-	if (end == NULL || *end != '\0' || o->command.hold == 0) {
+	if (!decimal_parse(slice_str(text), &o->command.hold) ||
+	    o->command.hold == 0) {
 		return kv_fail(
 		    err, KV_BAD_ARGUMENT,
 		    "hold: expected the ID that the route's status shows, "

@@ -7,6 +7,7 @@
 
 #include "agent/cli/cli_int.h"
 #include "conf/settings.h"
+#include "store/base/text/decimal.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shown.h"
 
@@ -430,14 +431,10 @@ static const struct cli_option *find_option(int code, unsigned bit)
 static int parse_count(const char *name, const char *text, uint64_t *out,
 		       struct kv_err *err)
 {
-	char *end = NULL;
 	char word[SHOWN_MAX];
-	unsigned long long n = 0;
+	uint64_t n;
 
-	if (text[0] >= '0' && text[0] <= '9') {
-		n = strtoull(text, &end, 10);
-	}
-	if (end == NULL || *end != '\0' || n > INT64_MAX) {
+	if (!decimal_parse(slice_str(text), &n) || n > INT64_MAX) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "--%s: %s, expected a number", name,
 			       shown_word(text, word));

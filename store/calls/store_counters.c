@@ -1,4 +1,5 @@
 /* store_counters.c: raises the counters of sequential names. */
+#include "store/base/text/decimal.h"
 #include "store/calls/store_impl.h"
 
 bool store_has_counters(const struct store *st, const struct store *from)
@@ -11,14 +12,8 @@ bool store_name_number(struct slice key, uint64_t *next, bool *sure)
 	size_t at = key.n - 10;
 	uint64_t n = 0;
 
-	if (key.n <= 10) {
+	if (key.n <= 10 || !decimal_parse(slice_of(key.p + at, 10), &n)) {
 		return false;
-	}
-	for (size_t i = at; i < key.n; i++) {
-		if (!IN('0', key.p[i], '9')) {
-			return false;
-		}
-		n = 10 * n + (uint64_t)(key.p[i] - '0');
 	}
 	*next = n + 1;
 	*sure = key.p[at] == '0' && !IN('0', key.p[at - 1], '9');

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "store/base/text/base64.h"
+#include "store/base/text/decimal.h"
 #include "store/document/reader.h"
 
 #define FIELDS_MAX 9
@@ -111,19 +112,8 @@ static struct slice decoded(struct dump *d, const struct doc_node *n)
 static uint64_t number_of(struct dump *d, const struct doc_node *n)
 {
 	uint64_t number = 0;
-	bool valid;
 
-	if (n == NULL) {
-		return 0;
-	}
-	valid = n->text.n > 0;
-	for (size_t i = 0; valid && i < n->text.n; i++) {
-		unsigned digit = (unsigned)n->text.p[i] - '0';
-
-		valid = digit <= 9 && number <= (UINT64_MAX - digit) / 10;
-		number = number * 10 + digit;
-	}
-	if (!valid) {
+	if (n != NULL && !decimal_parse(n->text, &number)) {
 		refuse_field(d, n->name, "is not an unsigned 64-bit integer");
 	}
 	return number;

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "store/base/text/decimal.h"
 #include "store/base/text/shown.h"
 
 static const struct unit {
@@ -65,11 +66,8 @@ static bool parse(const char *text, uint64_t plain, uint64_t above,
 	if (rest[letters] != '\0' && !parse(rest + letters, 0, ms, &smaller)) {
 		return false;
 	}
-	for (size_t i = 0; i < whole; i++) {
-		if (__builtin_mul_overflow(n, (uint64_t)10, &n) ||
-		    __builtin_add_overflow(n, (uint64_t)(text[i] - '0'), &n)) {
-			return false;
-		}
+	if (whole > 0 && !decimal_parse(slice_of(text, whole), &n)) {
+		return false;
 	}
 	return !__builtin_mul_overflow(n, ms, &n) &&
 	       !__builtin_add_overflow(n, smaller, &n) &&

@@ -6,11 +6,11 @@
  */
 #include "store/consul/client/consul_txn.h"
 
-#include <errno.h>
 #include <jansson.h>
 #include <stdlib.h>
 
 #include "store/base/text/base64.h"
+#include "store/base/text/decimal.h"
 
 /* ---- requests ------------------------------------------------------------ */
 
@@ -86,13 +86,9 @@ static uint64_t current_index(struct slice s)
 	if (at == s.n) {
 		return 0;
 	}
-	for (at += sizeof needle - 1; at < s.n && IN('0', s.p[at], '9'); at++) {
-		if (x > (UINT64_MAX - 9) / 10) {
-			return 0;
-		}
-		x = x * 10 + (uint64_t)(s.p[at] - '0');
-	}
-	return at < s.n && s.p[at] == ' ' ? x : 0;
+	at += sizeof needle - 1;
+	s = slice_of(s.p + at, s.n - at);
+	return decimal_take(&s, &x) && slice_starts(s, slice_str(" ")) ? x : 0;
 }
 
 enum txn_trouble txn_trouble(struct slice s, uint64_t *index)
@@ -230,11 +226,7 @@ static uint64_t flags_of(struct parse *p, const json_t *j)
 	bool ok = j == NULL || (json_is_integer(j) && x <= INT64_MAX);
 
 	if (text != NULL && IN('1', text[0], '9')) {
-		char *end;
-
-		errno = 0;
-		x = strtoull(text, &end, 10);
-		ok = errno == 0 && *end == '\0';
+		ok = decimal_parse(slice_str(text), &x);
 	}
 	if (!ok) {
 		broken(p, "has Flags that are not a number");

@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "store/base/log.h"
+#include "store/base/text/decimal.h"
 #include "store/etcd/client/grpc_impl.h"
 #include "store/net/client_cert.h"
 
@@ -81,14 +82,10 @@ static bool is_name(const uint8_t *name, size_t n, const char *want)
 
 static int small_number(const uint8_t *p, size_t n)
 {
-	int v = 0;
+	uint64_t v;
 
-	while (n > 0 && v < 10000 && *p >= '0' && *p <= '9') {
-		v = v * 10 + (*p - '0');
-		p++;
-		n--;
-	}
-	return n == 0 ? v : -1;
+	return decimal_parse(slice_of(p, n), &v) && v <= INT16_MAX ? (int)v
+								   : -1;
 }
 
 static int on_header(nghttp2_session *session, const nghttp2_frame *frame,

@@ -5,6 +5,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "store/base/text/decimal.h"
+
 #define WORD "lock-"
 #define DIGITS_LEAST 10
 
@@ -78,14 +80,9 @@ static bool read_number(struct slice s, uint32_t *out)
 	size_t i = minus ? 1 : 0;
 	uint64_t v = 0;
 
-	if (s.n < DIGITS_LEAST || s.n > DIGITS_LEAST + 1) {
+	if (s.n < DIGITS_LEAST || s.n > DIGITS_LEAST + 1 ||
+	    !decimal_parse(slice_of(s.p + i, s.n - i), &v)) {
 		return false;
-	}
-	for (; i < s.n; i++) {
-		if (!IN('0', s.p[i], '9')) {
-			return false;
-		}
-		v = v * 10 + (s.p[i] - '0');
 	}
 	*out = minus ? (uint32_t)-v : (uint32_t)v;
 	return v <= INT32_MAX || (minus && v == (uint64_t)INT32_MAX + 1);
