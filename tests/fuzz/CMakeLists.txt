@@ -88,7 +88,6 @@ fuzz_test(fuzz_conf 5000 ${BASE} conf/conf.c conf/conf_route.c conf/settings.c c
 fuzz_test(fuzz_consul_names ${FUZZ_RUNS} ${BASE} store/consul/read/consul_names.c -ljansson)
 fuzz_test(fuzz_consul_txn ${FUZZ_RUNS} ${BASE} store/consul/client/consul_txn.c
   store/consul/client/consul_buf.c store/base/text/base64.c -ljansson)
-fuzz_test(fuzz_consul_head ${FUZZ_RUNS} ${BASE} store/consul/client/consul_head.c)
 fuzz_test(fuzz_consul_session ${FUZZ_RUNS} ${BASE} store/consul/read/consul_session.c
   store/consul/client/consul_buf.c store/base/text/base64.c -ljansson)
 fuzz_test(fuzz_grpc_frame ${FUZZ_RUNS} ${BASE} store/etcd/client/grpc_frame.c)

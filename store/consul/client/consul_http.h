@@ -45,7 +45,6 @@
 #include "store/base/slice_map.h"
 #include "store/base/status.h"
 #include "store/consul/client/consul_buf.h"
-#include "store/consul/client/consul_head.h"
 #include "store/consul/client/consul_line.h"
 #include "store/net/resolve.h"
 #include "store/net/secret.h"
@@ -153,6 +152,15 @@ struct http_client {
 	bool we_close;		 /* we are closing connections right now */
 	void (*closed)(void *ctx);
 	void *closed_ctx;
+};
+
+/* The headers of an answer. All zeros until they are complete. */
+struct http_head {
+	bool whole;	/* the empty line that ends the header has come */
+	uint64_t index; /* X-Consul-Index; 0: missing, or not a number */
+	bool no_leader; /* X-Consul-KnownLeader is false */
+	bool closes;	/* "Connection: close" */
+	bool filtered;	/* X-Consul-Results-Filtered-By-ACLs is true */
 };
 
 /* One call. The caller owns the struct: fill a zeroed one in, pass it to

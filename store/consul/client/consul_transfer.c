@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "store/base/files/ca_bundle.h"
+#include "store/base/text/decimal.h"
 #include "store/consul/client/consul_loop.h"
 
 /* ---- curl's callbacks ---------------------------------------------------- */
@@ -63,16 +64,52 @@ static size_t on_write(char *p, size_t size, size_t n, void *ctx)
 	return n;
 }
 
+/* Empty if there is no such header. */
+static struct slice header_value(CURL *easy, const char *name)
+{
+	struct curl_header *h;
+
+	if (curl_easy_header(easy, name, 0, CURLH_HEADER, -1, &h) !=
+	    CURLHE_OK) {
+		return slice_str("");
+	}
+	return slice_str(h->value);
+}
+
+static bool header_is(CURL *easy, const char *name, const char *value)
+{
+	return slice_eq(header_value(easy, name), slice_str(value));
+}
+
+static struct http_head read_head(CURL *easy)
+{
+	struct http_head h = {
+	    .whole = true,
+	    .no_leader = header_is(easy, "X-Consul-KnownLeader", "false"),
+	    .closes = header_is(easy, "Connection", "close"),
+	    .filtered =
+		header_is(easy, "X-Consul-Results-Filtered-By-ACLs", "true")};
+
+	(void)decimal_parse(header_value(easy, "X-Consul-Index"), &h.index);
+	return h;
+}
+
 static size_t on_header(char *line, size_t size, size_t n, void *ctx)
 {
 	struct http_call *call = ctx;
 
+	n *= size;
 	http_note_moved(call);
-	http_take_line(&call->head, slice_of(line, size * n));
-	if (call->head.whole && call->head.closes) {
+	if (slice_starts(slice_of(line, n), slice_str("HTTP/"))) {
+		/* An interim answer may have come before. */
+		call->head = (struct http_head){0};
+	} else if (n <= strlen("\r\n")) {
+		call->head = read_head(call->easy);
+	}
+	if (call->head.closes) {
 		loop_expect_close(call);
 	}
-	return size * n;
+	return n;
 }
 
 /* ---- options ------------------------------------------------------------- */

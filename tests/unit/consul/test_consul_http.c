@@ -13,9 +13,13 @@
 #include "store/consul/client/consul_http.h"
 #include "tests/lib/loop.h"
 
-static const char answer[] = "HTTP/1.1 200 OK\r\n"
+static const char answer[] = "HTTP/1.1 100 Continue\r\n"
+			     "X-Consul-Index: 7\r\n"
+			     "\r\n"
+			     "HTTP/1.1 200 OK\r\n"
 			     "Content-Type: application/json\r\n"
-			     "X-Consul-Index: 12\r\n"
+			     "x-consul-INDEX:  12 \r\n"
+			     "X-Consul-Results-Filtered-By-ACLs: true\r\n"
 			     "X-Consul-KnownLeader: true\r\n"
 			     "Content-Length: 4\r\n"
 			     "\r\n"
@@ -167,6 +171,8 @@ static int ask(struct world *w, size_t n, bool mutates)
 	status = http_check(call, false);
 	if (status == KV_OK) {
 		assert_int_equal(call->head.index, 12);
+		assert_true(call->head.filtered);
+		assert_false(call->head.no_leader);
 		assert_int_equal(call->reply.n, 4);
 	}
 	http_call_reset(call);
