@@ -1,12 +1,5 @@
-/* unreported_deletes.c: keys whose delete the source's watch may never report.
- * The hash table has a fixed size, as keys do not stay in it for long. */
+/* unreported_deletes.c: keys whose delete the source's watch may miss. */
 #include "agent/context/keys/unreported_deletes.h"
-
-#include <xxhash.h>
-
-#include "store/base/mem.h"
-
-#define BUCKETS 1024U
 
 void unreported_init(struct unreported_deletes *u)
 {
@@ -17,85 +10,29 @@ void unreported_init(struct unreported_deletes *u)
 
 void unreported_drop(struct unreported_deletes *u, struct unreported_key *k)
 {
-	PRE(u->n > 0);
-	list_remove(&k->link);
 	list_remove(&k->order);
-	kv_free(k);
-	u->n--;
-}
-
-static void drop_all(struct unreported_deletes *u)
-{
-	struct list *l;
-
-	while ((l = list_first(&u->order)) != NULL) {
-		unreported_drop(
-		    u, kv_container_of(l, struct unreported_key, order));
-	}
-	u->lowest = UINT64_MAX;
+	slice_map_remove(&u->keys, k->source_key);
 }
 
 void unreported_clear(struct unreported_deletes *u)
 {
-	drop_all(u);
-	u->lost = false;
-}
-
-void unreported_free(struct unreported_deletes *u)
-{
-	drop_all(u);
-	kv_free(u->buckets);
-	u->buckets = NULL;
-}
-
-static struct list *bucket_of(struct unreported_deletes *u,
-			      struct slice source_key)
-{
-	return &u->buckets[XXH3_64bits(source_key.p, source_key.n) % BUCKETS];
-}
-
-static struct unreported_key *find(struct unreported_deletes *u,
-				   struct slice source_key)
-{
-	struct list *bucket;
-
-	if (u->n == 0) {
-		return NULL;
-	}
-	bucket = bucket_of(u, source_key);
-	for (struct list *l = bucket->next; l != bucket; l = l->next) {
-		struct unreported_key *k =
-		    kv_container_of(l, struct unreported_key, link);
-
-		if (slice_eq(k->source_key, source_key)) {
-			return k;
-		}
-	}
-	return NULL;
+	slice_map_clear(&u->keys);
+	unreported_init(u);
 }
 
 static struct unreported_key *new_key(struct unreported_deletes *u,
 				      struct slice key, struct slice source_key)
 {
-	struct unreported_key *k = kv_malloc(sizeof *k + key.n + source_key.n);
+	struct unreported_key *k = slice_map_put(
+	    &u->keys, source_key, sizeof *k + key.n + source_key.n);
 	uint8_t *bytes = (uint8_t *)(k + 1);
 
-	if (u->buckets == NULL) {
-		u->buckets = kv_calloc(BUCKETS, sizeof *u->buckets);
-		for (size_t i = 0; i < BUCKETS; i++) {
-			list_init(&u->buckets[i]);
-		}
-	}
 	memcpy(bytes, key.p, key.n);
 	memcpy(bytes + key.n, source_key.p, source_key.n);
 	k->key = slice_of(bytes, key.n);
 	k->source_key = slice_of(bytes + key.n, source_key.n);
-	k->index = 0;
-	list_init(&k->link);
 	list_init(&k->order);
-	list_push_back(bucket_of(u, source_key), &k->link);
 	list_push_back(&u->order, &k->order);
-	u->n++;
 	return k;
 }
 
@@ -108,9 +45,9 @@ void unreported_add(struct unreported_deletes *u, struct slice key,
 	if (u->lost) {
 		return;
 	}
-	k = find(u, source_key);
-	if (k == NULL && u->n == UNREPORTED_MAX) {
-		drop_all(u);
+	k = slice_map_get(&u->keys, source_key);
+	if (k == NULL && u->keys.n == UNREPORTED_MAX) {
+		unreported_clear(u);
 		u->lost = true;
 		return;
 	}
@@ -123,7 +60,7 @@ void unreported_add(struct unreported_deletes *u, struct slice key,
 
 uint64_t unreported_index(struct unreported_deletes *u, struct slice source_key)
 {
-	const struct unreported_key *k = find(u, source_key);
+	const struct unreported_key *k = slice_map_get(&u->keys, source_key);
 
 	return k == NULL ? 0 : k->index;
 }
@@ -131,7 +68,7 @@ uint64_t unreported_index(struct unreported_deletes *u, struct slice source_key)
 void unreported_note_change(struct unreported_deletes *u,
 			    struct slice source_key, uint64_t index)
 {
-	struct unreported_key *k = find(u, source_key);
+	struct unreported_key *k = slice_map_get(&u->keys, source_key);
 
 	if (k != NULL && index >= k->index) {
 		unreported_drop(u, k);
@@ -143,7 +80,7 @@ struct unreported_key *unreported_due(struct unreported_deletes *u,
 {
 	uint64_t lowest = UINT64_MAX;
 
-	if (u->n == 0 || reached < u->lowest) {
+	if (u->keys.n == 0 || reached < u->lowest) {
 		return NULL;
 	}
 	for (struct list *l = u->order.next; l != &u->order; l = l->next) {

@@ -20,19 +20,18 @@
 
 #include "store/base/base.h"
 #include "store/base/slice.h"
+#include "store/base/slice_map.h"
 
 #define UNREPORTED_MAX 65536
 
 struct unreported_deletes {
-	struct list *buckets; /* by source key; NULL until the first is added */
-	struct list order;    /* as they were added */
-	size_t n;
-	uint64_t lowest; /* no key has a lower index */
-	bool lost;	 /* keys were dropped: open a new watch */
+	struct slice_map keys; /* of struct unreported_key, by source key */
+	struct list order;     /* as they were added */
+	uint64_t lowest;       /* no key has a lower index */
+	bool lost;	       /* keys were dropped: open a new watch */
 };
 
 struct unreported_key {
-	struct list link; /* in its bucket */
 	struct list order;
 	uint64_t index;	  /* of the source's last known change */
 	struct slice key; /* the target's */
@@ -40,10 +39,8 @@ struct unreported_key {
 };
 
 void unreported_init(struct unreported_deletes *u);
-/* Drops all keys and resets `lost`. */
+/* Drops all keys, frees their memory, and resets `lost`. */
 void unreported_clear(struct unreported_deletes *u);
-/* Drops all keys and frees the memory. */
-void unreported_free(struct unreported_deletes *u);
 
 /* Adds a key (both names are copied). If it is there already, the greater index
  * counts. Both names must be non-empty. */

@@ -2,16 +2,7 @@
  * zk_table.h. */
 #include "store/zookeeper/watch/zk_table.h"
 
-static uint32_t hash_of(struct slice s)
-{
-	uint32_t h = 2166136261u;
-	size_t i;
-
-	for (i = 0; i < s.n; i++) {
-		h = (h ^ s.p[i]) * 16777619u;
-	}
-	return h ^ h >> 15;
-}
+#include <xxhash.h>
 
 /* Is this the node's path? Compares the segments from the last to the first. */
 static bool is_at(const struct zk_table_node *n, struct slice path)
@@ -47,7 +38,7 @@ void zk_table_free(struct zk_table *t)
 
 struct zk_table_node *zk_table_find(const struct zk_table *t, struct slice path)
 {
-	uint32_t hash = hash_of(path);
+	uint32_t hash = (uint32_t)XXH3_64bits(path.p, path.n);
 	struct zk_table_node *n;
 
 	if (t->n_buckets == 0) {
@@ -120,7 +111,7 @@ add(struct zk_table *t, struct zk_table_node *parent, struct slice path)
 	memset(n, 0, sizeof *n);
 	memcpy(n->name, name.p, name.n);
 	n->name_n = (uint32_t)name.n;
-	n->hash = hash_of(path);
+	n->hash = (uint32_t)XXH3_64bits(path.p, path.n);
 	n->unread = true;
 	n->parent = parent;
 	if (parent != NULL) {

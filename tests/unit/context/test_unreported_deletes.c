@@ -40,10 +40,10 @@ static void test_due(void **state)
 	unreported_drop(&u, unreported_due(&u, 5));
 	assert_null(unreported_due(&u, 6));
 	assert_non_null(unreported_due(&u, 7));
-	assert_int_equal(u.n, 1);
+	assert_int_equal(u.keys.n, 1);
 	unreported_clear(&u);
 	assert_null(unreported_due(&u, UINT64_MAX));
-	unreported_free(&u);
+	unreported_clear(&u);
 	sweep_end();
 }
 
@@ -61,14 +61,14 @@ static void test_seen(void **state)
 			       6); /* what was before our write */
 	assert_non_null(unreported_due(&u, 7));
 	add(&u, "/a", 9); /* once more */
-	assert_int_equal(u.n, 1);
+	assert_int_equal(u.keys.n, 1);
 	assert_null(unreported_due(&u, 8));
 	unreported_note_change(&u, slice_str("/a"), 8);
 	assert_non_null(unreported_due(&u, 9));
 	unreported_note_change(&u, slice_str("/a"), 9);
 	assert_null(unreported_due(&u, UINT64_MAX));
-	assert_int_equal(u.n, 0);
-	unreported_free(&u);
+	assert_int_equal(u.keys.n, 0);
+	unreported_clear(&u);
 	sweep_end();
 }
 
@@ -84,18 +84,18 @@ static void test_bounded(void **state)
 		(void)snprintf(key, sizeof key, "/%u", i);
 		add(&u, key, i);
 	}
-	assert_int_equal(u.n, UNREPORTED_MAX);
+	assert_int_equal(u.keys.n, UNREPORTED_MAX);
 	assert_false(u.lost);
 	add(&u, "/one more", 1);
 	assert_true(u.lost);
-	assert_int_equal(u.n, 0);
+	assert_int_equal(u.keys.n, 0);
 	add(&u, "/not before it is cleared", 1);
-	assert_int_equal(u.n, 0);
+	assert_int_equal(u.keys.n, 0);
 	unreported_clear(&u);
 	assert_false(u.lost);
 	add(&u, "/a", 1);
-	assert_int_equal(u.n, 1);
-	unreported_free(&u);
+	assert_int_equal(u.keys.n, 1);
+	unreported_clear(&u);
 	sweep_end();
 }
 
