@@ -5,6 +5,8 @@
 #include <jansson.h>
 #include <stdio.h>
 
+#include "store/base/text/json_members.h"
+
 static const char *const fill_words[] = {[FILL_NO] = "",
 					 [FILL_MAYBE] = "maybe",
 					 [FILL_YES] = "yes",
@@ -83,19 +85,10 @@ char *bulletin_format(const struct bulletin *b, uint64_t term, uint64_t beat)
 	return text;
 }
 
-static uint64_t number_of(const json_t *object, const char *name)
-{
-	json_int_t n = json_integer_value(json_object_get(object, name));
-
-	return n < 0 ? 0 : (uint64_t)n;
-}
-
 static void take_text(const json_t *object, const char *name, char *out,
 		      size_t cap)
 {
-	const char *text = json_string_value(json_object_get(object, name));
-
-	(void)snprintf(out, cap, "%s", text == NULL ? "" : text);
+	(void)snprintf(out, cap, "%s", json_text_of(object, name));
 }
 
 static enum fill_verdict fill_of(const json_t *object)
@@ -114,20 +107,20 @@ static enum fill_verdict fill_of(const json_t *object)
 static void take_members(const json_t *object, struct bulletin *b)
 {
 	take_text(object, "command", b->command, sizeof b->command);
-	b->command_since_ms = number_of(object, "command_since_ms");
+	b->command_since_ms = json_number_of(object, "command_since_ms");
 	take_text(object, "source_primary", b->source_primary,
 		  sizeof b->source_primary);
 	take_text(object, "source_tree", b->source_tree, sizeof b->source_tree);
-	b->source_abandoned_ms = number_of(object, "source_abandoned_ms");
+	b->source_abandoned_ms = json_number_of(object, "source_abandoned_ms");
 	b->source_fill = fill_of(object);
-	b->left_out = number_of(object, "left_out");
+	b->left_out = json_number_of(object, "left_out");
 	take_text(object, "left_out_reason", b->left_out_text,
 		  sizeof b->left_out_text);
-	b->lost_ms = number_of(object, "lost_ms");
+	b->lost_ms = json_number_of(object, "lost_ms");
 	b->target_may_lack =
 	    json_is_true(json_object_get(object, "target_may_lack"));
-	b->client_changes = number_of(object, "stray");
-	b->ttl_ms = number_of(object, "ttl_ms");
+	b->client_changes = json_number_of(object, "stray");
+	b->ttl_ms = json_number_of(object, "ttl_ms");
 }
 
 void bulletin_parse(struct slice value, uint64_t term, struct bulletin *out)
@@ -135,7 +128,7 @@ void bulletin_parse(struct slice value, uint64_t term, struct bulletin *out)
 	json_t *object = json_loadb((const char *)value.p, value.n, 0, NULL);
 
 	*out = (struct bulletin){0};
-	if (term != 0 && number_of(object, "term") == term) {
+	if (term != 0 && json_number_of(object, "term") == term) {
 		take_members(object, out);
 	}
 	json_decref(object);

@@ -6,6 +6,7 @@
 #include "agent/journal/lead_int.h"
 #include "store/base/job.h"
 #include "store/base/log.h"
+#include "store/base/text/json_members.h"
 #include "store/internal/poll.h"
 
 /* ---- TASK_HEAD and TASK_READ ---- */
@@ -82,17 +83,15 @@ static uint64_t note_head(struct lead *l, const struct store_pair *pair)
 {
 	json_t *head =
 	    json_loadb((const char *)pair->value.p, pair->value.n, 0, NULL);
-	const char *name = json_string_value(json_object_get(head, "leader"));
-	const char *phase = json_string_value(json_object_get(head, "phase"));
-	json_int_t term = json_integer_value(json_object_get(head, "term"));
+	uint64_t term = json_number_of(head, "term");
 
 	(void)snprintf(l->leader, sizeof l->leader, "%s",
-		       name == NULL ? "" : name);
+		       json_text_of(head, "leader"));
 	(void)snprintf(l->head_phase, sizeof l->head_phase, "%s",
-		       phase == NULL ? "" : phase);
+		       json_text_of(head, "phase"));
 	json_decref(head);
 	l->head_read = pair->version;
-	return (uint64_t)term;
+	return term;
 }
 
 static void note_page(struct lead *l, const struct store_page *page)

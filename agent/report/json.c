@@ -96,18 +96,6 @@ json_t *json_add_object(json_t *object, const char *name)
 	return part;
 }
 
-const char *json_text_of(const json_t *object, const char *name)
-{
-	const char *text = json_string_value(json_object_get(object, name));
-
-	return text == NULL ? "" : text;
-}
-
-uint64_t json_number_of(const json_t *object, const char *name)
-{
-	return (uint64_t)json_integer_value(json_object_get(object, name));
-}
-
 struct slice json_get_key(const json_t *object, const char *name,
 			  struct arena *arena)
 {

@@ -7,6 +7,7 @@
 
 #include "store/base/hash.h"
 #include "store/base/slice.h"
+#include "store/base/text/json_members.h"
 
 /* Makes jansson allocate with kv_malloc. Call it once, before any other. */
 void json_use_kv_malloc(void);
@@ -27,10 +28,6 @@ void json_add_key(json_t *object, const char *name, struct slice key);
  * `object`. */
 json_t *json_add_array(json_t *object, const char *name);
 json_t *json_add_object(json_t *object, const char *name);
-
-/* Read a member. If there is none, or `object` is NULL: "", or 0. */
-const char *json_text_of(const json_t *object, const char *name);
-uint64_t json_number_of(const json_t *object, const char *name);
 
 /* Reads a key that json_add_key has added. It is in the arena, and NULL when
  * the object has none. */

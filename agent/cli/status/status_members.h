@@ -10,7 +10,7 @@
 
 static inline uint64_t number(const json_t *object, const char *name)
 {
-	return (uint64_t)json_integer_value(json_object_get(object, name));
+	return json_number_of(object, name);
 }
 
 /* NULL: the member is null. */
