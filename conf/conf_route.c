@@ -2,13 +2,13 @@
  * file or the command line, and compares two routes. */
 #include "conf/conf.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "conf/glob.h"
 #include "conf/settings.h"
+#include "store/base/text/decimal.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/no_scheme.h"
 #include "store/base/text/shown.h"
@@ -94,19 +94,14 @@ static bool text_eq(const char *a, const char *b)
 	return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
 }
 
-static bool globs_eq(const struct conf_route *a, const struct conf_route *b,
-		     const struct conf_setting *s)
+static bool same_globs(const struct conf_route *a, const struct conf_route *b,
+		       const struct conf_setting *s)
 {
 	size_t n, n_b;
 	char *const *globs = conf_globs(a, s, &n);
 	char *const *others = conf_globs(b, s, &n_b);
 
-	for (size_t i = 0; n == n_b && i < n; i++) {
-		if (strcmp(globs[i], others[i]) != 0) {
-			return false;
-		}
-	}
-	return n == n_b;
+	return globs_eq(globs, n, others, n_b);
 }
 
 /* Do the two routes have the same value for this setting? */
@@ -130,7 +125,7 @@ static bool same_setting(const struct conf_route *a, const struct conf_route *b,
 	case CONF_KEEP_TIME:
 		return memcmp(at_a, at_b, sizeof(uint64_t)) == 0;
 	case CONF_GLOBS:
-		return globs_eq(a, b, s);
+		return same_globs(a, b, s);
 	case CONF_CHOICE:
 	case CONF_LEASE_TIME:
 		break;
@@ -287,19 +282,6 @@ static int choose(const char *name, const char *text,
 		       shown_word(text, word), names);
 }
 
-/* Digits only: strtoull would take signs and blanks. */
-static bool parse_count(const char *text, size_t n, uint64_t *out)
-{
-	char *end;
-
-	if (n == 0 || strspn(text, "0123456789") < n) {
-		return false;
-	}
-	errno = 0;
-	*out = strtoull(text, &end, 10);
-	return errno == 0;
-}
-
 static int set_max_delete(struct conf_max_delete *out, const char *name,
 			  const char *text, struct kv_err *err)
 {
@@ -308,7 +290,7 @@ static int set_max_delete(struct conf_max_delete *out, const char *name,
 	char word[SHOWN_MAX];
 	uint64_t count;
 
-	if (!parse_count(text, percent ? n - 1 : n, &count) ||
+	if (!decimal_parse(slice_of(text, percent ? n - 1 : n), &count) ||
 	    (percent && count > 100)) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "%s: %s, expected a number of keys, or 0%% to "
@@ -338,8 +320,8 @@ static int set_max_bytes(uint64_t *out, const char *name, const char *text,
 		unit += unit[1] == 'i' ? 2 : 1;
 	}
 	known_unit = *unit == '\0' || strcasecmp(unit, "B") == 0;
-	if (!known_unit || !parse_count(text, n, &count) || count == 0 ||
-	    count > CONF_MAX_BYTES_MAX >> shift) {
+	if (!known_unit || !decimal_parse(slice_of(text, n), &count) ||
+	    count == 0 || count > CONF_MAX_BYTES_MAX >> shift) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "%s: %s, expected bytes per second, above 0, "
 			       "such as 800000, 500k, 2M or 1G",
@@ -355,7 +337,7 @@ static int set_count(uint64_t *out, const char *name, const char *text,
 	char word[SHOWN_MAX];
 	uint64_t count;
 
-	if (!parse_count(text, strlen(text), &count) ||
+	if (!decimal_parse(slice_str(text), &count) ||
 	    !IN(1, count, CONF_MAX_WRITES_MAX)) {
 		return kv_fail(
 		    err, KV_BAD_ARGUMENT,

@@ -4,6 +4,8 @@
  */
 #include "conf/glob.h"
 
+#include <string.h>
+
 #include "store/base/text/shown.h"
 
 /* Reads one byte of a set, which may have a backslash before it, and moves *p
@@ -161,4 +163,14 @@ int glob_check_exclude(const char *glob, struct kv_err *err)
 {
 	return glob_is_name(glob) ? check_syntax(glob, err)
 				  : glob_check(glob, err);
+}
+
+bool globs_eq(char *const *a, size_t n_a, char *const *b, size_t n_b)
+{
+	for (size_t i = 0; n_a == n_b && i < n_a; i++) {
+		if (strcmp(a[i], b[i]) != 0) {
+			return false;
+		}
+	}
+	return n_a == n_b;
 }

@@ -40,4 +40,7 @@ bool glob_is_name(const char *glob);
 /* Like glob_check, but also accepts such a name. */
 int glob_check_exclude(const char *glob, struct kv_err *err) KV_MUSTCHECK;
 
+/* Are these the same globs, in the same order? */
+bool globs_eq(char *const *a, size_t n_a, char *const *b, size_t n_b);
+
 #endif /* KV_CONF_GLOB_H */

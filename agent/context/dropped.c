@@ -8,6 +8,7 @@
 #include "agent/context/env.h"
 #include "agent/context/position.h"
 #include "agent/context/text/command_text.h"
+#include "agent/context/text/scheme.h"
 #include "agent/context/text/topic.h"
 #include "agent/rules/filter.h"
 #include "store/base/log.h"
@@ -144,11 +145,6 @@ static bool asks_for_open_acls(const char *uri)
 	return asks;
 }
 
-static bool has_scheme(const char *uri, const char *scheme)
-{
-	return uri != NULL && slice_starts(slice_str(uri), slice_str(scheme));
-}
-
 static const char *remedy_for(uint64_t attr, const char *target)
 {
 	if (attr != STORE_ATTR_ACL) {
@@ -157,11 +153,11 @@ static const char *remedy_for(uint64_t attr, const char *target)
 		       "and "
 		       "`consul lock` fail without them";
 	}
-	if (has_scheme(target, "zk:") || has_scheme(target, "zks:")) {
+	if (scheme_is_zookeeper(target)) {
 		return "protect the copies at the target, or set acls=copy in "
 		       "both URIs";
 	}
-	if (has_scheme(target, "sqlite:")) {
+	if (scheme_is(target, "sqlite")) {
 		return "protect the file; a backup needs acls=copy at the "
 		       "source, and an older file attributes=keep";
 	}

@@ -3,6 +3,7 @@
  *
  * That state shows which values and attributes the route did not copy, and how
  * it named keys. If the state is gone, the command continues without it. */
+#include "agent/context/text/scheme.h"
 #include "agent/cutover/cutover_int.h"
 #include "agent/route/identity/fingerprint.h"
 #include "state/summary.h"
@@ -33,17 +34,6 @@ static void load_work(void *ctx)
 	arena_free(&arena);
 }
 
-static bool is_zookeeper(const struct cutover *c, const char *uri)
-{
-	struct store *named = NULL;
-	bool is =
-	    store_name(c->agent->p.registry, uri, &named, NULL) == KV_OK &&
-	    strcmp(store_backend(named), "zookeeper") == 0;
-
-	store_forget(named);
-	return is;
-}
-
 void cutover_begin_former(struct cutover *c)
 {
 	bool rejoins = c->st.order.kind == CUTOVER_REJOIN;
@@ -61,8 +51,8 @@ void cutover_begin_former(struct cutover *c)
 	/* After a rejoin, the next route copies in the opposite direction to
 	 * the former one. After a switch back, it is the former route again. */
 	escapes = next.escape == CONF_ESCAPE_PERCENT;
-	old_is_path = is_zookeeper(c, rejoins ? next.target : next.source);
-	new_is_path = is_zookeeper(c, rejoins ? next.source : next.target);
+	old_is_path = scheme_is_zookeeper(rejoins ? next.target : next.source);
+	new_is_path = scheme_is_zookeeper(rejoins ? next.source : next.target);
 	conf_route_clear(&next);
 	c->former.name = rejoins ? c->st.from : c->st.to;
 	c->former.mapping = mapping_choose(escapes, old_is_path, new_is_path);

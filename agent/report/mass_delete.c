@@ -2,6 +2,7 @@
 #include "agent/report/mass_delete.h"
 
 #include "agent/context/text/command_text.h"
+#include "agent/context/text/scheme.h"
 #include "agent/cutover/refill/refill.h"
 #include "agent/process/agent_int.h"
 #include "agent/report/copy_back.h"
@@ -93,8 +94,7 @@ static const struct agent_route *find_backup(const struct agent_route *r)
 
 static bool is_etcd(const char *uri)
 {
-	return slice_starts(slice_str(uri), slice_str("etcd:")) ||
-	       slice_starts(slice_str(uri), slice_str("etcds:"));
+	return scheme_is(uri, "etcd") || scheme_is(uri, "etcds");
 }
 
 static void add_step(json_t *steps, const char *kind, const char *text)

@@ -90,10 +90,11 @@ fuzz_test(fuzz_consul_txn ${FUZZ_RUNS} ${BASE} store/consul/client/consul_txn.c
   store/consul/client/consul_buf.c store/base/text/base64.c -ljansson)
 fuzz_test(fuzz_consul_session ${FUZZ_RUNS} ${BASE} store/consul/read/consul_session.c
   store/consul/client/consul_buf.c store/base/text/base64.c -ljansson)
-fuzz_test(fuzz_grpc_frame ${FUZZ_RUNS} ${BASE} store/etcd/client/grpc_frame.c)
+fuzz_test(fuzz_grpc_frame ${FUZZ_RUNS} ${BASE} store/etcd/client/grpc_frame.c
+  store/base/protobuf.c)
 fuzz_test(fuzz_etcd_events 50000 ${BASE} store/calls/page.c
   store/etcd/watch/etcd_events.c store/etcd/client/etcd_keys.c store/etcd/client/etcd_pb.c
-  store/etcd/client/grpc_frame.c ${ETCD_GEN}/etcd.pb-c.c -lprotobuf-c)
+  store/etcd/client/grpc_frame.c store/base/protobuf.c ${ETCD_GEN}/etcd.pb-c.c -lprotobuf-c)
 fuzz_test(fuzz_zk_read ${FUZZ_RUNS} ${BASE} store/zookeeper/client/jute.c
   store/zookeeper/client/zk_proto.c store/zookeeper/client/zk_read.c)
 fuzz_test(fuzz_zk_attrs ${FUZZ_RUNS} ${BASE} store/zookeeper/client/jute.c
@@ -103,4 +104,4 @@ list(FILTER DOCUMENT EXCLUDE REGEX "/warnings\\.c$") # it only logs
 fuzz_test(fuzz_document 20000 ${BASE} ${DOCUMENT} store/base/text/base64.c
   store/base/text/no_break.c -lyaml -ljansson)
 fuzz_test(fuzz_snapshot ${FUZZ_RUNS} ${BASE} store/file/snapshot/bolt.c
-  store/file/snapshot/database.c store/file/snapshot/record.c)
+  store/file/snapshot/database.c store/file/snapshot/record.c store/base/protobuf.c)

@@ -6,23 +6,13 @@
 
 #include "agent/context/dropped.h"
 #include "agent/context/text/command_text.h"
+#include "agent/context/text/scheme.h"
 #include "agent/cutover/cutover_int.h"
 #include "store/base/text/shown.h"
 
 static const char *primary_uri(const struct cutover *c)
 {
 	return c->st.order.back ? c->live->conf.source : c->live->conf.target;
-}
-
-static bool primary_is_zookeeper(const struct cutover *c)
-{
-	struct store *named = NULL;
-	bool is_zookeeper = store_name(c->agent->p.registry, primary_uri(c),
-				       &named, NULL) == KV_OK &&
-			    strcmp(store_backend(named), "zookeeper") == 0;
-
-	store_forget(named);
-	return is_zookeeper;
 }
 
 static bool is_wiped(const struct cutover *c)
@@ -50,7 +40,7 @@ static bool loses_acls(const struct cutover *c)
 	 * clients have set in another ZooKeeper since the failover. Only the
 	 * login shows that there may be any. */
 	return command_has_zookeeper_login(store_uri(c->source)) &&
-	       (is_wiped(c) || primary_is_zookeeper(c));
+	       (is_wiped(c) || scheme_is_zookeeper(primary_uri(c)));
 }
 
 void rejoin_begin_acls(struct cutover *c)

@@ -3,6 +3,7 @@
 
 #include "agent/rules/filter.h"
 #include "agent/rules/mapping.h"
+#include "conf/glob.h"
 
 static size_t n_listable(const struct conf_route *conf)
 {
@@ -145,13 +146,5 @@ struct excludes excludes_copy(struct excludes list, struct arena *arena)
 
 bool excludes_eq(struct excludes a, struct excludes b)
 {
-	if (a.n != b.n) {
-		return false;
-	}
-	for (size_t i = 0; i < a.n; i++) {
-		if (strcmp(a.globs[i], b.globs[i]) != 0) {
-			return false;
-		}
-	}
-	return true;
+	return globs_eq(a.globs, a.n, b.globs, b.n);
 }

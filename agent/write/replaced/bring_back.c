@@ -1,30 +1,17 @@
 /* bring_back.c: the command that brings back the values of a saved file. */
 #include "agent/write/replaced/bring_back.h"
 
-#include <strings.h>
-
 #include "agent/context/text/command_text.h"
 #include "agent/context/text/escape.h"
+#include "agent/context/text/scheme.h"
 #include "agent/write/replaced/replaced.h"
 #include "state/saved_files.h"
 #include "store/internal/folder.h"
 
-static bool has_scheme(const char *uri, const char *scheme)
-{
-	size_t n = strlen(scheme);
-
-	return strncasecmp(uri, scheme, n) == 0 && uri[n] == ':';
-}
-
 /* A document cannot be written, and a folder is usually a checkout. */
 static bool source_is_edited_by_hand(const struct bring_back *b)
 {
-	return b->source_is_folder || has_scheme(b->source, "file");
-}
-
-static bool has_znodes(const char *uri)
-{
-	return has_scheme(uri, "zk") || has_scheme(uri, "zks");
+	return b->source_is_folder || scheme_is(b->source, "file");
 }
 
 static struct bring_back from_settings(const struct conf_route *conf,
@@ -52,7 +39,7 @@ struct bring_back bring_back_of_open(const struct store *source,
 
 enum bring_back_way bring_back_way(const struct bring_back *b)
 {
-	bool is_restore = b->is_once && has_scheme(b->source, "sqlite");
+	bool is_restore = b->is_once && scheme_is(b->source, "sqlite");
 
 	if (b->target_is_primary || is_restore) {
 		return BRING_BACK_TO_TARGET;
@@ -87,7 +74,8 @@ char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 			 const char *file)
 {
 	const char *store = way == BRING_BACK_TO_SOURCE ? b->source : b->target;
-	bool renames = b->escapes && has_znodes(store) != has_znodes(b->target);
+	bool renames = b->escapes && scheme_is_zookeeper(store) !=
+					 scheme_is_zookeeper(b->target);
 	char *escaped = escape_bytes(slice_str(file));
 	char *uris[] = {kv_asprintf("sqlite:%s", escaped),
 			command_uri_to_write(store)};

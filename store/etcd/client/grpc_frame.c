@@ -1,6 +1,9 @@
 /* grpc_frame.c: finds the messages in a gRPC stream; see grpc_frame.h. */
 #include "store/etcd/client/grpc_frame.h"
 
+#include "store/base/protobuf.h"
+#include "store/base/text/percent.h"
+
 /* Moves up to `want` bytes from *in to `to`; returns how many. */
 static size_t move_bytes(struct slice *in, uint8_t *to, size_t want)
 {
@@ -58,40 +61,17 @@ static bool make_room(struct grpc_inbox *b, size_t n)
 
 /* ---- pieces -------------------------------------------------------------- */
 
-/* The wire types of etcd's messages. */
-enum { WIRE_NUMBER = 0, WIRE_BYTES = 2 };
-
-/* False: it is not complete. */
-static bool read_varint(const struct grpc_inbox *b, size_t *at, uint64_t *out)
-{
-	*out = 0;
-	for (unsigned shift = 0; *at < b->have && shift < 64; shift += 7) {
-		uint8_t byte = b->body[(*at)++];
-
-		*out |= (uint64_t)(byte & 0x7f) << shift;
-		if ((byte & 0x80) == 0) {
-			return true;
-		}
-	}
-	return false;
-}
-
 /* Moves b->cut past the field that begins there. False: it is not complete, or
  * not understood. */
 static bool pass_field(struct grpc_inbox *b)
 {
-	size_t at = b->cut;
-	uint64_t tag, number;
+	struct slice rest = slice_of(b->body + b->cut, b->have - b->cut);
+	struct protobuf_field field;
 
-	if (!read_varint(b, &at, &tag) || !read_varint(b, &at, &number)) {
+	if (!protobuf_take_field(&rest, &field)) {
 		return false;
 	}
-	if ((tag & 7) == WIRE_BYTES && number <= b->have - at) {
-		at += (size_t)number;
-	} else if ((tag & 7) != WIRE_NUMBER) {
-		return false;
-	}
-	b->cut = at;
+	b->cut = b->have - rest.n;
 	return true;
 }
 
@@ -186,30 +166,15 @@ void grpc_put_prefix(uint8_t prefix[GRPC_PREFIX], size_t n)
 	prefix[4] = (uint8_t)n;
 }
 
-static int hex_digit(uint8_t c)
-{
-	if (c >= '0' && c <= '9') {
-		return c - '0';
-	}
-	c = (uint8_t)(c | 0x20);
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 void grpc_decode_text(struct slice in, char *buf, size_t cap)
 {
-	size_t i, n = 0;
-	uint8_t c;
+	size_t n;
 
 	PRE(cap > 0);
-	for (i = 0; i < in.n && n + 1 < cap; i++) {
-		c = in.p[i];
-		if (c == '%' && in.n - i > 2 && hex_digit(in.p[i + 1]) >= 0 &&
-		    hex_digit(in.p[i + 2]) >= 0) {
-			c = (uint8_t)(hex_digit(in.p[i + 1]) * 16 +
-				      hex_digit(in.p[i + 2]));
-			i += 2;
+	(void)percent_decode(in, buf, cap, &n);
+	for (size_t i = 0; i < n; i++) {
+		if ((uint8_t)buf[i] < ' ' || buf[i] == 0x7f) {
+			buf[i] = ' ';
 		}
-		buf[n++] = (char)(c < ' ' || c == 0x7f ? ' ' : c);
 	}
-	buf[n] = '\0';
 }

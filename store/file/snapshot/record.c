@@ -2,9 +2,9 @@
  * because it would copy each value of a file that may have many gigabytes. */
 #include "store/file/snapshot/record.h"
 
+#include "store/base/protobuf.h"
+
 enum { FIELD_NAME = 1, FIELD_REVISION = 3, FIELD_VALUE = 5, FIELD_LEASE = 6 };
-/* The only wire types that a KeyValue has. */
-enum { WIRE_NUMBER = 0, WIRE_BYTES = 2 };
 
 static uint64_t get_big_endian(const uint8_t *p)
 {
@@ -47,21 +47,6 @@ struct slice place_just_after(struct record_place place,
 	return slice_of(buf, PLACE_SIZE + 1);
 }
 
-static bool take_varint(struct slice *s, uint64_t *out)
-{
-	*out = 0;
-	for (unsigned shift = 0; shift < 64 && s->n > 0; shift += 7) {
-		uint8_t byte = s->p[0];
-
-		*s = slice_of(s->p + 1, s->n - 1);
-		*out |= (uint64_t)(byte & 0x7f) << shift;
-		if ((byte & 0x80) == 0) {
-			return true;
-		}
-	}
-	return false;
-}
-
 static void keep_number(struct record *r, uint64_t field, uint64_t number)
 {
 	if (field == FIELD_REVISION) {
@@ -86,19 +71,15 @@ bool record_parse(struct slice bytes, struct record *out)
 
 	*out = (struct record){0};
 	while (bytes.n > 0) {
-		uint64_t tag, number;
+		struct protobuf_field field;
 
-		if (!take_varint(&bytes, &tag) ||
-		    !take_varint(&bytes, &number)) {
+		if (!protobuf_take_field(&bytes, &field)) {
 			return false;
 		}
-		if ((tag & 7) == WIRE_NUMBER) {
-			keep_number(out, tag >> 3, number);
-		} else if ((tag & 7) == WIRE_BYTES && number <= bytes.n) {
-			keep_bytes(out, tag >> 3, slice_of(bytes.p, number));
-			bytes = slice_of(bytes.p + number, bytes.n - number);
+		if (field.bytes.p == NULL) {
+			keep_number(out, field.id, field.number);
 		} else {
-			return false;
+			keep_bytes(out, field.id, field.bytes);
 		}
 	}
 	return is_placeholder || out->name.n > 0;
