@@ -19,6 +19,7 @@
 #   history.db            since b13fbb8c: a backup with history, of file version 2
 #   etcd/                 since b13fbb8c: see make_etcd.sh, which is run afterwards
 #   consul/               since 30940098: likewise, see make_consul.sh
+#   situations/           since d1782372: likewise, see make_situations.sh
 #   *-replaced.sqlite     since d5fd5efc: the values that the routes have saved
 #   flags.db              since d5fd5efc: a backup with attributes, of file version 3
 #   guarded.yaml, guarded.db, older.db, mirror.db

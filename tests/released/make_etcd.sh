@@ -53,6 +53,16 @@ rehearse_released() {
 	check "wait" kv_with "$1" wait "$2" --timeout 2m
 }
 
+# save_card: fails if the agent has rewritten one of the card's two keys between the reads.
+save_card() {
+	local part
+
+	for part in routes agents; do
+		ectl new get --prefix /.kvmirror/ha/$part/ -w json | jq -c '.kvs[] | {key, value}'
+	done >cards.json
+	jq -se 'map(.value | @base64d) | (.[0] | split("\n")[0] | tonumber) == (.[1] | fromjson.edition)' cards.json
+}
+
 # ---- marks -------------------------------------------------------------------
 ROUTES=(moved returned finished failed rehearsed one two "$ODD" pending)
 configure_released switched "${ROUTES[@]}"
@@ -103,9 +113,7 @@ stop_agent
 
 # The leader dies after a write that only a note of the journal tells of.
 start_released ha apply.write_answered=kill "app/$ODD"
-for part in routes agents; do
-	ectl new get --prefix /.kvmirror/ha/$part/ -w json | jq -c '.kvs[] | {key, value}'
-done >cards.json
+await 30 save_card
 put_at_server old /app/odd/landed 1
 await 30 proc_ended agent
 proc_kill agent

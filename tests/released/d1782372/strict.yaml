@@ -1,0 +1,6 @@
+state: strict.db
+routes:
+  - name: strict
+    source: sqlite:first.db
+    target: sqlite:filled.db
+    rollback: strict
