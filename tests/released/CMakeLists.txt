@@ -17,7 +17,7 @@ function(released_test name script releases)
   kv_test(${name} integration ${BASH_PROGRAM} ${script})
   set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT
     "KVMIRROR=$<TARGET_FILE:kvmirror>" "REHOME=$<TARGET_FILE:rehome>"
-    "ZKHAND=$<TARGET_FILE:zkhand>" "KVTEST_RELEASES=${releases}"
+    "KVTEST_RELEASES=${releases}"
     "KVTEST_CONSUL=${CMAKE_BINARY_DIR}/consul-bin/consul")
 endfunction()
 

@@ -130,7 +130,6 @@ needs_of() {
 	released/*)
 		echo asan:kvmirror asan:tests/released/all get:jq
 		apt sqlite3 jq
-		[[ $name != *max_delete ]] || { echo asan:zkhand && servers_named <<<zk; }
 		[[ $name != *interfaces ]] || apt curl util-linux
 		[[ $name != *etcd && $name != *situations ]] || echo get:etcd apt:iproute2 apt:util-linux
 		[[ $name != *consul ]] || echo get:consul apt:curl apt:iproute2 apt:util-linux

@@ -23,7 +23,7 @@ set(QUICK_TESTS
   "simulation/(fake|echo|replay|stories-.*|.*-sanitized)"
   "conformance/sqlite/.*")
 set(QUICK_EXCEPT ${BASIC_EXCEPT}
-  "released/test_released_(etcd|consul|situations|max_delete)"
+  "released/test_released_(etcd|consul|situations)"
   "unit/test_sqlite_disk")
 
 # matches_any(OUT NAME PATTERN...)

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# test_released_limit.sh: as in 0.7, `ctl limit ROUTE` succeeds after every kind of
-# switch. The limit reaches the direction that runs.
+# test_cutover_limit.sh: `ctl limit ROUTE` succeeds after every kind of switch. The
+# limit reaches the direction that runs.
 # shellcheck source=tests/fixtures/lib.sh
-. "$(dirname "$0")/../fixtures/lib.sh"
+. "$(dirname "$0")/../../fixtures/lib.sh"
 need_etcd
 need curl jq
 cd "$T" || exit 1

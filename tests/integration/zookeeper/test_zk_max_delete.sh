@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# test_released_max_delete.sh: as in 0.8, a numeric --max-delete between two
-# ZooKeepers does not count the directories that go with their children.
+# test_zk_max_delete.sh: a numeric --max-delete between two ZooKeepers does not count
+# the directories that go with their children.
 # shellcheck source=tests/fixtures/lib.sh
-. "$(dirname "$0")/../fixtures/lib.sh"
+. "$(dirname "$0")/../../fixtures/lib.sh"
 need_zk
 cd "$T" || exit 1
 zk_start a
