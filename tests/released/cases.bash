@@ -54,33 +54,25 @@ cases() {
 	code status-no-file status --state none.db
 	code status-no-route status --state run.db none
 
-	if [ -e steered.db ]; then
-		answer status-steered status -c steered.yaml --json
-		answer list-held status -c steered.yaml wiped --list held --json
-		answer key-held status -c steered.yaml wiped --key /1 --json
-		code repair-held diff -c steered.yaml wiped --repair
-		code cutover-no-agent cutover moved -c steered.yaml
-		code ctl-no-agent ctl resume paused -c steered.yaml
-	fi
+	answer status-steered status -c steered.yaml --json
+	answer list-held status -c steered.yaml wiped --list held --json
+	answer key-held status -c steered.yaml wiped --key /1 --json
+	code repair-held diff -c steered.yaml wiped --repair
+	code cutover-no-agent cutover moved -c steered.yaml
+	code ctl-no-agent ctl resume paused -c steered.yaml
 
-	if [ -e history.db ]; then
-		answer history store history sqlite:history.db --json
-		answer history-key store history sqlite:history.db /changed --json
-		answer past store tree 'sqlite:history.db?at=r4' --json
-		code history-no-key store history sqlite:history.db /none
-	fi
+	answer history store history sqlite:history.db --json
+	answer history-key store history sqlite:history.db /changed --json
+	answer past store tree 'sqlite:history.db?at=r4' --json
+	code history-no-key store history sqlite:history.db /none
 
-	if [ -e guarded.db ]; then
-		answer status-doubt status -c guarded.yaml doubt --json
-		answer list-replaced status -c run.yaml plain --list replaced --json
-		answer inspect inspect "$a" "$b" --json
-		answer flags store tree 'sqlite:flags.db?at=0s' --json
-	fi
+	answer status-doubt status -c guarded.yaml doubt --json
+	answer list-replaced status -c run.yaml plain --list replaced --json
+	answer inspect inspect "$a" "$b" --json
+	answer flags store tree 'sqlite:flags.db?at=0s' --json
 
-	if [ -e lost.db ]; then
-		answer status-lost status -c lost.yaml --json
-		answer list-lost status -c lost.yaml lost --list replaced --json
-	fi
+	answer status-lost status -c lost.yaml --json
+	answer list-lost status -c lost.yaml lost --list replaced --json
 
 	# ---- diff: 1 when the sides differ
 	answer diff diff "$plain_a" "$plain_b" --json

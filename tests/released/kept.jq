@@ -12,9 +12,6 @@ def is_free:
     "updated_ms", "now_ms", "lag_ms", "scanned", "text", "last_write", "file_ms",
     "summary", "warnings");
 
-# A later version may save more values, but not fewer.
-def may_grow: endswith(".would_save") or test("^sync\\.replaced\\.(file_)?values$");
-
 def is_written: IN("put", "put-there", "sync", "sync-text", "watch", "watch-text");
 def without_index:
   if type == "string" then sub("^(?<a>index )?[0-9]+"; "\(.a // "")0")
@@ -51,7 +48,6 @@ def lost($old; $new; $at):
   # "this|that": what an option takes
   elif ($old | type) == "string" and ($old | contains("|")) then
     (($old | split("|")) - ($new | split("|")))[] | "\($at): \(.) is gone"
-  elif ($at | may_grow) and $new >= $old then empty
   elif $old != $new then
     "\($at): was \($old | tojson), is \($new | tojson)"
   else empty

@@ -30,8 +30,8 @@
 #                         source, and has replaced one of the lost values
 #   strict.yaml, strict.db, first.db, filled.db
 #                         since b3b757bc: a route that doubts its first copy
-#   interfaces.txt        since 30940098: see make_interfaces.sh
-#   codes, answers.json   what the commands of cases.bash said
+#   interfaces.txt        last release only: see make_interfaces.sh
+#   codes, answers.json   last release only: what the commands of cases.bash said
 . "$(dirname "$0")/../fixtures/lib.sh"
 . "$(dirname "$0")/cases.bash"
 need sqlite3 jq gzip

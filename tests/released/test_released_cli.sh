@@ -1,10 +1,8 @@
 #!/usr/bin/env bash
-# test_released_cli.sh: scripts that were written for a released version go on
-# working: each command ends with the same exit code, and what it prints still
-# says all that it said.
+# test_released_cli.sh: no exit code or output changes by accident. Each command ends as
+# it did in the last release, and still says all that it said.
 . "$(dirname "$0")/../fixtures/lib.sh"
 HERE=$(cd "$(dirname "$0")" && pwd)
-. "$HERE/releases.bash"
 . "$HERE/cases.bash"
 need sqlite3 jq gzip
 
@@ -23,17 +21,15 @@ index_moves() {
 	[ "${is#index }" -gt "${was#index }" ] || fail "after a change: $was, $is"
 }
 
-select_releases
-for folder in "${RELEASES[@]}"; do
-	released_unpack "$folder" "$T/$(basename "$folder")"
-	cases_run "$T/codes" "$T/answers.json"
-	diff "$folder/codes" "$T/codes" >"$T/codes.diff" ||
-		fail "exit codes, then and now: $(cat "$T/codes.diff")"
-	lost=$(jq -nr --slurpfile old "$folder/answers.json" \
-		--slurpfile new "$T/answers.json" -f "$HERE/kept.jq") ||
-		fail "the answers cannot be compared"
-	equal "what answers no longer say" '' "$lost"
-	index_moves "$T/$(basename "$folder")"
-done
+folder=$(dirname "$HERE"/*/answers.json)
+released_unpack "$folder" "$T/files"
+cases_run "$T/codes" "$T/answers.json"
+diff "$folder/codes" "$T/codes" >"$T/codes.diff" ||
+	fail "exit codes, then and now: $(cat "$T/codes.diff")"
+lost=$(jq -nr --slurpfile old "$folder/answers.json" \
+	--slurpfile new "$T/answers.json" -f "$HERE/kept.jq") ||
+	fail "the answers cannot be compared"
+equal "what answers no longer say" '' "$lost"
+index_moves "$T/files"
 
 echo PASS

@@ -19,6 +19,32 @@ written() {
 }
 file_revision() { file_sql "$1.db" 'SELECT max(revision) FROM kv_log'; }
 
+listed_keys() { "$KVMIRROR" status -c run.yaml --list "$1" --json | jq -r '.route + .key' | paste -sd' '; }
+ledger_kind() { "$KVMIRROR" status -c run.yaml "$1" --key "$2" --json | jq -r .ledger; }
+
+# `status` reads the state file as the release left it, and does not change it.
+status_reads() {
+	local before
+
+	before=$(cksum <run.db)
+	equal "keys, conflicts, quarantine, foreign keys and intents" \
+		'plain 9 1 1 1 3, yield 2 1 0 0 0, stop 2 1 0 0 0, east 3 0 0 0 0, west 3 0 0 0 0' \
+		"$("$KVMIRROR" status -c run.yaml --json | jq -r '.routes |
+			map([.name, .keys, .conflicts, .quarantine, .foreign, .intents] | join(" ")) | join(", ")')"
+	equal "the conflicts" "plain/both yield/both stop/both" "$(listed_keys conflicts)"
+	equal "the quarantine" plain/big "$(listed_keys quarantine)"
+	equal "the foreign keys" plain/foreign "$(listed_keys foreign)"
+	equal "the kinds of rows" "owned stale yielded gone" \
+		"$(ledger_kind plain /a) $(ledger_kind plain /big) $(ledger_kind yield /both) $(ledger_kind stop /gone)"
+	if [ -e steered.db ]; then
+		equal "a hold, a pause and two switches" "wiped, paused, moved finished" \
+			"$("$KVMIRROR" status -c steered.yaml --json | jq -r '.routes | [
+				map(select(.held_keys == 40)), map(select(.paused)), map(select(.phase == "CUT"))] |
+				map(map(.name) | join(" ")) | join(", ")')"
+	fi
+	equal "the file" "$before" "$(cksum <run.db)"
+}
+
 # The state goes on where it was: nothing is lost, written again, or taken for
 # somebody else's.
 expect_resume() {
@@ -270,6 +296,7 @@ version_2_opens
 select_releases
 for folder in "${RELEASES[@]}"; do
 	released_unpack "$folder" "$T/$(basename "$folder")"
+	status_reads
 	expect_resume
 	equal "schema, which older versions must refuse" 13 "$(file_sql run.db 'PRAGMA user_version')"
 	rows_count
