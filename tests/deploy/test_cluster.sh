@@ -72,8 +72,8 @@ done
 # Even in a dry run, a pod needs its account.
 check "an account" kubectl create serviceaccount kv-kvmirror
 for n in 1 2; do
-	helm template kv "$CHART" -f "$TREE/mirror.yaml" -f "$WORLD_DIR/values-0.7.yaml" \
-		-f "$WORLD_DIR/values-0.8.yaml" --set replicas="$n" >"$T/all.yaml"
+	helm template kv "$CHART" -f "$TREE/mirror.yaml" -f "$WORLD_DIR/values-optional.yaml" \
+		-f "$WORLD_DIR/values-tuned.yaml" --set replicas="$n" >"$T/all.yaml"
 	check "the chart with $n replicas" accepted "$T/all.yaml"
 done
 for fault in s/readOnlyRootFilesystem/readOnlyRootFileSystem/ 's/replicas: /&x/' \
@@ -218,11 +218,11 @@ refuse "helm test" 1 helm test mirror
 uninstall
 equal "accounts that are left" serviceaccount/default "$(kubectl get serviceaccounts -o name)"
 check "delete meanwhile" etcdctl_at "$A" del /settings/key
-check "one pod again, with the chart of 0.7" helm install mirror "$WORLD_DIR/../released/cb7039bf/chart.tar.gz" \
-	--wait -f <(sed '/^replicas:/d; /^  ha:/d' "$TREE/mirror.yaml") --set "image.tag=$VERSION,serviceAccount.create=true"
+check "one pod again" helm install mirror "$CHART" \
+	--wait -f <(sed '/^replicas:/d; /^  ha:/d' "$TREE/mirror.yaml") --set serviceAccount.create=true
 await 60 value_at_b_is /settings/key ''
 
-step "an upgrade with the values of 0.7, a stop and a start"
+step "a stop and a start"
 upgrade_with() { helm upgrade mirror "$CHART" --reuse-values "$@"; }
 release_form() {
 	kubectl get deploy/mirror-kvmirror -o json | jq -cS '.spec | .selector, .strategy, .template.spec'
@@ -243,15 +243,12 @@ refuses_values() { # refuses_values VALUES MESSAGE
 	refuse "$1" 1 upgrade_with --set "$1"
 	grep -q "$2" "$T/check.out" || fail "another error: $(cat "$T/check.out")"
 }
-form=$(release_form)
-check "upgrade" upgrade_with --wait
-equal "the upgraded release" "$form" "$(release_form)"
 stop_release /settings/stopped
 refuses_values config.ha=true 'add it with replicas: 1'
 refuses_values config.ha=true,replicas=2 'first run one replica'
 check "a ConfigMap with ha" kubectl create configmap own --from-literal='kvmirror.yaml=ha: true'
 refuses_values existingConfigMap=own,replicas=2 'first run one replica'
-check "start, with the newer values" upgrade_with --wait --set replicas=1 -f "$WORLD_DIR/values-0.8.yaml"
+check "start, with more values" upgrade_with --wait --set replicas=1 -f "$WORLD_DIR/values-tuned.yaml"
 await 60 value_at_b_is /settings/stopped ''
 
 step "what kubectl delete -k takes"

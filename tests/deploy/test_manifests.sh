@@ -114,7 +114,7 @@ cp "$TREE/mirror.yaml" "$T/two.values"
 sed -n '/^config:/,$ { /^  ha:/!p }' "$TREE/mirror.yaml" >"$T/small.values"
 # Helm writes `no` as `false`.
 { cat "$T/small.values" && echo "      verify: {every: 24h, repair: no}" &&
-	cat "$(dirname "$0")/values-0.7.yaml"; } >"$T/large.values"
+	cat "$(dirname "$0")/values-optional.yaml"; } >"$T/large.values"
 export HELM_CACHE_HOME=$T/helm HELM_CONFIG_HOME=$T/helm HELM_DATA_HOME=$T/helm
 refuse "a chart without routes" 1 helm template kv "$CHART"
 grep -q 'define at least one route' "$T/check.out" || fail "no word of routes"
@@ -149,6 +149,7 @@ done <<-'END'
 	./var/lib/kvmirror/app.db
 	data/app.db extraVolumeMounts[0].mountPath=/data/
 	app.db securityContext.readOnlyRootFilesystem=false
+	app.db securityContext.readOnlyRootFilesystem=null
 	app.db extraArgs={--state,/var/lib/kvmirror/app.db}
 	app.db existingConfigMap=own
 	app.db replicas=0
@@ -191,13 +192,13 @@ grep -q ' kubectl -n mirrors port-forward deploy/kv-kvmirror 24081$' "$T/check.o
 	fail "the notes do not lead to the page: $(cat "$T/check.out")"
 check "the notes of a stop" helm template kv "$T/noted" -f "$T/small.values" --set replicas=0 -s templates/notes.yaml
 grep -q 'is stopped' "$T/check.out" || fail "the notes do not mention the stop"
-# `helm upgrade --reuse-values` of an earlier release has none of the newer values.
-check "without the newer values" helm template kv "$CHART" -f "$T/small.values" \
+check "optional values that are null" helm template kv "$CHART" -f "$T/small.values" \
 	--set replicas=null,checkHook=null,networkPolicy=null,serviceAccount=null,prometheusRule=null \
 	--set image.digest=null,initContainers=null,topologySpreadConstraints=null
-for row in 0.5.0=0.0.0.0 v0.4.0-2=0.0.0.0 '0.50.0=[::]' 'latest=[::]'; do
-	helm template kv "$CHART" -f "$T/small.values" --set "image.tag=${row%=*}" >"$T/set.yaml"
-	check "the address for the image ${row%=*}" grep -qF "\"${row#*=}:24080\"" "$T/set.yaml"
+# These are also missing after `helm upgrade --reuse-values` from a chart that lacked them.
+for value in securityContext {liveness,readiness,startup}Probe livenessProbe.enabled; do
+	refuse "without $value" 1 helm template kv "$CHART" -f "$T/small.values" --set "$value=null"
+	said_like "the values lack $value.*instead of --reuse-values"
 done
 hooks() { helm template kv "$CHART" "$@" | sed -n 's/^ *helm.sh.hook: //p' | sort -u | paste -sd' '; }
 equal "hooks" "pre-install,pre-upgrade test" "$(hooks -f "$T/small.values")"
@@ -250,18 +251,18 @@ for value in replicas=-1 {commonLabels,deploymentAnnotations,check.podLabels}.a=
 	grep -q "at '/${value%%[=.[]*}" "$T/check.out" || fail "the error does not name $value"
 done
 
-NEWER=(-f "$(dirname "$0")/values-0.8.yaml")
+TUNED=(-f "$(dirname "$0")/values-tuned.yaml")
 equal "the common labels of all objects and pods" '["007","{{ .Release.Name }}"]' "$(
 	for n in 1 2; do
-		rendered '.. | .metadata? // empty | .labels | [.cost, .text]' "${NEWER[@]}" \
+		rendered '.. | .metadata? // empty | .labels | [.cost, .text]' "${TUNED[@]}" \
 			--set-json 'commonLabels.text="{{ .Release.Name }}"' --set "replicas=$n,config.ha=true" \
 			--set={podMonitor,prometheusRule,networkPolicy}.enabled=true --set serviceAccount.create=true
 	done | grep -oE '\[[^]]*]' | sort -u)"
 SELECTORS='.. | .matchLabels? // empty'
 CLASHES=(--set={commonLabels,podLabels,podMonitor.labels,prometheusRule.labels}.'app\.kubernetes\.io/'{name,instance}'=other')
 equal "selectors with more labels" "$(rendered "$SELECTORS" -f "$T/large.values")" \
-	"$(rendered "$SELECTORS" -f "$T/large.values" "${NEWER[@]}" "${CLASHES[@]}")"
-helm template kv "$CHART" -f "$T/large.values" "${NEWER[@]}" "${CLASHES[@]}" \
+	"$(rendered "$SELECTORS" -f "$T/large.values" "${TUNED[@]}" "${CLASHES[@]}")"
+helm template kv "$CHART" -f "$T/large.values" "${TUNED[@]}" "${CLASHES[@]}" \
 	--set=check.podLabels.'app\.kubernetes\.io/'{name=kvmirror,instance=kv} >"$T/set.yaml"
 check "labels that clash with the selector" manifests policy "$T/set.yaml"
 equal "names that look like numbers" string "$(rendered '.. | objects |
@@ -272,40 +273,22 @@ MESH='(.spec.template // .) | select(.spec.containers).metadata |
 ISTIO=(-f "$T/large.values" --set-string 'podLabels.sidecar\.istio\.io/inject=true')
 equal "what the check inherits" "d,,, d,,, d,true,b," "$(rendered "$MESH" "${ISTIO[@]}")"
 equal "no sidecars for the check" "d,false,,disabled d,false,,disabled d,true,b," \
-	"$(rendered "$MESH" "${ISTIO[@]}" "${NEWER[@]}")"
+	"$(rendered "$MESH" "${ISTIO[@]}" "${TUNED[@]}")"
 equal "who has Istio's revision" Deployment \
 	"$(rendered 'select((.spec.template // .).metadata.labels["istio.io/rev"]).kind' --set 'podLabels.istio\.io/rev=blue')"
 AGENT='select(.kind == "Deployment")'
-equal "the Deployment's annotations" '{"example.org/reload":"true"}' "$(rendered "$AGENT.metadata.annotations" "${NEWER[@]}")"
+equal "the Deployment's annotations" '{"example.org/reload":"true"}' "$(rendered "$AGENT.metadata.annotations" "${TUNED[@]}")"
 equal "security contexts" "[false,false] [false,false] [false,false]" \
 	"$(rendered "$POD_SPECS.containers[].securityContext | [.readOnlyRootFilesystem, .allowPrivilegeEscalation]" \
 		--set securityContext.readOnlyRootFilesystem=false)"
 equal "probes" '[12,10,null,null,"health"]' "$(rendered "$AGENT.spec.template.spec.containers[] |
 	[(.livenessProbe | .failureThreshold, .periodSeconds), .readinessProbe, (.startupProbe | .httpGet, .tcpSocket.port)]" \
-	"${NEWER[@]}" --set readinessProbe.enabled=false,startupProbe.tcpSocket.port=health)"
+	"${TUNED[@]}" --set readinessProbe.enabled=false,startupProbe.tcpSocket.port=health)"
 for ha in false true; do
 	equal "a stop keeps the claim and runs no check, with ha: $ha" "0 ConfigMap Deployment PersistentVolumeClaim Pod" \
 		"$(rendered '.kind, .spec.replicas // empty' --set "replicas=0,config.ha=$ha")"
 done
 equal "replicas without that value" 1 "$(rendered "$AGENT.spec.replicas" --set replicas=null)"
-
-# A release's values give what they gave then, apart from the version, the alerts, and 0.8's two
-# more ports and podLabels for the check. $T/reused has the old defaults, as with --reuse-values.
-KEPT='del((.. | .labels? // empty | .["app.kubernetes.io/version", "helm.sh/chart"]), .spec.groups,
-	(.spec.egress[]?.ports[] | select(.port == (2281, 5353))), select(.kind == "Pod").metadata.labels.c)'
-for released in "$FIXTURES"/../released/*/chart.tar.gz; do
-	rm -rf "$T/reused"
-	cp -r "$CHART" "$T/reused"
-	tar -xOf "$released" kvmirror/values.yaml >"$T/reused/values.yaml" || fail "no values in $released"
-	for size in small large two; do
-		old=$(CHART=$released rendered "$KEPT" -f "$T/$size.values" --set image.tag=same)
-		[ -n "$old" ] || fail "the chart $released renders nothing"
-		for chart in "$CHART" "$T/reused"; do
-			equal "$size values in $chart" "$old" "$(CHART=$chart rendered "$KEPT" -f "$T/$size.values" --set image.tag=same)"
-		done
-	done
-	equal "newer values on top of reused ones" "$(rendered . "${NEWER[@]}")" "$(CHART=$T/reused rendered . "${NEWER[@]}")"
-done
 
 # What holds for the pod of kustomize in test_cluster.sh holds for that of the chart.
 check "chart and kustomize make the same pod" manifests alike "$T/small.yaml" "$T/production.yaml"

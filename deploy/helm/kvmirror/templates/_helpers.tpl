@@ -64,38 +64,28 @@ so that `kubectl exec deploy/NAME` cannot pick a pod of the check.
 {{- end -}}
 
 {{/*
-These repeat values.yaml, because `helm upgrade --reuse-values` replaces that file with
-the one of the installed chart, which lacks them up to version 0.7.
+Without these values, the pods would lose their probes and restrictions. They are missing
+if they were set to null, or if `helm upgrade --reuse-values` has replaced values.yaml with
+that of a chart that lacked them.
 */}}
-{{- define "kvmirror.defaults" -}}
-securityContext:
-  allowPrivilegeEscalation: false
-  readOnlyRootFilesystem: true
-  capabilities:
-    drop: [ALL]
-livenessProbe:
-  enabled: true
-  httpGet: {path: /livez, port: health}
-  periodSeconds: 10
-  timeoutSeconds: 5
-  failureThreshold: 6
-readinessProbe:
-  enabled: true
-  httpGet: {path: /readyz, port: health}
-  periodSeconds: 5
-  failureThreshold: 2
-startupProbe:
-  enabled: false
-  httpGet: {path: /livez, port: health}
-  periodSeconds: 10
-  timeoutSeconds: 5
-  failureThreshold: 30
+{{- define "kvmirror.requireDefaults" -}}
+{{- $missing := list }}
+{{- if not .Values.securityContext }}
+{{- $missing = append $missing "securityContext" }}
+{{- end }}
+{{- range $name := list "livenessProbe" "readinessProbe" "startupProbe" }}
+{{- if not (hasKey (default dict (get $.Values $name)) "enabled") }}
+{{- $missing = append $missing (printf "%s.enabled" $name) }}
+{{- end }}
+{{- end }}
+{{- if $missing }}
+{{- fail (printf "the values lack %s: upgrade with -f FILE instead of --reuse-values, and do not set these values to null" (join ", " $missing)) }}
+{{- end }}
 {{- end -}}
 
 {{- define "kvmirror.probes" -}}
-{{- $defaults := include "kvmirror.defaults" . | fromYaml }}
 {{- range $name := list "livenessProbe" "readinessProbe" "startupProbe" }}
-{{- $probe := include "kvmirror.merge" (list (get $defaults $name) (get $.Values $name)) | fromYaml }}
+{{- $probe := get $.Values $name }}
 {{- /* Kubernetes allows only one handler in a probe. */}}
 {{- if or $probe.exec $probe.tcpSocket }}
 {{- $probe = omit $probe "httpGet" }}
@@ -112,12 +102,6 @@ startupProbe:
 {{- else -}}
 {{ .Values.image.repository }}:{{ default .Chart.AppVersion .Values.image.tag }}
 {{- end -}}
-{{- end -}}
-
-{{/* Up to version 0.5, the agent does not start with [::] on a kernel without IPv6. */}}
-{{- define "kvmirror.healthAddress" -}}
-{{- $old := regexMatch `^v?0\.[0-5]\b` (toString .Values.image.tag) -}}
-{{ ternary "0.0.0.0" "[::]" $old }}:24080
 {{- end -}}
 
 {{- define "kvmirror.configMap" -}}
@@ -170,9 +154,8 @@ env:
 resources:
   {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- $defaults := include "kvmirror.defaults" . | fromYaml }}
 securityContext:
-  {{- include "kvmirror.merge" (list $defaults.securityContext .Values.securityContext) | nindent 2 }}
+  {{- toYaml .Values.securityContext | nindent 2 }}
 volumeMounts:
   - name: config
     mountPath: /etc/kvmirror
@@ -255,7 +238,7 @@ variable may lead anywhere.
 {{- $state := toString (default "/" .Values.config.state) }}
 {{- $isAbsolute := regexMatch `^(/|~/|\$\{)` $state }}
 {{- $hasVariableFolder := contains "${" (dir $state) }}
-{{- $isRootWritable := eq (toString (.Values.securityContext).readOnlyRootFilesystem) "false" }}
+{{- $isRootWritable := not (.Values.securityContext).readOnlyRootFilesystem }}
 {{- $volumes := list "/var/lib/kvmirror" "/dev/shm" }}
 {{- range .Values.extraVolumeMounts }}
 {{- $volumes = append $volumes (toString .mountPath) }}

@@ -1,3 +1,4 @@
+{{- include "kvmirror.requireDefaults" . }}
 {{- include "kvmirror.requireHA" . }}
 {{- $several := include "kvmirror.several" . -}}
 apiVersion: apps/v1
@@ -77,7 +78,7 @@ spec:
             - /etc/kvmirror/kvmirror.yaml
             - --watch
             - --health-listen
-            - {{ include "kvmirror.healthAddress" . | quote }}
+            - "[::]:24080"
             - --admin-listen
             - 127.0.0.1:24081
             {{- with .Values.extraArgs }}

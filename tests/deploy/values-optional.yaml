@@ -1,4 +1,4 @@
-# Values that take the optional branches of the chart, and that version 0.7 accepts.
+# Values that take the optional branches of the chart.
 global: {team: a}
 existingSecret: passwords
 image: {repository: example.org/kvmirror, tag: "7", pullPolicy: Always}

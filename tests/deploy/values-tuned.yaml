@@ -1,4 +1,4 @@
-# The values that version 0.8 added to the chart.
+# Values that add labels and annotations, and change the probes and the security context.
 commonLabels: {cost: "007"}
 deploymentAnnotations: {example.org/reload: "true"}
 securityContext: {privileged: false}
