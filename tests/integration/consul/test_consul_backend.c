@@ -390,10 +390,10 @@ static void deletes_of_the_past_are_told(void **state)
 	assert_true(slice_eq(b->changes[1].value, slice_str("2")));
 	assert_true(slice_eq(b->changes[2].key, slice_str("/new")));
 	assert_false(b->changes[1].recreated || b->changes[2].recreated);
-	assert_true(slice_eq(b->changes[3].key, slice_str("/a")));
-	assert_true(b->changes[3].recreated && !b->changes[3].inferred);
-	assert_true(slice_eq(b->changes[4].key, slice_str("/d")));
-	assert_int_equal(b->changes[4].action, STORE_DELETE);
+	assert_true(slice_eq(b->changes[3].key, slice_str("/d")));
+	assert_int_equal(b->changes[3].action, STORE_DELETE);
+	assert_true(slice_eq(b->changes[4].key, slice_str("/a")));
+	assert_true(b->changes[4].recreated && !b->changes[4].inferred);
 	for (size_t i = 1; i < b->n; i++) {
 		assert_true(b->changes[i - 1].index < b->changes[i].index);
 	}
