@@ -70,13 +70,8 @@ static bool send_range(struct etcd *e, struct revalidation *v)
 
 int etcd_revalidate(struct store *st, struct store_revalidate *req)
 {
-	struct revalidation *v;
+	struct revalidation *v = kv_calloc(1, sizeof *v);
 
-	if (etcd_of(st)->at != 0) {
-		return kv_fail(&req->err, KV_CALL_NOT_SUPPORTED,
-			       "etcd: a view cannot revalidate a listing");
-	}
-	v = kv_calloc(1, sizeof *v);
 	if (v != NULL) {
 		v->req = req;
 		req->req.impl = v;

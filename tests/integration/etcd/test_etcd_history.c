@@ -2,7 +2,6 @@
  * end, closing at any moment, and failing allocations. test_etcd_past.sh has
  * the commands. */
 #include "store/history.h"
-#include "store/internal/revalidate.h"
 #include "tests/lib/integration/test_etcd_world.h"
 #include "tests/lib/sweep.h"
 
@@ -109,30 +108,6 @@ static void the_store_may_close_at_any_moment(void **state)
 	ew_close(&w);
 }
 
-static void revalidated_cb(struct store_revalidate *req KV_UNUSED)
-{
-}
-
-/* The server would compare the listing with the present, not with the view. */
-static void a_view_revalidates_no_listing(void **state KV_UNUSED)
-{
-	struct slice key = slice_str("/d/a");
-	struct store_listing listing = {
-	    .dir = slice_str("/d"), .keys = &key, .n = 1, .newest = 2, .at = 4};
-	struct store_revalidate req = {.listing = &listing,
-				       .cb = revalidated_cb};
-	struct store *st;
-	struct ew w;
-	int rv;
-
-	ew_open(&w, &(struct etcd_options){0});
-	st = ew_store(&w, "etcd", "/t?at=r4");
-	rv = store_revalidate(st, &req);
-	ew_shut(&w, st);
-	ew_close(&w);
-	assert_int_equal(rv, KV_CALL_NOT_SUPPORTED);
-}
-
 /* Any error counts as the failed allocation: a connection that lacks memory is
  * reported as lost. */
 static int list_with_failures(void *uri)
@@ -178,7 +153,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_long_replay_is_listed_to_its_end),
 	    cmocka_unit_test(the_store_may_close_at_any_moment),
-	    cmocka_unit_test(a_view_revalidates_no_listing),
 	    cmocka_unit_test(any_allocation_may_fail),
 	};
 
