@@ -150,9 +150,7 @@ static enum shown_state state_of(const json_t *r)
 	if (has_phase(r, "UNCONFIGURED")) {
 		return REMOVED;
 	}
-	/* The phases are for an agent that is too old to report its health. */
-	if (has_health(r, HEALTH_NEEDS_PERSON) || has_phase(r, "HELD") ||
-	    has_phase(r, "FAILED")) {
+	if (has_health(r, HEALTH_NEEDS_PERSON)) {
 		return NEEDS_YOU;
 	}
 	if (has_phase(r, "CUT")) {

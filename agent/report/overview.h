@@ -9,8 +9,7 @@
  *   warnings  what else is wrong
  *   reverse   the reverse route that it covers too, or null
  *
- * It is derived from the other members, so it also works for an older agent.
- */
+ * It is derived from the other members. */
 #ifndef KV_OVERVIEW_H
 #define KV_OVERVIEW_H
 

@@ -99,9 +99,6 @@ void reload_await_stores(struct admin_client *c, json_t *answer)
 		while (ask_route(c, name, change) && cli_now_ms() < end_ms) {
 			cli_sleep_ms(POLL_MS);
 		}
-		if (warnings == NULL) {
-			continue; /* an older agent sends none */
-		}
 		if (c->code == 404) {
 			(void)warnings_add(
 			    warnings, name,

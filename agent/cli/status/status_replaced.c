@@ -27,9 +27,6 @@ uint64_t status_saved_values(const json_t *route)
 	if (text(replaced, "file") == NULL) {
 		return 0;
 	}
-	if (files == NULL) { /* the agent is of an older version */
-		return number(replaced, "values");
-	}
 	if (has_more && !json_is_object(json_object_get(route, "ha"))) {
 		return number(replaced, "values");
 	}

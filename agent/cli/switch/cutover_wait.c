@@ -124,8 +124,8 @@ static void cancel(struct cutover_watch *w)
 
 /* ---- waiting ---- */
 
-/* The first route's answer has those of its group, unless the agent is of
- * version 0.4 or no longer knows the group. */
+/* The first route's answer has those of its group, unless the agent has
+ * forgotten the group. */
 static int ask_peer(struct cutover_watch *w, size_t i, struct kv_err *err)
 {
 	json_t *answer = json_object_get(

@@ -69,7 +69,6 @@ const char *failover_why_unknown(const json_t *c)
 	if (result_is(c, "was_primary")) {
 		return "it seems to have been primary already";
 	}
-	/* An older agent does not report this. */
 	if (json_is_false(json_object_get(c, "was_mirror"))) {
 		return "nothing was being mirrored to it";
 	}

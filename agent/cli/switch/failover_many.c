@@ -49,12 +49,6 @@ static int find_agent(struct remote *x, struct kv_err *err)
 	}
 	status = admin_client_get(&x->client, PATH, NULL, err);
 	x->client.timeout_ms = a->timeout_ms;
-	if (x->client.code == 404) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "the agent is too old to fail over several "
-			       "routes: restart it with this version, or name "
-			       "one route at a time");
-	}
 	return status != KV_OK && x->client.code == 0 ? KV_NOT_REACHABLE
 						      : status;
 }

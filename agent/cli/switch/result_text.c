@@ -30,21 +30,14 @@ uint64_t result_count(const json_t *c, const char *list)
 	return json_number_of(json_object_get(c, list), "count");
 }
 
-static const char *text_or(const json_t *c, const char *member,
-			   const char *otherwise)
-{
-	return result_has(c, member, "") ? otherwise : json_text_of(c, member);
-}
-
-/* An older agent sends no names. */
 const char *result_new_store(const json_t *c)
 {
-	return text_or(c, "primary_name", "the store that takes over");
+	return json_text_of(c, "primary_name");
 }
 
 const char *result_old_store(const json_t *c)
 {
-	return text_or(c, "other_name", "the store that hands over");
+	return json_text_of(c, "other_name");
 }
 
 const json_t *result_finding(const json_t *c, const char *kind)
@@ -157,7 +150,9 @@ void result_print_unmarked(struct out *o, const struct cli_args *args,
 
 static const char *brief_of(const json_t *finding)
 {
-	return text_or(finding, "brief", json_text_of(finding, "text"));
+	const char *brief = json_text_of(finding, "brief");
+
+	return brief[0] != '\0' ? brief : json_text_of(finding, "text");
 }
 
 void result_print_restart(struct out *o, const json_t *c, const char *lead)

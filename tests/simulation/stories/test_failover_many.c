@@ -237,16 +237,6 @@ static void a_signal_ends_the_command_without_an_agent(void **state KV_UNUSED)
 	run(host_a, "failover --all", 0, "2 of 2 routes failed over");
 }
 
-static void an_older_agent_takes_one_route_at_a_time(void **state KV_UNUSED)
-{
-	lose_east(APP_AND_CFG);
-	host_a->unknown_path = "/api/v1/failover";
-	run(host_a, "failover --all", 2, "the agent is too old");
-	run(host_a, "failover app cfg", 2, "name one route at a time");
-	assert_int_equal(count_marks(west, ""), 0);
-	run(host_a, "failover app", 0, "");
-}
-
 /* ---- ha ---- */
 
 static void a_standby_takes_only_held_routes(void **state KV_UNUSED)
@@ -388,7 +378,6 @@ int main(int argc, char **argv)
 	    STORY(a_killed_agent_leaves_unknown_results),
 	    STORY(ctrl_c_cancels_the_routes_that_wait),
 	    STORY(a_signal_ends_the_command_without_an_agent),
-	    STORY(an_older_agent_takes_one_route_at_a_time),
 	    STORY(a_standby_takes_only_held_routes),
 	    STORY(a_route_into_a_silent_site_adds_no_wait),
 	    STORY(routes_of_two_leaders_share_the_waits),

@@ -48,8 +48,6 @@ struct machine {
 	uint64_t links_cut_until_ms[SIM_WORLDS]; /* by site_world */
 	uint64_t disk_full_until_ms;		 /* see walk_faults.c */
 	int64_t clock_ahead_ms; /* applies to processes that start later */
-	/* The agent answers it with 404, like an older version; or NULL. */
-	const char *unknown_path;
 };
 
 enum process_wait {

@@ -188,11 +188,7 @@ static void arrive(struct sim_event *e)
 {
 	struct web_request *q = kv_container_of(e, struct web_request, arrival);
 	const struct listener_params *p = &q->listener->p;
-	const char *unknown = site_current()->machine->unknown_path;
 
-	if (unknown != NULL && strcmp(q->path, unknown) == 0) {
-		q->path = "/api/v1/unknown";
-	}
 	p->check(q, p->ctx);
 	if (!q->has_ended) {
 		p->ask(q, p->ctx);
