@@ -311,9 +311,9 @@ static void add_failover(json_t *object, const struct cutover_status *st)
 	}
 }
 
-/* The command that copies the values in `file` to the new primary. */
+/* The command that copies a rejoin's saved values to the primary. */
 static void add_restore(json_t *object, const struct agent_route *r,
-			const struct cutover_status *st, const char *file)
+			const struct cutover_status *st)
 {
 	const struct conf_route *conf = agent_conf(r);
 	bool to_source = cutover_leads_to_source(st);
@@ -322,13 +322,15 @@ static void add_restore(json_t *object, const struct agent_route *r,
 	    .target = to_source ? conf->target : conf->source,
 	    .escapes = conf->escape == CONF_ESCAPE_PERCENT,
 	    .is_stateless = true};
-	char *command = bring_back_command(&mirror, BRING_BACK_TO_SOURCE, file);
+	char *command =
+	    bring_back_command(&mirror, BRING_BACK_TO_SOURCE, st->saved_file);
 
 	json_add_text(object, "restore", command);
 	kv_free(command);
 }
 
-/* After --forget, it is the route that saves values, once it runs again. */
+/* After --forget, it is the route that saves values, once it runs again. They
+ * are a rehearsal's, so no command offers to write them to production. */
 static void add_forgotten(json_t *object, struct agent *a,
 			  const struct agent_route *r,
 			  const struct cutover_status *st)
@@ -336,16 +338,15 @@ static void add_forgotten(json_t *object, struct agent *a,
 	struct route_status route;
 	char *file;
 
+	json_add_text(object, "restore", NULL);
 	agent_status(r, &route);
 	if (route.replaced.file_ms < st->began_ms || !agent_leads(r)) {
-		add_restore(object, r, st, "FILE");
 		return;
 	}
 	file =
 	    saved_file_path(a->p.state_path, st->name, route.replaced.file_ms);
 	json_add_text(object, "saved_file", file);
 	json_add_uint(object, "saved_keys", route.replaced.file_values);
-	add_restore(object, r, st, file);
 	kv_free(file);
 }
 
@@ -358,7 +359,7 @@ static void add_saved(json_t *object, struct agent *a,
 		return;
 	}
 	if (st->is_saved && st->saved > 0) {
-		add_restore(object, r, st, st->saved_file);
+		add_restore(object, r, st);
 	} else if (st->forget.saved_files != NULL && st->end == CUTOVER_DONE) {
 		add_forgotten(object, a, r, st);
 	}

@@ -125,18 +125,6 @@ bool failover_ends_rehearsal(const struct cli_args *args)
 	return args->forget && strcmp(args->command->name, "failover") == 0;
 }
 
-/* `failover --forget` ends a rehearsal, so it offers no command that would
- * write a test's values to production. `cutover --forget` has that command
- * because scripts rely on it. */
-static void print_json(struct out *o, const struct cli_args *args, json_t *c)
-{
-	if (failover_ends_rehearsal(args) &&
-	    json_object_get(c, "restore") != NULL) {
-		json_add_text(c, "restore", NULL);
-	}
-	out_json(o, json_incref(c));
-}
-
 int failover_show(struct out *o, const struct cli_args *args, json_t *c)
 {
 	int code = exit_code_of(c);
@@ -145,7 +133,7 @@ int failover_show(struct out *o, const struct cli_args *args, json_t *c)
 		return code;
 	}
 	if (args->json) {
-		print_json(o, args, c);
+		out_json(o, json_incref(c));
 	} else if (result_is_brief(o, args)) {
 		failover_screen(o, args, c);
 	} else {

@@ -68,7 +68,8 @@ note "nor during and after the next rehearsal, which a job follows"
 on_route failover --force
 status_offers_no_command
 store_put west /offer/k2 rehearsal
-offers_no_command failover --forget --json
+offers_no_command cutover --forget --json
+said '"restore":null'
 said "\"primary\":\"$SOURCE\""
 offers_no_command sync --quiet
 said "1 value of the target was saved"
