@@ -4,9 +4,7 @@
  *   {"back":false,"dry_run":false,"accept":false,"quiet":"5s","timeout":"60s"}
  *   {"with":["B","C"]} these routes switch together with NAME
  *   {"freezes":true}   ... and {"frozen":true} when the writers are stopped
- *   {"finish":true}    ends the way back
- *   {"check_finish":true} is its dry run. Older agents refuse this request, but
- *                      would ignore a "dry_run" beside "finish".
+ *   {"finish":true,"dry_run":false} ends the way back
  *   {"failover":true,"force":false}
  *   {"rejoin":true,"save":"FILE"}
  *   {"checks_file":true} ... and {"file_seen":"ID"} when that file is complete
@@ -87,11 +85,6 @@ static bool is_set(const json_t *body, const char *name)
 	return json_is_true(json_object_get(body, name));
 }
 
-static bool is_finish(const json_t *body)
-{
-	return is_set(body, "finish") || is_set(body, "check_finish");
-}
-
 static void finish(struct api_call *c, struct agent_route *r,
 		   const json_t *body)
 {
@@ -102,8 +95,7 @@ static void finish(struct api_call *c, struct agent_route *r,
 	x->q = c->q;
 	x->finish.done = finish_done;
 	x->finish.accept = is_set(body, "accept");
-	x->finish.dry_run =
-	    is_set(body, "check_finish") || is_set(body, "dry_run");
+	x->finish.dry_run = is_set(body, "dry_run");
 	x->finish.waited_ms = api_waited_ms(c);
 	x->route = c->route; /* ours from here on */
 	c->route = NULL;
@@ -218,11 +210,10 @@ static int begin(const struct api_call *c, struct agent_route *r,
 void api_cutover(struct api_call *c)
 {
 	static const char *const members[] = {
-	    "back?",	     "dry_run?", "freezes?",	 "accept?",
-	    "quiet",	     "timeout",	 "frozen?",	 "finish?",
-	    "failover?",     "force?",	 "rejoin?",	 "save",
-	    "forget?",	     "with",	 "checks_file?", "file_seen",
-	    "check_finish?", NULL};
+	    "back?",	 "dry_run?", "freezes?", "accept?",   "quiet",
+	    "timeout",	 "frozen?",  "finish?",	 "failover?", "force?",
+	    "rejoin?",	 "save",     "forget?",	 "with",      "checks_file?",
+	    "file_seen", NULL};
 	struct agent_route *r = api_route(c);
 	json_t *body = r == NULL ? NULL : api_body(c->q, members);
 	struct kv_err err = {0};
@@ -230,10 +221,10 @@ void api_cutover(struct api_call *c)
 	if (body == NULL) {
 		return;
 	}
-	if (is_finish(body) &&
+	if (is_set(body, "finish") &&
 	    json_array_size(json_object_get(body, "with")) > 0) {
 		api_error(c->q, 400, "with: finish one route at a time");
-	} else if (is_finish(body)) {
+	} else if (is_set(body, "finish")) {
 		finish(c, r, body);
 	} else if (is_set(body, "frozen")) {
 		cutover_frozen(c->api->agent, c->route);

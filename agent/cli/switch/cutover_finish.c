@@ -104,11 +104,11 @@ int cutover_finish_route(struct admin_client *client, struct out *o,
 	struct kv_err err = {0};
 	char word[SHOWN_MAX];
 	int code = CLI_OK;
-	int status = admin_client_post(
-	    client, path,
-	    json_pack("{s:b, s:b}", args->dry_run ? "check_finish" : "finish",
-		      1, "accept", args->accept),
-	    &answer, &err);
+	int status = admin_client_post(client, path,
+				       json_pack("{s:b, s:b, s:b}", "finish", 1,
+						 "dry_run", args->dry_run,
+						 "accept", args->accept),
+				       &answer, &err);
 
 	if (client->code == 409 || (status == KV_OK && !args->is_precheck)) {
 		print_result(o, args, route,

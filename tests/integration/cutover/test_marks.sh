@@ -133,6 +133,11 @@ note "so does a route that is renamed after --finish"
 check "cutover" kv_here cutover app --quiet 0.1
 check "a dry run through the API" curl -fsS --unix-socket "$(cat run.state-admin)" \
 	--json '{"finish":true,"dry_run":true}' http://localhost/api/v1/routes/app/cutover
+equal "an unknown member" 400 "$(curl -sS -o /dev/null -w '%{http_code}' --unix-socket "$(cat run.state-admin)" \
+	--json '{"finish":true,"check_finish":true}' http://localhost/api/v1/routes/app/cutover)"
+equal "that member alone" 400 "$(curl -sS -o /dev/null -w '%{http_code}' --unix-socket "$(cat run.state-admin)" \
+	--json '{"check_finish":true}' http://localhost/api/v1/routes/app/cutover)"
+check "a dry run of the command" kv_here cutover app --finish --dry-run
 await 20 release_phase_is app-back FOLLOWING
 check "finish" kv_here cutover app --finish
 stop_agent
