@@ -118,20 +118,9 @@ static const struct cutover_stage forget_stages[] = {
     {CUTOVER_LOOK,   QUEUES, forget_begin_preview,   forget_check_preview},
     {CUTOVER_LOOK,   AWAITS, cutover_drop_ledger,    cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, NULL,                   forget_note_shared_target},
+    {CUTOVER_LOOK,   POLLS,  NULL,                   forget_await_lead},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
     {CUTOVER_SWITCH, AWAITS, forget_begin_switch,    cutover_check_switch},
-};
-
-/* Other agents would restore a deleted mark from their cut rows, as after a
- * wipe. So with `ha`, a newer mark at the source outranks it instead. */
-static const struct cutover_stage forget_ha_stages[] = {
-    {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
-    {CUTOVER_LOOK,   QUEUES, forget_begin_preview,   forget_check_preview},
-    {CUTOVER_LOOK,   AWAITS, cutover_drop_ledger,    cutover_check_job},
-    {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
-    {CUTOVER_LOOK,   POLLS,  NULL,                   forget_check_cut_row},
-    {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
-    {CUTOVER_SWITCH, AWAITS, forget_begin_outrank,   cutover_check_switch},
 };
 
 static const struct cutover_plan plans[] = {
@@ -142,13 +131,9 @@ static const struct cutover_plan plans[] = {
 };
 /* clang-format on */
 
-const struct cutover_plan *cutover_plan_for(const struct cutover_order *o,
-					    bool ha)
+const struct cutover_plan *cutover_plan_for(const struct cutover_order *o)
 {
-	static const struct cutover_plan forget_ha = {
-	    forget_ha_stages, KV_COUNT(forget_ha_stages), CUTOVER_LOOK};
-
 	PRE((size_t)o->kind < KV_COUNT(plans));
 	PRE(!o->is_for_all || (o->kind == CUTOVER_FAILOVER && !o->force));
-	return o->kind == CUTOVER_FORGET && ha ? &forget_ha : &plans[o->kind];
+	return &plans[o->kind];
 }

@@ -90,7 +90,6 @@ void cutover_commit(struct cutover *c, const struct mark *mark)
 	PRE(scope_is_empty(&c->scope));
 	*q = (struct keeper_ask){.what = PRIMARY_FORGET,
 				 .command = cutover_kind_name(kind),
-				 .forgets = kind == CUTOVER_FORGET,
 				 .reconciles = kind == CUTOVER_FORGET ||
 					       c->adopt->later > 0};
 	if (mark != NULL) {

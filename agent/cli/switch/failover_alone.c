@@ -281,7 +281,7 @@ int failover_alone(const struct cli *cli, const struct cli_args *args,
 		out_text(o,
 			 "no agent answered; an agent that runs or starts "
 			 "later %s\n",
-			 order->kind == CUTOVER_FORGET && !x.has_ha
+			 order->kind == CUTOVER_FORGET
 			     ? "learns of this from the notices"
 			     : "learns of this from the primary mark");
 		if (x.stateless && !x.has_ha && order->kind == CUTOVER_REJOIN) {

@@ -389,39 +389,13 @@ enum cutover_result failover_check_switch(struct cutover *c)
 
 /* ---- forget ---- */
 
-void forget_begin_switch(struct cutover *c)
+enum cutover_result forget_await_lead(struct cutover *c)
 {
-	cutover_commit(c, NULL);
-	cutover_send(c);
-}
-
-enum cutover_result forget_check_cut_row(struct cutover *c)
-{
-	if (!c->st.order.dry_run) {
-		(void)snprintf(c->st.reason, sizeof c->st.reason,
-			       "forgotten: the source is primary");
-	}
-	if (!c->st.old_answers) {
-		return cutover_abort(
-		    c, CUTOVER_FAILED,
-		    "both stores must answer, but the source does not");
-	}
-	cutover_set_direction(c, true);
 	return await_lead(c, agent_find_running(c->agent, c->name));
 }
 
-void forget_begin_outrank(struct cutover *c)
+void forget_begin_switch(struct cutover *c)
 {
-	struct primary_status now;
-
-	/* A route that has not switched gets no primary mark. Notices are
-	 * enough to outrank one that is still on its way. */
-	if (!primary_status_of(cut_row_of(c), &now) &&
-	    c->keeper.ask.stranger[MARK_TARGET] == 0) {
-		forget_begin_switch(c);
-		return;
-	}
-	cutover_commit(c, &(struct mark){.way = MARK_RUNNING});
-	c->keeper.ask.needs_mark = true;
+	cutover_commit(c, NULL);
 	cutover_send(c);
 }

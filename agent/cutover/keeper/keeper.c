@@ -59,6 +59,10 @@ int keeper_ask(struct agent *a, const char *name, struct keeper_ask *q,
 	}
 	k = keeper_need(a, agent_need_cut(a, name));
 	q->began_ms = keeper_now(k);
+	if (q->what == PRIMARY_FORGET) { /* access may just have been granted */
+		k->side[MARK_SOURCE].notify_ms = 0;
+		k->side[MARK_TARGET].notify_ms = 0;
+	}
 	list_init(&q->link);
 	list_push_back(&k->asks, &q->link);
 	keeper_wake(k);

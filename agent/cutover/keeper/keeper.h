@@ -78,8 +78,6 @@ struct keeper_ask {
 	const char *command; /* [in] for SWITCH, such as "failover" */
 	/* [in] The route that runs afterwards must compare both stores. */
 	bool reconciles;
-	/* [in] It is --forget, which with `ha` may be a SWITCH. */
-	bool forgets;
 	/* [in] for the first SWITCH of a group: the `cut_row`s of the
 	 * others. */
 	const struct state_cut *with;
@@ -95,8 +93,6 @@ struct keeper_ask {
 	/* [in] for LOOK: a stranger's mark at the side becomes the route's own
 	 * cut row, so that the other store can rejoin. */
 	bool adopts;
-	/* [in] for SWITCH: fail unless the mark can be written. */
-	bool needs_mark;
 	/* [in] or NULL. Unless `decided`, the mark is written only while this
 	 * lock of a lead is held, so that a take-over ends the cutover. */
 	const char *lock;

@@ -89,7 +89,7 @@ static bool witnesses_choice(const struct keeper *k)
 	const struct state_cut *was = &k->cut->row;
 
 	if (k->ask != NULL) {
-		return k->ask->forgets;
+		return k->ask->what == PRIMARY_FORGET;
 	}
 	if (state_cut_runs_back(was) && state_cut_runs_back(&k->next.cut_row)) {
 		return false;

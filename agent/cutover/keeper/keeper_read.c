@@ -537,12 +537,13 @@ uint64_t keeper_next_generation(const struct keeper *k)
 	 * parity. */
 	highest += 2;
 	/* --forget also skips that of a switch whose mark has yet to arrive. */
-	if (k->ask != NULL && k->ask->forgets) {
+	if (keeper_request(k) == PRIMARY_FORGET) {
 		highest += 2;
 	}
 	if (k->ask != NULL && highest % 2 != (uint64_t)k->ask->side) {
 		highest++;
 	}
-	/* The clock lets versions that know no notices order the marks. */
+	/* The clock orders the switches of commands that cannot read each
+	 * other's marks. */
 	return KV_MAX(sched_wall(agent_sched(k->agent)), highest + 1);
 }

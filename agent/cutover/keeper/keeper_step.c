@@ -112,14 +112,6 @@ static enum keeper_stage switch_unmarked(struct keeper *k, const char *verb)
 	if (q->what == PRIMARY_PLEDGE) {
 		return KEEPER_PREPARE;
 	}
-	if (q->needs_mark) {
-		(void)kv_fail(&k->err, KV_REFUSED,
-			      "%.300s, and the other agents could not learn of "
-			      "the switch without it: grant access there, and "
-			      "repeat the command",
-			      q->unmarked);
-		return KEEPER_ANSWER;
-	}
 	if (k->agent->p.idle) {
 		(void)kv_fail(
 		    &k->err, KV_REFUSED,
@@ -339,6 +331,17 @@ static enum keeper_stage forget_cut_rows(struct keeper *k)
 	struct agent_cut *other = NULL;
 	enum mark_side side;
 
+	complete_request(k);
+	/* Other agents would restore the deleted marks from their cut rows. */
+	if (keeper_has_ha(k) && !has_forget_notice(k, MARK_SOURCE) &&
+	    !has_forget_notice(k, MARK_TARGET)) {
+		(void)kv_fail(
+		    &k->err, KV_REFUSED,
+		    "both stores deny the notice from which the other "
+		    "agents would learn of --forget: grant access to "
+		    "the whole meta prefix, and repeat the command");
+		return KEEPER_ANSWER;
+	}
 	while ((other = agent_next_cut(k->agent, other)) != NULL) {
 		if (other != k->cut &&
 		    agent_cut_matches(other, &k->stores.conf,
@@ -347,7 +350,6 @@ static enum keeper_stage forget_cut_rows(struct keeper *k)
 			keeper_wake(keeper_need(k->agent, other));
 		}
 	}
-	complete_request(k);
 	k->ask->lacks_notice = !has_forget_notice(k, MARK_SOURCE);
 	k->ask->stays_cut =
 	    k->decision.newest == &k->side[MARK_TARGET].read.found.near;

@@ -53,9 +53,7 @@ void keeper_plan_write(struct keeper *k)
 		w->mark.kind = MARK_NOTICE;
 		if (w->mark.way != MARK_FORGOTTEN) {
 			w->mark.excludes = keeper_saved_excludes(k);
-			/* For the advice of other agents. All versions read
-			 * notices as they read marks, which have this member.
-			 */
+			/* For the advice of other agents. */
 			w->mark.is_forced = agent_cut_is_forced(k->cut);
 		}
 	} else if (d->action == ACTION_AMEND) {

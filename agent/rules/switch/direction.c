@@ -147,8 +147,8 @@ static bool is_void(const struct direction_in *in, const struct mark *m)
 	return false;
 }
 
-/* With `ha`, --forget is a switch to the source. No other switch has a way back
- * that runs from no index. */
+/* With `ha`, versions up to 1.1 stored --forget as a switch to the source. No
+ * other switch has a way back that runs from no index. */
 static bool is_forget_with_ha(const struct decision *d)
 {
 	return d->mark->there && d->side == MARK_SOURCE &&

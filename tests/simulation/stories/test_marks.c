@@ -441,18 +441,21 @@ a_cutover_that_loses_the_lead_to_a_failover_says_so(void **state KV_UNUSED)
 	ends(cutover, 3, "another command has switched the route");
 }
 
-static void forget_with_ha_needs_its_mark_at_the_source(void **state KV_UNUSED)
+static void forget_with_ha_needs_one_notice(void **state KV_UNUSED)
 {
 	begin_mirror(HA APP);
 	start_agent(host_b);
 	run(host_a, "failover app --force", 0, "failed over");
-	refuse(east, FAKE_WRITES, MARKS, KV_DENIED);
+	refuse(east, FAKE_WRITES, "/.kvmirror/notices", KV_DENIED);
+	refuse(west, FAKE_WRITES, "/.kvmirror/notices", KV_DENIED);
 	run(host_a, "cutover app --forget", 1, "grant access");
+	AWAIT(count_marks(west, "") == 1);
 	assert_ptr_equal(primary_of(host_a, "app"), west);
-	repair(east);
+	repair(west);
 	run(host_a, "cutover app --forget", 0, "forgotten");
 	AWAIT(primary_of(host_b, "app") == east);
 	mirrors_from(host_b, "app", east);
+	assert_int_equal(count_marks(east, "") + count_marks(west, ""), 0);
 }
 
 static void a_cancel_that_comes_too_late_fails(void **state KV_UNUSED)
@@ -514,7 +517,7 @@ int main(int argc, char **argv)
 	    STORY(an_aborted_trial_releases_its_lock),
 	    STORY(forget_with_ha_needs_the_target_too),
 	    STORY(a_cutover_that_loses_the_lead_to_a_failover_says_so),
-	    STORY(forget_with_ha_needs_its_mark_at_the_source),
+	    STORY(forget_with_ha_needs_one_notice),
 	    STORY(a_cancel_that_comes_too_late_fails),
 	    STORY(a_new_agent_reads_the_source_while_the_target_is_down),
 	};
