@@ -192,42 +192,6 @@ static const struct cli_option own_options[] = {
 	 AT(log_format), "text or json (default: text on a terminal, else json)"},
 	{"help", 'h', NULL, ALL, KIND_FLAG, AT(help), "print this help"},
 };
-
-/* An option may be abbreviated to any prefix that is unique. These prefixes
- * were unique in a release, so they keep their meaning although a later option
- * begins with them too. released/abbreviations names those that are missing. */
-static const struct kept_abbreviation {
-	unsigned command;
-	const char *word;
-	const char *option;
-} kept_abbreviations[] = {
-	{SYNC, "c", "conflict"},
-	{SYNC, "co", "conflict"},
-	{SYNC, "con", "conflict"},
-	{SYNC, "conf", "conflict"},
-	{SYNC, "m", "max-delete"},
-	{SYNC, "ma", "max-delete"},
-	{SYNC, "max", "max-delete"},
-	{SYNC, "max-", "max-delete"},
-	{SYNC, "r", "rollback"},
-	{SYNC, "ro", "rollback"},
-	{SYNC, "s", "state"},
-	{SYNC, "st", "state"},
-	{SYNC, "sta", "state"},
-	{SYNC, "stat", "state"},
-	{DIFF, "m", "max-delete"},
-	{DIFF, "r", "repair"},
-	{RUN, "c", "config"},
-	{RUN, "co", "config"},
-	{RUN, "con", "config"},
-	{RUN, "h", "help"},
-	{RUN, "he", "help"},
-	{FAILOVER, "a", "admin"},
-	{FAILOVER, "f", "force"},
-	{FAILOVER, "fo", "force"},
-	{FAILOVER, "for", "force"},
-	{FAILOVER, "r", "rejoin"},
-};
 /* clang-format on */
 
 /* All options: --config, the settings of a route, then the others. */
@@ -361,32 +325,8 @@ bool cli_show_option(unsigned bit, size_t i, struct cli_shown_option *out)
  * plus its index in `options`. */
 struct tables {
 	char letters[2 * KV_COUNT(options) + 2];
-	struct option
-	    longs[KV_COUNT(options) + KV_COUNT(kept_abbreviations) + 1];
+	struct option longs[KV_COUNT(options) + 1];
 };
-
-/* Adds the option's name at t->longs[n], and its kept abbreviations as further
- * names. Returns the new length. */
-static size_t add_names(struct tables *t, size_t n, const struct cli_option *o,
-			unsigned bit)
-{
-	struct option entry = {.name = o->name,
-			       .has_arg = o->arg == NULL ? no_argument
-							 : required_argument,
-			       .val = 256 + (int)(o - options)};
-
-	t->longs[n++] = entry;
-	for (size_t i = 0; i < KV_COUNT(kept_abbreviations); i++) {
-		const struct kept_abbreviation *kept = &kept_abbreviations[i];
-
-		if (kept->command == bit &&
-		    strcmp(kept->option, o->name) == 0) {
-			entry.name = kept->word;
-			t->longs[n++] = entry;
-		}
-	}
-	return n;
-}
 
 static void tables_fill(struct tables *t, unsigned bit)
 {
@@ -399,7 +339,10 @@ static void tables_fill(struct tables *t, unsigned bit)
 		if ((o->commands & bit) == 0) {
 			continue;
 		}
-		n = add_names(t, n, o, bit);
+		t->longs[n++] = (struct option){
+		    .name = o->name,
+		    .has_arg = o->arg == NULL ? no_argument : required_argument,
+		    .val = 256 + (int)i};
 		if (o->letter != 0) {
 			t->letters[k++] = o->letter;
 			if (o->arg != NULL) {

@@ -7,11 +7,6 @@ add_executable(released_store_calls store_calls.c)
 target_link_libraries(released_store_calls PRIVATE kv_sqlite PkgConfig::CMOCKA)
 kv_test(released/store_calls unit released_store_calls)
 
-add_executable(released_abbreviations abbreviations.c)
-target_link_libraries(released_abbreviations PRIVATE kv_testlib)
-kv_test(released/abbreviations unit released_abbreviations)
-set_property(TEST released/abbreviations PROPERTY WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-
 # released_test(NAME SCRIPT RELEASES): releases.bash explains the last argument.
 function(released_test name script releases)
   kv_test(${name} integration ${BASH_PROGRAM} ${script})

@@ -34,6 +34,8 @@ run_expecting "no command" 2
 expect_error "unknown command" 2 "frob" frob
 expect_error "an action of ctl" 2 "did you mean ctl pause?" pause
 expect_error "unknown option" 2 "--frob" sync sqlite:a sqlite:b --frob
+expect_error "an ambiguous abbreviation" 2 "unknown option --conf" sync sqlite:a sqlite:b --conf stop
+expect_error "a unique abbreviation" 2 "target-wins, stop" sync sqlite:a sqlite:b --confl x
 expect_error "missing argument" 2 "missing" sync sqlite:a
 expect_error "lock without a command" 2 "COMMAND is missing" store lock sqlite:a /x
 expect_error "admin" 3 "no agent answers at none.sock" status --admin unix:none.sock
