@@ -2,6 +2,7 @@
  * `kvmirror cutover`, which waits for its end. */
 #include <stdio.h>
 
+#include "agent/context/text/command_text.h"
 #include "agent/cutover/cutover_advice.h"
 #include "agent/process/agent_int.h"
 #include "agent/report/advice.h"
@@ -326,6 +327,10 @@ static void add_restore(json_t *object, const struct agent_route *r,
 	    bring_back_command(&mirror, BRING_BACK_TO_SOURCE, st->saved_file);
 
 	json_add_text(object, "restore", command);
+	json_add_text(object, "restore_warning",
+		      command_loses_acls(mirror.source)
+			  ? COMMAND_ACL_WARNING_FOR_MISSING
+			  : NULL);
 	kv_free(command);
 }
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "agent/context/dropped.h"
+#include "agent/context/text/command_text.h"
 #include "agent/cutover/cutover_keys.h"
 #include "agent/report/report_int.h"
 #include "agent/rules/advice/ways_out.h"
@@ -189,6 +190,10 @@ static void add_saved(json_t *object, const struct refill_status *st)
 	json_add_text(object, "saved_file",
 		      st->saved > 0 ? st->saved_file : NULL);
 	json_add_text(object, "undo", undo);
+	json_add_text(object, "undo_warning",
+		      undo != NULL && command_loses_acls(st->source)
+			  ? COMMAND_ACL_WARNING_FOR_MISSING
+			  : NULL);
 	kv_free(undo);
 }
 

@@ -103,7 +103,10 @@ static json_t *describe(const struct files *f, uint64_t time_ms)
 	json_add_text(object, "file", path);
 	json_add_text(object, "restore", restore);
 	json_add_text(object, "command", command);
-	json_add_text(object, "warning", bring_back_warning(command));
+	json_add_text(object, "warning",
+		      bring_back_warning(&r->stores, f->way));
+	json_add_text(object, "restore_warning",
+		      bring_back_warning(&r->stores, BRING_BACK_TO_TARGET));
 	json_add_text(object, "show_earlier", show_earlier);
 	json_add_bool(object, "of_loss", is_of_loss(f, time_ms));
 	kv_free(path);
@@ -231,8 +234,12 @@ json_t *report_replaced(const struct report_replaced *r)
 	return object;
 }
 
-char *report_command_after_switch(const struct report_replaced *r)
+char *report_command_after_switch(const struct report_replaced *r,
+				  const char **warning)
 {
+	enum bring_back_way way = r->stores.target_is_primary
+				      ? BRING_BACK_TO_TARGET
+				      : BRING_BACK_TO_SOURCE;
 	size_t n = 0;
 
 	if (r->state == NULL || r->stores.source == NULL ||
@@ -243,11 +250,8 @@ char *report_command_after_switch(const struct report_replaced *r)
 	if (n == 0) {
 		return NULL;
 	}
-	return bring_back_command(&r->stores,
-				  r->stores.target_is_primary
-				      ? BRING_BACK_TO_TARGET
-				      : BRING_BACK_TO_SOURCE,
-				  "FILE");
+	*warning = bring_back_warning(&r->stores, way);
+	return bring_back_command(&r->stores, way, "FILE");
 }
 
 json_t *report_files_of_loss(const json_t *replaced)

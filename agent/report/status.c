@@ -313,6 +313,7 @@ void status_json_replaced(json_t *object, const struct report_status *s)
 				    .forgotten = s->route.forgotten,
 				    .has_ha = s->ha.role != AGENT_ALONE};
 	json_t *replaced;
+	const char *warning = NULL;
 	char *command = NULL;
 
 	r.has_failed_over = s->route.awaits_rejoin;
@@ -320,10 +321,11 @@ void status_json_replaced(json_t *object, const struct report_status *s)
 	    s->primary != NULL && s->primary->side == MARK_TARGET;
 	replaced = report_replaced(&r);
 	if (s->primary != NULL && json_is_null(replaced)) {
-		command = report_command_after_switch(&r);
+		command = report_command_after_switch(&r, &warning);
 	}
 	(void)json_object_set_new(object, "replaced", replaced);
 	json_add_text(object, "replaced_command", command);
+	json_add_text(object, "replaced_warning", warning);
 	(void)json_object_set_new(object, "not_saved",
 				  not_saved_json(&s->route.not_saved));
 	kv_free(command);

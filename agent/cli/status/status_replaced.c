@@ -4,7 +4,6 @@
 #include "agent/cli/summary.h"
 #include "agent/report/replaced.h"
 #include "agent/rules/advice/store_label.h"
-#include "agent/write/replaced/bring_back.h"
 #include "conf/suggest.h"
 #include "state/saved_files.h"
 #include "store/base/text/shell_word.h"
@@ -58,13 +57,6 @@ static void warn_of_earlier(struct out *o, const json_t *file)
 		   "to see the earlier values (\"Earlier values\" in "
 		   "reference/replaced-values.md brings them back)",
 		   file, "show_earlier");
-}
-
-static void warn_of_acls(struct out *o, const char *command)
-{
-	if (bring_back_warning(command) != NULL) {
-		out_text(o, "  warning: %s\n", bring_back_warning(command));
-	}
 }
 
 /* Is the command for the target shown beside that for the source? */
@@ -160,16 +152,17 @@ static void print_commands(struct out *o, const json_t *route)
 {
 	const json_t *replaced = json_object_get(route, "replaced");
 	const json_t *files = json_object_get(replaced, "bring_back");
-	const char *command = text(json_array_get(files, 0), "command");
+	const json_t *first = json_array_get(files, 0);
+	const char *warning = "warning";
 	size_t n = json_array_size(files);
 	char more[SUMMARY_MAX];
 
-	if (bring_back_warning(command) == NULL && shows_both_commands(route)) {
-		command = text(json_array_get(files, 0), "restore");
+	if (text(first, warning) == NULL && shows_both_commands(route)) {
+		warning = "restore_warning";
 	}
 	warn_of_not_saved(o, route);
 	warn_of_rehearsal(o, route);
-	warn_of_acls(o, command);
+	print_line(o, "  ", "warning", first, warning);
 	if (n > 0 && json_is_true(json_object_get(replaced, "needs_pause"))) {
 		print_pause(o, route);
 	}
@@ -209,7 +202,7 @@ static void print_before_switch(struct out *o, const json_t *route)
 		 "  to see the values saved before the switch, and their FILE: "
 		 "kvmirror status %s --list replaced%s\n",
 		 LONG_ROUTE_WORD(word(route, "name")), suggest_options());
-	warn_of_acls(o, text(route, "replaced_command"));
+	print_line(o, "  ", "warning", route, "replaced_warning");
 	print_line(o, "  ",
 		   "if you need them back, and they are not a rehearsal's "
 		   "(overwrites the primary)",
@@ -302,7 +295,8 @@ void status_print_rollback(struct out *o, const json_t *route)
 			warn_of_rehearsal(o, route);
 		}
 		warn_of_not_saved(o, route);
-		warn_of_acls(o, text(json_array_get(files, 0), "command"));
+		print_line(o, "  ", "warning", json_array_get(files, 0),
+			   "warning");
 		print_way_back(o, route, files);
 	} else {
 		print_commands(o, route);

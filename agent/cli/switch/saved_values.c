@@ -5,8 +5,6 @@
 
 #include "agent/cli/summary.h"
 #include "agent/cli/switch/result_text.h"
-#include "agent/context/text/command_text.h"
-#include "agent/write/replaced/bring_back.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
 
@@ -17,11 +15,10 @@ bool saved_values_are_expected(const json_t *c)
 	       result_count(c, "overwritten") + result_count(c, "deleted") > 0;
 }
 
-void saved_values_warn_of_acls(struct out *o, const char *command)
+void saved_values_warn(struct out *o, const json_t *result, const char *member)
 {
-	if (bring_back_warning(command) != NULL) {
-		out_text(o,
-			 "  Warning: " COMMAND_ACL_WARNING_FOR_MISSING ".\n");
+	if (!result_has(result, member, "")) {
+		out_text(o, "  Warning: %s.\n", json_text_of(result, member));
 	}
 }
 
@@ -32,7 +29,7 @@ static void print_commands(struct out *err, const json_t *c)
 	const char *command = json_text_of(c, "restore");
 	const char *primary = result_new_store(c);
 
-	saved_values_warn_of_acls(err, command);
+	saved_values_warn(err, c, "restore_warning");
 	out_text(err,
 		 "  If you need saved keys that %s lacks (overwrites "
 		 "nothing):\n      %s --conflict target-wins\n",

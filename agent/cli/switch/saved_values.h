@@ -10,8 +10,7 @@
 bool saved_values_are_expected(const json_t *c);
 /* `is_final`: the route has ended its comparison, and saves no more. */
 void saved_values_print(struct out *o, const json_t *c, bool is_final);
-/* Prints the warning that a command for saved values needs, if any. It suits
- * the command with and without --conflict target-wins. */
-void saved_values_warn_of_acls(struct out *o, const char *command);
+/* Prints the warning in that member of a result, if it has one. */
+void saved_values_warn(struct out *o, const json_t *result, const char *member);
 
 #endif /* KV_CLI_SAVED_VALUES_H */

@@ -140,6 +140,17 @@ char *command_uri_to_write(const char *text)
 	return command_uri(text);
 }
 
+bool command_loses_acls(const char *uri)
+{
+	struct uri *u = NULL;
+	bool loses =
+	    uri_parse(uri, &u, NULL) == KV_OK &&
+	    (command_has_zookeeper_login(u) || has_option(u, "inherit_acls"));
+
+	uri_free(u);
+	return loses;
+}
+
 bool command_inherits_acls(const struct uri *u)
 {
 	return command_option_is(u, "inherit_acls", "yes") ||

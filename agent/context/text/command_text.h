@@ -40,6 +40,8 @@ bool command_uri_has_login(const char *uri);
 bool command_needs_inherited_acls(const char *uri);
 /* command_uri() for a store that gets values back. */
 char *command_uri_to_write(const char *text) KV_MUSTCHECK;
+/* Does a command that gives this store values back need the warning above? */
+bool command_loses_acls(const char *uri);
 
 /* Is `inherit_acls` turned on? */
 bool command_inherits_acls(const struct uri *u);

@@ -70,10 +70,16 @@ static const char *state_option(const struct bring_back *b,
 	return way == BRING_BACK_TO_SOURCE ? " --drift keep" : "";
 }
 
+static const char *store_to_write(const struct bring_back *b,
+				  enum bring_back_way way)
+{
+	return way == BRING_BACK_TO_SOURCE ? b->source : b->target;
+}
+
 char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 			 const char *file)
 {
-	const char *store = way == BRING_BACK_TO_SOURCE ? b->source : b->target;
+	const char *store = store_to_write(b, way);
 	bool renames = b->escapes && scheme_is_zookeeper(store) !=
 					 scheme_is_zookeeper(b->target);
 	char *escaped = escape_bytes(slice_str(file));
@@ -92,14 +98,11 @@ char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 	return command;
 }
 
-/* The command may come from another agent, as text. command_uri_to_write()
- * gives this option to every URI with a login. */
-const char *bring_back_warning(const char *command)
+const char *bring_back_warning(const struct bring_back *b,
+			       enum bring_back_way way)
 {
-	if (command == NULL || strstr(command, "inherit_acls=") == NULL) {
-		return NULL;
-	}
-	return COMMAND_ACL_WARNING;
+	return command_loses_acls(store_to_write(b, way)) ? COMMAND_ACL_WARNING
+							  : NULL;
 }
 
 char *bring_back_show_earlier(const char *file)

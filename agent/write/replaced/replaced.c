@@ -159,7 +159,7 @@ static void log_file(const struct replaced *r)
 		return;
 	}
 	command = bring_back_command(&stores, way, r->path);
-	warning = bring_back_warning(command);
+	warning = bring_back_warning(&stores, way);
 	LOG_TOPIC(TOPIC_OUTCOME, level, "replaced values are saved",
 		  LOG_S("route", conf->name), LOG_U("values", r->open.values),
 		  LOG_S("file", r->path),
