@@ -14,7 +14,8 @@ struct text {
 
 /* The options. A switch also gets -c, with which it works without an agent. */
 static struct text for_all, for_switch, for_config;
-static _Thread_local const char *of_client;
+static bool names_only_files; /* then diff accepts for_switch */
+static _Thread_local struct suggest_client of_client;
 
 static void add(struct text *t, const char *p, size_t n)
 {
@@ -50,6 +51,8 @@ void suggest_set(const struct suggest_agent *a)
 	}
 	add_option(&for_all, " --token-file ", a->token_file);
 	add(&for_switch, for_all.s, for_all.n);
+	names_only_files =
+	    a->conf != NULL && a->admin == NULL && a->token_file == NULL;
 }
 
 void suggest_set_files(const char *conf, const char *state)
@@ -65,8 +68,8 @@ void suggest_set_files(const char *conf, const char *state)
 
 static const char *choose(const struct text *own)
 {
-	if (of_client != NULL) {
-		return of_client;
+	if (of_client.options != NULL) {
+		return of_client.options;
 	}
 	return own->n > 0 && own->n < SUGGEST_MAX ? own->s : "";
 }
@@ -81,15 +84,17 @@ const char *suggest_switch_options(void)
 	return choose(&for_switch);
 }
 
-static bool names_only_files(const char *options)
+bool suggest_names_only_files(void)
 {
-	return strncmp(options, " -c ", strlen(" -c ")) == 0 &&
-	       strstr(options, " --token-file ") == NULL;
+	if (of_client.options != NULL) {
+		return of_client.names_only_files;
+	}
+	return names_only_files && for_switch.n < SUGGEST_MAX;
 }
 
 const char *suggest_config_options(void)
 {
-	if (names_only_files(suggest_switch_options())) {
+	if (suggest_names_only_files()) {
 		return suggest_switch_options();
 	}
 	return for_config.n > 0 && for_config.n < SUGGEST_MAX ? for_config.s
@@ -103,7 +108,7 @@ int suggest_room(int room, const char *options)
 	return KV_MAX(left, QUOTE_MIN);
 }
 
-void suggest_for_client(const char *options)
+void suggest_for_client(struct suggest_client client)
 {
-	of_client = options;
+	of_client = client;
 }

@@ -244,10 +244,13 @@ void api_answer(struct api_call *c, void (*answer)(struct api_call *c))
 {
 	/* The headers are gone when the listener has closed. */
 	char *options = c->api->draining ? NULL : client_options(c->q);
+	bool only_files =
+	    options != NULL && web_header(c->q, SUGGEST_FILES_HEADER) != NULL;
 
-	suggest_for_client(options);
+	suggest_for_client((struct suggest_client){
+	    .options = options, .names_only_files = only_files});
 	answer(c);
-	suggest_for_client(NULL);
+	suggest_for_client((struct suggest_client){0});
 	kv_free(options);
 }
 

@@ -369,6 +369,10 @@ static int call(struct admin_client *c, const char *path, const char *body,
 
 	c->code = 0;
 	set_options(c, url, &a);
+	if (has_headers && suggest_names_only_files()) {
+		has_headers = curl_slist_append(headers, SUGGEST_FILES_HEADER
+						": yes") != NULL;
+	}
 	if (has_headers && body != NULL) {
 		has_headers =
 		    curl_slist_append(headers,
