@@ -127,13 +127,31 @@ static bool is_within_lag(const struct route_status *st, uint64_t lag_ms)
 	       !st->looks_for_hidden && st->lag_ms <= lag_ms;
 }
 
+/* The phase tells `kvmirror wait` whether the route is retrying. */
+static void answer_behind(const struct api_call *c,
+			  const struct route_status *st)
+{
+	json_t *object = json_object();
+	struct kv_err err = {0};
+	char behind[DURATION_TEXT_MAX];
+
+	(void)kv_fail(
+	    &err, KV_TIMED_OUT, "%s is %s, and its target %s %s behind%s%s",
+	    c->route, route_phase_name(st->phase),
+	    st->seeded ? "is" : "is incomplete and",
+	    duration_about(behind, sizeof behind, st->lag_ms),
+	    st->health.reason[0] == '\0' ? "" : ": ", st->health.reason);
+	json_add_text(object, "error", err.text);
+	json_add_text(object, "phase", route_phase_name(st->phase));
+	api_json(c->q, 503, object);
+}
+
 void api_synced(struct api_call *c)
 {
 	static const struct duration_bounds bounds = {.max_ms = LAG_MAX_MS};
 	struct agent_route *r = api_route(c);
 	struct route_status st;
 	struct kv_err err = {0};
-	char behind[DURATION_TEXT_MAX];
 	struct slice exact;
 	uint64_t lag = LAG_MS;
 	const char *why = NULL;
@@ -184,12 +202,7 @@ void api_synced(struct api_call *c)
 			  "has not reported",
 			  c->route);
 	} else {
-		api_error(
-		    c->q, 503, "%s is %s, and its target %s %s behind%s%s",
-		    c->route, route_phase_name(st.phase),
-		    st.seeded ? "is" : "is incomplete and",
-		    duration_about(behind, sizeof behind, st.lag_ms),
-		    st.health.reason[0] == '\0' ? "" : ": ", st.health.reason);
+		answer_behind(c, &st);
 	}
 }
 

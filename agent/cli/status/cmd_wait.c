@@ -31,6 +31,7 @@ struct wait {
 	bool said_down, said_no_agent;
 	struct kv_err err; /* why it still waits */
 	bool reached;	   /* an agent has answered the last question */
+	bool is_retrying;  /* that answer has the phase BACKOFF */
 	bool saw_ready;	   /* /readyz has succeeded */
 };
 
@@ -141,6 +142,7 @@ static int ask(struct wait *w, bool *again)
 		status = get_synced(w, &c);
 	}
 	w->reached = c.code != 0;
+	w->is_retrying = is_phase(c.refusal, "BACKOFF");
 	*again = may_change(w, &c, status);
 	admin_client_close(&c);
 	return status;
@@ -150,8 +152,7 @@ static int ask(struct wait *w, bool *again)
  * to start, so only a terminal shows that. */
 static void say_why(struct wait *w)
 {
-	bool is_down = w->reached ? strstr(w->err.text, " is BACKOFF") != NULL
-				  : w->args->admin != NULL;
+	bool is_down = w->reached ? w->is_retrying : w->args->admin != NULL;
 
 	if (is_down) {
 		waiting_say(w->err.text, &w->said_down);
