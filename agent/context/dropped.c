@@ -16,10 +16,6 @@
 /* How many keys are remembered. */
 #define KNOWN_MAX 4096
 
-/* Parts of the warning. */
-#define DROPS "the target drops the "
-#define EXAMPLE ", for example "
-
 void dropped_free(struct dropped *d)
 {
 	key_table_clear(&d->keys);
@@ -180,29 +176,38 @@ struct dropped_warning dropped_warning_of(const struct state_dropped *keys,
 	return w;
 }
 
-const char *dropped_text(const struct dropped_warning *w, char *text,
-			 size_t cap)
+/* Writes what all forms of the warning begin with. */
+static const char *write_loss(const struct dropped_warning *w, char *text,
+			      size_t cap)
 {
 	const struct state_dropped *d = &w->keys;
-	bool acl = d->attr == STORE_ATTR_ACL;
 
 	if (d->n == 0 || w->is_accepted) {
 		return NULL;
 	}
-	(void)snprintf(text, cap,
-		       DROPS "%s of %s%" PRIu64 " %s" EXAMPLE "%s: %s",
-		       acl ? "ACL" : "Flags", d->at_least ? "at least " : "",
-		       d->n, d->n == 1 ? "key" : "keys", d->key, w->remedy);
+	(void)snprintf(text, cap, "the target drops the %s of %s%" PRIu64 " %s",
+		       d->attr == STORE_ATTR_ACL ? "ACL" : "Flags",
+		       d->at_least ? "at least " : "", d->n,
+		       d->n == 1 ? "key" : "keys");
 	return text;
 }
 
-int dropped_brief_length(const char *text)
+const char *dropped_text(const struct dropped_warning *w, char *text,
+			 size_t cap)
 {
-	const char *example = strstr(text, EXAMPLE);
+	size_t n;
 
-	if (example == NULL ||
-	    !slice_starts(slice_str(text), slice_str(DROPS "ACL"))) {
-		return 0;
+	if (write_loss(w, text, cap) == NULL) {
+		return NULL;
 	}
-	return (int)(example - text);
+	n = strlen(text);
+	(void)snprintf(text + n, cap - n, ", for example %s: %s", w->keys.key,
+		       w->remedy);
+	return text;
+}
+
+const char *dropped_brief(const struct dropped_warning *w, char *text,
+			  size_t cap)
+{
+	return w->keys.attr == STORE_ATTR_ACL ? write_loss(w, text, cap) : NULL;
 }

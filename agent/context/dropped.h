@@ -66,9 +66,10 @@ struct dropped_warning dropped_warning_of(const struct state_dropped *keys,
 const char *dropped_text(const struct dropped_warning *w, char *text,
 			 size_t cap);
 
-/* For screens that repeat the warning about ACLs: the length of its first part,
- * without the example and the advice. 0: `text` is another warning. */
-int dropped_brief_length(const char *text);
+/* The same without the example and the advice, for screens that repeat the
+ * warning about ACLs. NULL also for the warning about Flags. */
+const char *dropped_brief(const struct dropped_warning *w, char *text,
+			  size_t cap);
 
 /* Would a key that is copied back to this source lack its Flags? The count does
  * not tell, because it starts again when the source is wiped. */

@@ -358,8 +358,7 @@ static void describe_changed(struct forecast *f)
 
 		(void)snprintf(seen->example, sizeof seen->example, "%s",
 			       dropped->key);
-		(void)snprintf(seen->brief, sizeof seen->brief, "%.*s",
-			       dropped_brief_length(text), text);
+		(void)dropped_brief(&warning, seen->brief, sizeof seen->brief);
 		add(f, FINDING_DROPPED, dropped->n, "%s", text);
 	}
 	describe_counters(f);

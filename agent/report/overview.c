@@ -1,7 +1,6 @@
 /* overview.c: decides the state in which people see a route. */
 #include "agent/report/overview.h"
 
-#include "agent/context/dropped.h"
 #include "agent/route/health.h"
 
 enum shown_state {
@@ -115,34 +114,6 @@ static const char *health_text(const json_t *r)
 							    : reason;
 }
 
-static bool blames_store(const char *text)
-{
-	return slice_starts(slice_str(text), slice_str("source: ")) ||
-	       slice_starts(slice_str(text), slice_str("target: "));
-}
-
-/* Shortens a text that was written for the log. Returns a new string. */
-static char *shorten(const char *text)
-{
-	static const char no_server[] = ": no server can be used: ";
-	const char *servers = strstr(text, no_server);
-	const char *see_status = strstr(text, ": `kvmirror status");
-	int brief = dropped_brief_length(text);
-
-	if (servers != NULL && blames_store(text)) {
-		return kv_asprintf("cannot reach the %.*s (%s)",
-				   (int)strcspn(text, ":"), text,
-				   servers + strlen(no_server));
-	}
-	if (brief > 0) {
-		return kv_asprintf("%.*s; see status --verbose", brief, text);
-	}
-	if (see_status != NULL) {
-		return kv_asprintf("%.*s", (int)(see_status - text), text);
-	}
-	return kv_strdup(text);
-}
-
 /* ---- the state ---- */
 
 static enum shown_state state_of(const json_t *r)
@@ -233,13 +204,26 @@ static bool has_said(const json_t *overview, const char *text)
 /* Adds a warning, unless `text` is empty or would be repeated. */
 static void add_warning(json_t *overview, const char *label, const char *text)
 {
-	char *warning = shorten(text);
-
-	if (!has_said(overview, warning)) {
+	if (!has_said(overview, text)) {
 		json_array_append_new(json_object_get(overview, "warnings"),
-				      json_sprintf("%s%s", label, warning));
+				      json_sprintf("%s%s", label, text));
 	}
-	kv_free(warning);
+}
+
+static void add_dropped_warning(json_t *overview, const json_t *r,
+				const char *label)
+{
+	const char *brief = json_text_of(r, "attrs_dropped_brief");
+	char *text;
+
+	if (brief[0] == '\0') {
+		add_warning(overview, label,
+			    json_text_of(r, "attrs_dropped_reason"));
+		return;
+	}
+	text = kv_asprintf("%s; see status --verbose", brief);
+	add_warning(overview, label, text);
+	kv_free(text);
 }
 
 static void add_agent_warnings(json_t *overview, const json_t *ha)
@@ -276,9 +260,8 @@ static void add_switch_warnings(json_t *overview, const json_t *r)
 
 static void add_warnings(json_t *overview, const json_t *r, const char *label)
 {
-	static const char *const members[] = {
-	    "error", "no_keys_reason", "left_out_reason",
-	    "attrs_dropped_reason", "leases_warning"};
+	static const char *const members[] = {"error", "no_keys_reason",
+					      "left_out_reason"};
 	const char *health = health_text(r);
 
 	if (strcmp(health, HEALTH_PAUSED) != 0) {
@@ -297,6 +280,8 @@ static void add_warnings(json_t *overview, const json_t *r, const char *label)
 	for (size_t i = 0; i < KV_COUNT(members); i++) {
 		add_warning(overview, label, json_text_of(r, members[i]));
 	}
+	add_dropped_warning(overview, r, label);
+	add_warning(overview, label, json_text_of(r, "leases_warning"));
 }
 
 /* ---- the member ---- */
@@ -306,7 +291,7 @@ static void set_state(json_t *overview, const json_t *r, const char *label)
 {
 	enum shown_state state = state_of(r);
 	uint64_t since_ms = state_since_ms(r, state);
-	char *reason = shorten(reason_of(r, state));
+	const char *reason = reason_of(r, state);
 
 	json_add_text(overview, "state", state_names[state]);
 	json_object_set_new(overview, "since_ms",
@@ -316,7 +301,6 @@ static void set_state(json_t *overview, const json_t *r, const char *label)
 			    reason[0] == '\0'
 				? json_null()
 				: json_sprintf("%s%s", label, reason));
-	kv_free(reason);
 }
 
 static const char *level_of(const json_t *overview, const json_t *r)

@@ -39,6 +39,8 @@ void report_dropped(json_t *object, const struct dropped_warning *w)
 		   d->counted || d->n > 0 ? d->n : REPORT_UNKNOWN);
 	json_add_text(object, "attrs_dropped_reason",
 		      dropped_text(w, text, sizeof text));
+	json_add_text(object, "attrs_dropped_brief",
+		      dropped_brief(w, text, sizeof text));
 }
 
 static void add_counts(json_t *object, const struct route_status *s)

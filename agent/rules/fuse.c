@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "conf/suggest.h"
 #include "store/base/text/shown.h"
 
 #define FUSE_PERCENT 20
@@ -196,17 +195,13 @@ static const char *enough_text(const struct fuse_in *in, char text[24])
 	return text;
 }
 
-/* What a person can do. */
+/* What a person can do after a single pass. */
 static const char *advice(const struct fuse_in *in, enum state_hold_cause cause,
 			  char text[KV_ERR_TEXT_MAX])
 {
 	char enough[24];
 
-	if (in->follows) {
-		(void)snprintf(text, KV_ERR_TEXT_MAX,
-			       "`kvmirror status%s` shows what you can do",
-			       suggest_options());
-	} else if (in->is_from_file) {
+	if (in->is_from_file) {
 		(void)snprintf(text, KV_ERR_TEXT_MAX,
 			       "check the source, or allow them by setting "
 			       "`max_delete: %s` for %s",
@@ -259,8 +254,12 @@ static void explain(const struct fuse_in *in, enum state_hold_cause cause,
 		    plural(in->deletes + in->foreign, "is", "are"),
 		    exempt_text(in, exempt), recent_text(in, recent));
 	}
-	(void)snprintf(reason, cap, "%s; the deletes are held: %s", what,
-		       advice(in, cause, how));
+	if (in->follows) { /* its status lists the ways out */
+		(void)snprintf(reason, cap, "%s; the deletes are held", what);
+	} else {
+		(void)snprintf(reason, cap, "%s; the deletes are held: %s",
+			       what, advice(in, cause, how));
+	}
 }
 
 enum state_hold_cause fuse_judge(const struct fuse_in *in, char *reason,

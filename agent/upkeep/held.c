@@ -8,6 +8,7 @@
 #include "agent/rules/advice/ways_out.h"
 #include "agent/write/reread.h"
 #include "agent/write/shared.h"
+#include "conf/suggest.h"
 #include "state/commit.h"
 #include "state/ledger/yielded.h"
 #include "store/base/log.h"
@@ -26,12 +27,23 @@ static bool is_new_hold(const struct held *h, enum wait_reason why,
 	return why == WAIT_CONFLICT && strcmp(h->reason, reason) != 0;
 }
 
+static void log_hold(const struct route_env *env, enum wait_reason why,
+		     const char *reason)
+{
+	bool has_ways = env->follows && why != WAIT_PAUSED;
+	char *advice = kv_asprintf("`kvmirror status%s` shows what you can do",
+				   suggest_options());
+
+	LOG_TOPIC(TOPIC_OUTCOME, LOG_LEVEL_ERROR, "held",
+		  LOG_S("route", env->conf->name), LOG_S("reason", reason),
+		  LOG_S(has_ways ? "advice" : NULL, advice));
+	kv_free(advice);
+}
+
 void held_set(struct held *h, enum wait_reason why, const char *reason)
 {
 	if (is_new_hold(h, why, reason)) {
-		LOG_TOPIC(TOPIC_OUTCOME, LOG_LEVEL_ERROR, "held",
-			  LOG_S("route", h->u->env->conf->name),
-			  LOG_S("reason", reason));
+		log_hold(h->u->env, why, reason);
 	}
 	h->why = why;
 	(void)snprintf(h->reason, sizeof h->reason, "%s", reason);

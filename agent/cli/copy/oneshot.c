@@ -222,16 +222,12 @@ static void warn_of_dropped(const struct oneshot *o)
 {
 	bool is_repeat = o->last.copied.equal > o->last.copied.put;
 	char text[KV_ERR_TEXT_MAX];
-	int brief;
 
-	if (dropped_text(&o->last.dropped, text, sizeof text) == NULL) {
-		return;
-	}
-	brief = dropped_brief_length(text);
-	if (is_repeat && brief > 0) {
-		(void)cli_complain(CLI_OK, "%s: %.*s; see sync --dry-run",
-				   o->command, brief, text);
-	} else {
+	if (is_repeat &&
+	    dropped_brief(&o->last.dropped, text, sizeof text) != NULL) {
+		(void)cli_complain(CLI_OK, "%s: %s; see sync --dry-run",
+				   o->command, text);
+	} else if (dropped_text(&o->last.dropped, text, sizeof text) != NULL) {
 		(void)cli_complain(CLI_OK, "%s: %s", o->command, text);
 	}
 }

@@ -116,6 +116,9 @@ static void warnings(void **state KV_UNUSED)
 			"app: in sync, 213 keys, 0.8 s behind, with 1 warning\n"
 			"  Warning: why\n" STORES);
 	}
+	expect_route("'attrs_dropped_reason': 'why, in full', 'attrs_dropped_brief': 'why'", "warning",
+		"app: in sync, 213 keys, 0.8 s behind, with 1 warning\n"
+		"  Warning: why; see status --verbose\n" STORES);
 	expect_route("'lag_ms': 61000, " HEALTH("degraded", "far behind"), "warning",
 		"app: copying: far behind\n" STORES
 		"  The target has 213 keys, as of 00:08:59 UTC.\n");
@@ -126,7 +129,7 @@ static void outages(void **state KV_UNUSED)
 #define REFUSED "source: zookeeper: no server can be used: z:1: refused"
 	expect_route("'phase': 'BACKOFF', 'lag_ms': 9000, 'error': '" REFUSED "', "
 		HEALTH("degraded", REFUSED), "warning",
-		"app: retrying for 9 s: cannot reach the source (z:1: refused)\n" STORES
+		"app: retrying for 9 s: " REFUSED "\n" STORES
 		"  The target has 213 keys, as of 00:09:51 UTC.\n");
 	expect_route("'outage': {'since_ms': 1, 'side': 'target'}, "
 		HEALTH("degraded", "target:\\u001bfull"), "warning",
@@ -135,7 +138,7 @@ static void outages(void **state KV_UNUSED)
 
 static void decisions(void **state KV_UNUSED)
 {
-#define HELD "the source is empty: `kvmirror status` shows what you can do"
+#define HELD "the source is empty"
 	expect_route(STANDBY("HELD") ", 'hold': '7', 'paused': {}, 'held': '" HELD "', "
 		HEALTH("needs_person", HELD), "needs_you",
 		"app: needs you: the source is empty\n"

@@ -162,7 +162,7 @@ static void test_table(void **state)
 		reason[0] = '\0';
 		(void)fuse_judge(&in, reason, sizeof reason);
 		assert_true(table[i].allowed ==
-			    (strstr(reason, "`kvmirror status`") == NULL));
+			    (strstr(reason, "the deletes are held") == NULL));
 		assert_null(strstr(reason, "--max-delete"));
 	}
 }
