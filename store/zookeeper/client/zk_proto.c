@@ -373,7 +373,7 @@ int zk_fail(struct kv_err *err, int error, struct slice path)
 	PRE(error != ZK_OK);
 	return kv_fail_tagged(
 	    err, status_of(error), error == ZK_NO_AUTH ? KV_TAG_RIGHTS : 0,
-	    "znode %s: %s", slice_print(path, shown, sizeof shown),
+	    ZK_FAIL_START "%s: %s", slice_print(path, shown, sizeof shown),
 	    zk_error_text(error, text, sizeof text));
 }
 

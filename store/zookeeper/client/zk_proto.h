@@ -275,5 +275,6 @@ static inline int zk_error_of_ephemeral(int error)
 /* Fills in `err` with our status for the server's error and a text that names
  * the path; returns the status. PRE: error != ZK_OK. */
 int zk_fail(struct kv_err *err, int error, struct slice path);
+#define ZK_FAIL_START "znode " /* then its text has the path */
 
 #endif /* KV_ZK_PROTO_H */

@@ -35,7 +35,7 @@ struct slice zk_parent_of(struct slice path)
 
 void zk_name_key(const struct store *st, struct kv_err *err)
 {
-	static const char start[] = "znode ";
+	static const char start[] = ZK_FAIL_START;
 	const struct kv_err old = *err;
 	const char *path = old.text + strlen(start);
 	char prefix[SLICE_PRINT_MAX];
