@@ -7,7 +7,6 @@
 #include "agent/cli/admin_client.h"
 #include "agent/cli/status/status_members.h"
 #include "agent/cli/summary.h"
-#include "agent/report/overview.h"
 
 /* Counts as `status` does: a switched route and its reverse route are one. */
 static uint64_t count_needing_you(const json_t *routes)
@@ -15,7 +14,6 @@ static uint64_t count_needing_you(const json_t *routes)
 	json_t *names = json_object();
 	uint64_t n;
 
-	overview_add_all(routes);
 	for (size_t i = 0; i < json_array_size(routes); i++) {
 		const json_t *route = json_array_get(routes, i);
 		const json_t *overview = json_object_get(route, "overview");

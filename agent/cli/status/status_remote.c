@@ -6,7 +6,6 @@
  */
 #include "agent/cli/status/status_int.h"
 #include "agent/report/no_route.h"
-#include "agent/report/overview.h"
 
 /* Asks for a path, and frees it. */
 static int get(struct status *s, struct admin_client *c, char *path,
@@ -150,8 +149,6 @@ int status_show_remote(struct status *s)
 	}
 	if (status == KV_OK) {
 		status_take_process(s, agent);
-		/* The agent may be of another version. */
-		overview_add_all(json_object_get(agent, "routes"));
 		status = show_routes(s, &c, json_object_get(agent, "routes"));
 	}
 	json_decref(agent);
