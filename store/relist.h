@@ -40,9 +40,10 @@
 struct relist;
 struct relist_listing;
 
-/* What the backend supplies. The functions run on the worker's thread. They
- * return KV_OK, or an error with its text in `err`. An error fails the scans
- * and ends the watches that wait for the result; it never deletes a key.
+/* What the backend supplies. The first three functions run on the worker's
+ * thread. They return KV_OK, or an error with its text in `err`. An error fails
+ * the scans and ends the watches that wait for the result; it never deletes a
+ * key.
  *
  * A version must change whenever the value does, must not be all zeros, and
  * should stay the same across restarts. Versions need no order, but one with
@@ -61,6 +62,14 @@ struct relist_backend {
 	 * pair->unreadable. KV_KEY_NOT_FOUND: there is no such key. */
 	int (*read)(struct store *st, struct store_pair *pair, bool names_only,
 		    struct arena *a, struct kv_err *err);
+
+	/* Optional, for versions that can change although the value does not.
+	 * A key then keeps its index for as long as this returns the same
+	 * number. It only computes, and may be called on any thread. */
+	uint64_t (*digest)(struct store_version version);
+	/* Optional. Called on the loop thread before scans and watches see a
+	 * listing. `list` does not run meanwhile. False: memory is out. */
+	bool (*listed)(struct store *st);
 
 	/* After relist_moved(), a listing waits until nothing has moved for
 	 * quiet_ms, but no longer than patience_ms. Until then, a listing

@@ -340,8 +340,10 @@ static int dir_check(struct store *st, struct kv_err *err)
 
 static int dir_open(struct store *st, struct kv_err *err)
 {
-	struct relist_backend backend = {
-	    .list = dir_list, .begin_reads = dir_begin_reads, .read = dir_read};
+	struct relist_backend backend = {.list = dir_list,
+					 .begin_reads = dir_begin_reads,
+					 .read = dir_read,
+					 .listed = dir_listed};
 	struct dir *d = st->impl;
 	struct folder *f = &d->folder;
 	struct kv_hash hash;
@@ -361,6 +363,8 @@ static int dir_open(struct store *st, struct kv_err *err)
 	}
 	hash = kv_hash(slice_str(f->path));
 	(void)kv_hash_hex(&hash, backend.identity);
+	/* A writer must learn of every new version, for its guards. */
+	backend.digest = f->create ? NULL : read_digest;
 	st->caps =
 	    (struct store_caps){.max_ops = 1024,
 				.max_value = READ_MAX_VALUE,
@@ -382,11 +386,6 @@ static int dir_open(struct store *st, struct kv_err *err)
 		return kv_fail(err, KV_NO_MEMORY, "no memory to open a store");
 	}
 	st->hiding_keys = relist_hiding_keys(d->relist);
-	relist_on_listed(d->relist, dir_listed);
-	/* A writer must learn of every new version, for its guards. */
-	if (!f->create) {
-		relist_set_digest(d->relist, read_digest);
-	}
 	d->notice = (struct dir_notice){.sched = st->sched,
 					.worker = d->worker,
 					.relist = d->relist,

@@ -5,11 +5,6 @@
 
 #include "store/relist.h"
 
-/* For a backend whose versions can change although the value does not. A key
- * then keeps its index for as long as `digest` returns the same number. */
-void relist_set_digest(struct relist *r,
-		       uint64_t (*digest)(struct store_version version));
-
 /* While this is on, the backend has events that it has yet to look at, so a
  * missing call of relist_moved() proves nothing. */
 void relist_set_unsure(struct relist *r, bool is_unsure);
@@ -20,10 +15,6 @@ void relist_set_unsure(struct relist *r, bool is_unsure);
 const char *relist_why_unreadable(const struct store *st, struct slice key);
 bool relist_does_not_parse(const struct store *st, struct slice key);
 const struct slice_map *relist_hiding_keys(const struct relist *r);
-
-/* `listed` is called on the loop before scans and watches see a listing. `list`
- * does not run meanwhile. It returns false if memory is out. */
-void relist_on_listed(struct relist *r, bool (*listed)(struct store *st));
 
 /* ---- for `list`, on the worker ---- */
 

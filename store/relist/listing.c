@@ -59,18 +59,6 @@ void relist_set_unsure(struct relist *r, bool is_unsure)
 	r->is_unsure = is_unsure;
 }
 
-void relist_set_digest(struct relist *r,
-		       uint64_t (*digest)(struct store_version version))
-{
-	PRE(r->table.n == 0);
-	r->digest = digest;
-}
-
-void relist_on_listed(struct relist *r, bool (*listed)(struct store *st))
-{
-	r->on_listed = listed;
-}
-
 static void on_timer(struct sched_timer *timer)
 {
 	struct relist *r = kv_container_of(timer, struct relist, timer);
@@ -114,7 +102,7 @@ static void list_work(struct worker_job *job)
 static void use_listing(struct relist *r)
 {
 	struct listing_job *j = &r->listing;
-	bool ok = r->on_listed == NULL || r->on_listed(r->st);
+	bool ok = r->be.listed == NULL || r->be.listed(r->st);
 
 	if (!ok || !relist_enter_listing(r, &j->found)) {
 		relist_clear_listing(&j->found);

@@ -48,9 +48,7 @@ struct relist {
 	struct store *st;
 	struct worker *worker;
 	struct relist_backend be;
-	uint64_t (*digest)(struct store_version version); /* or NULL */
-	bool (*on_listed)(struct store *st);		  /* or NULL */
-	struct entries table;				  /* sorted */
+	struct entries table; /* sorted */
 	struct list by_index; /* its entries, with the latest change last */
 	size_t n_gone;	      /* how many of them are deletes */
 	struct store_origin origin; /* with the latest index */

@@ -32,8 +32,8 @@ static void stamp(struct relist *r, struct relist_entry *e, uint64_t index)
 	if (!e->hides_keys || slice_map_put(&r->hiding, key_of(e), 0) == NULL) {
 		slice_map_remove(&r->hiding, key_of(e));
 	}
-	if (r->digest != NULL && is_readable(e)) {
-		e->digest = r->digest(e->version);
+	if (r->be.digest != NULL && is_readable(e)) {
+		e->digest = r->be.digest(e->version);
 	}
 	list_remove(&e->link);
 	list_push_back(&r->by_index, &e->link);
@@ -45,8 +45,8 @@ static bool has_same_value(const struct relist *r, const struct relist_entry *e,
 	if (e->gone || !is_readable(seen)) {
 		return false;
 	}
-	if (r->digest != NULL) {
-		return e->digest == r->digest(seen->version);
+	if (r->be.digest != NULL) {
+		return e->digest == r->be.digest(seen->version);
 	}
 	return store_version_eq(e->version, seen->version);
 }
