@@ -457,7 +457,7 @@ static bool has_lost_mark(const struct keeper *k)
 	if (found->mark.generation < k->cut->row.generation) {
 		return true; /* a backup has brought back an older one */
 	}
-	return !found->mark.there || mark_is_put_back(&found->mark);
+	return !found->mark.there || found->mark.is_put_back;
 }
 
 /* With `rollback: follow`, a restored primary is copied in any case. A renamed

@@ -87,9 +87,10 @@ static void name_author(const struct keeper *k, struct mark *mark)
 	bool has_command = k->ask != NULL && k->ask->command != NULL;
 	char host[64] = "";
 
+	mark->is_put_back = !has_command;
 	(void)gethostname(host, sizeof host - 1);
 	(void)snprintf(mark->by, sizeof mark->by, "%s %.40s on %s",
-		       has_command ? k->ask->command : BY_STATE_FILE,
+		       has_command ? k->ask->command : "the state file of",
 		       k->cut->name, host);
 }
 

@@ -368,9 +368,35 @@ static void a_mark_does_not_turn_a_route_to_a_third_store(void **state)
 	kv_free(text);
 }
 
+static bool reads_as_put_back(struct mark mark)
+{
+	struct route_ends r;
+	char *text;
+
+	mark.generation = 1;
+	name_route(&r, OLD, NEW);
+	text = mark_format(&r.marks, MARK_TARGET, &mark);
+	forget_route(&r);
+	(void)read_as(text, OLD, NEW, "");
+	kv_free(text);
+	return found.is_put_back;
+}
+
+static void a_mark_says_that_it_was_put_back(void **state KV_UNUSED)
+{
+	assert_true(reads_as_put_back(
+	    (struct mark){.is_put_back = true, .by = "other words"}));
+	assert_false(
+	    reads_as_put_back((struct mark){.by = "cutover app on h"}));
+	/* As 1.1 wrote it. */
+	assert_true(reads_as_put_back(
+	    (struct mark){.by = "the state file of app on h"}));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_mark_says_that_it_was_put_back),
 	    cmocka_unit_test(version_1_is_read),
 	    cmocka_unit_test(it_applies_to_routes_from_the_old_store),
 	    cmocka_unit_test(a_notice_cuts_only_by_its_address),
