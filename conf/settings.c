@@ -26,11 +26,11 @@ const struct conf_setting conf_settings[] = {
 	{"source", NULL, CONF_URI, AT(source), .flags = CONF_REQUIRED},
 	{"target", NULL, CONF_URI, AT(target), .flags = CONF_REQUIRED},
 	{"conflict", "conflict", CONF_CHOICE, AT(conflict), .words = conflicts,
-	 .flags = CONF_RECONCILES | CONF_SAVED, .arg = "POLICY",
+	 .flags = CONF_RECONCILES, .arg = "POLICY",
 	 .help = "what to do if another client wrote a different value at "
 		 "the target: source-wins (default), target-wins or stop"},
 	{"delete", "delete", CONF_CHOICE, AT(delete_policy), .words = deletes,
-	 .flags = CONF_RECONCILES | CONF_SAVED, .arg = "WHICH",
+	 .flags = CONF_RECONCILES, .arg = "WHICH",
 	 .help = "which target keys to delete if they are not in the source:"
 		 " owned (those that kvmirror wrote; default), never or all"},
 	{"max_delete", "max-delete", CONF_MAX_DELETE, AT(max_delete),
@@ -62,7 +62,7 @@ const struct conf_setting conf_settings[] = {
 	 .help = "how to write names that ZooKeeper does not allow: none (do"
 		 " not copy them; default) or percent (encode them as %XX)"},
 	{"drift", "drift", CONF_CHOICE, AT(drift), .words = drifts,
-	 .flags = CONF_RECONCILES | CONF_SAVED, .arg = "HOW",
+	 .flags = CONF_RECONCILES, .arg = "HOW",
 	 .help = "what to do if a copied key was changed only at the target:"
 		 " repair (treat it as a conflict; default) or keep"},
 	{"rollback", "rollback", CONF_CHOICE, AT(rollback), .words = rollbacks,
@@ -148,11 +148,6 @@ static unsigned choice(const struct conf_route *r, const struct conf_setting *s)
 const char *conf_word(const struct conf_route *r, const struct conf_setting *s)
 {
 	return s->words[choice(r, s)];
-}
-
-bool conf_is_default(const struct conf_route *r, const struct conf_setting *s)
-{
-	return choice(r, s) == 0;
 }
 
 char *const *conf_globs(const struct conf_route *r,

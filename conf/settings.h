@@ -36,12 +36,8 @@ enum {
 	/* After a change of it both sides are compared. Only for CONF_CHOICE
 	 * and CONF_GLOBS. */
 	CONF_RECONCILES = 4,
-	/* The state file has it even with its default. Do not set this for a
-	 * new setting: after an upgrade every route would compare both sides.
-	 */
-	CONF_SAVED = 8,
 	/* An option of `sync`, not of `diff`. */
-	CONF_SYNC_ONLY = 16
+	CONF_SYNC_ONLY = 8
 };
 
 struct conf_setting {
@@ -69,8 +65,6 @@ const struct conf_setting *conf_setting_find(const char *name);
 
 /* Returns the word that a route has for a setting of kind CONF_CHOICE. */
 const char *conf_word(const struct conf_route *r, const struct conf_setting *s);
-/* Does a route have the default of a setting of kind CONF_CHOICE? */
-bool conf_is_default(const struct conf_route *r, const struct conf_setting *s);
 
 /* Returns the list of a setting of kind CONF_GLOBS, and its length in *n. */
 char *const *conf_globs(const struct conf_route *r,

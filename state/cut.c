@@ -9,22 +9,18 @@
 
 static int64_t cut_sum(const struct state_cut *c)
 {
-	uint8_t bytes[64];
-	struct pack b = {.p = bytes};
+	uint64_t parts[] = {sum_text(c->name),
+			    sum_text(c->discard),
+			    c->cut_ms,
+			    c->finished_ms,
+			    c->source_index,
+			    c->generation,
+			    c->back,
+			    c->waiting,
+			    sum_text(c->stores),
+			    sum_text(c->former_of)};
 
-	pack_u64(&b, sum_part(slice_str(c->name)));
-	pack_u64(&b, sum_part(slice_str(c->discard)));
-	pack_u64(&b, c->cut_ms);
-	pack_u64(&b, c->finished_ms);
-	pack_u64(&b, c->source_index);
-	/* A row of schema 8 keeps its checksum. */
-	if (c->generation != 0 || c->back || c->waiting ||
-	    c->stores[0] != '\0') {
-		pack_u64(&b, c->generation);
-		pack_u64(&b, (c->back ? 1U : 0U) | (c->waiting ? 2U : 0U));
-		pack_u64(&b, sum_part(slice_str(c->stores)));
-	}
-	return sum_of(slice_of(b.p, b.n));
+	return sum_of_numbers(parts, KV_COUNT(parts));
 }
 
 static void read_cut(struct sql *q, struct arena *arena, void *row)
@@ -40,6 +36,7 @@ static void read_cut(struct sql *q, struct arena *arena, void *row)
 	c->back = sql_get_int(q) != 0;
 	c->waiting = sql_get_int(q) != 0;
 	c->stores = sql_get_string(q, arena);
+	c->former_of = sql_get_string(q, arena);
 	if (sql_get_int(q) != cut_sum(c)) {
 		sql_stop(q, KV_BROKEN, "a cutover record is invalid");
 	}
@@ -54,12 +51,13 @@ int state_cuts_load(struct state *st, struct arena *arena,
 			err);
 }
 
-static int save(struct state *st, struct state_cut c, struct kv_err *err)
+int cut_save(struct state *st, struct state_cut c, struct kv_err *err)
 {
 	bool keep = c.cut_ms != 0 || c.generation != 0 || c.discard[0] != '\0';
 	struct sql q = sql_open(st, keep ? SQL_CUT_SAVE : SQL_CUT_DROP);
 
 	c.stores = c.stores == NULL ? "" : c.stores;
+	c.former_of = c.former_of == NULL ? "" : c.former_of;
 	sql_text(&q, c.name);
 	if (keep) {
 		sql_text(&q, c.discard);
@@ -70,6 +68,7 @@ static int save(struct state *st, struct state_cut c, struct kv_err *err)
 		sql_int(&q, c.back);
 		sql_int(&q, c.waiting);
 		sql_text(&q, c.stores);
+		sql_text(&q, c.former_of);
 		sql_int(&q, cut_sum(&c));
 	}
 	(void)sql_run(&q);
@@ -101,7 +100,7 @@ static int save_all(struct state *st, const struct state_cut *cut,
 		return status;
 	}
 	for (; status == KV_OK && cut != NULL; cut = cut->with) {
-		status = save(st, *cut, err);
+		status = cut_save(st, *cut, err);
 	}
 	if (status == KV_OK && forget != NULL) {
 		status = routes_forget(st, forget, err);

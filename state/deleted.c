@@ -26,6 +26,7 @@ static int append(struct state *st, const struct state_commit *c, int64_t seq,
 		sql_u64(&q, d->wall_ms);
 		sql_u64(&q, d->source_index);
 		sql_text(&q, d->why);
+		sql_int(&q, d->kind);
 		(void)sql_run(&q);
 		sql_again(&q);
 	}
@@ -76,6 +77,7 @@ static void read_deleted(struct sql *q, struct arena *arena, void *row)
 	d->wall_ms = sql_get_u64(q);
 	d->source_index = sql_get_u64(q);
 	d->why = sql_get_string(q, arena);
+	d->kind = (enum state_deletion)sql_get_int(q);
 }
 
 int state_deleted_get(struct state *st, int64_t route, struct slice key,
@@ -119,7 +121,7 @@ int state_deleted_ages(struct state *st, int64_t route, struct arena *arena,
 		const struct state_deleted *d = &all[n_all - age];
 		struct state_row now;
 
-		if (strcmp(d->why, STATE_DELETE_REPORTED) != 0) {
+		if (d->kind != STATE_DELETION_REPORTED) {
 			continue;
 		}
 		rv = state_ledger_get(st, route, &d->key, 1, &now, err);

@@ -102,15 +102,15 @@ int state_quarantine_page(struct state *st, int64_t route, struct slice after,
 			(void **)rows, n, err);
 }
 
-int state_quarantine_by_reason(struct state *st, int64_t route,
-			       const char *reason, struct arena *arena,
-			       struct state_quarantined **rows, size_t *n,
-			       struct kv_err *err)
+int state_quarantine_by_cause(struct state *st, int64_t route,
+			      enum state_cause cause, struct arena *arena,
+			      struct state_quarantined **rows, size_t *n,
+			      struct kv_err *err)
 {
-	struct sql q = sql_open(st, SQL_QUARANTINE_BY_REASON);
+	struct sql q = sql_open(st, SQL_QUARANTINE_BY_CAUSE);
 
 	sql_int(&q, route);
-	sql_text(&q, reason);
+	sql_int(&q, cause);
 	return sql_rows(&q, arena, sizeof **rows, read_quarantined,
 			(void **)rows, n, err);
 }

@@ -10,7 +10,7 @@
 
 /* What kind of reason keeps a key in quarantine. The numbers are saved. */
 enum state_class {
-	STATE_CLASS_OTHER,	/* also of entries that older versions made */
+	STATE_CLASS_OTHER,
 	STATE_CLASS_SIZE,	/* it is too large for the target */
 	STATE_CLASS_NAME,	/* the target cannot have its name */
 	STATE_CLASS_UNREADABLE, /* a store does not let it be read */
@@ -24,12 +24,10 @@ enum state_cause {
 	STATE_CAUSE_UNFIT = 0,	       /* its name or its size */
 	STATE_CAUSE_SOURCE_HIDDEN = 1, /* the source does not let it be read */
 	STATE_CAUSE_TARGET_HIDDEN = 2,
-	/* At the target. A contested key has this cause too, because older
-	 * versions retry it and know no other number. Only the text of its
-	 * reason tells the two apart (CONTESTED_REASON in the agent). */
-	STATE_CAUSE_NO_ROOM = 3,
-	STATE_CAUSE_NO_RIGHT = 4, /* to write it at the target */
-	STATE_CAUSE_UNSAVED = 5,  /* the target's value cannot be saved */
+	STATE_CAUSE_NO_ROOM = 3,   /* at the target */
+	STATE_CAUSE_NO_RIGHT = 4,  /* to write it at the target */
+	STATE_CAUSE_UNSAVED = 5,   /* the target's value cannot be saved */
+	STATE_CAUSE_CONTESTED = 6, /* another client keeps changing it there */
 	STATE_CAUSES
 };
 
@@ -71,6 +69,16 @@ struct state_held {
 	bool has_returned;
 };
 
+/* What a delete at the target says about the source. The numbers are saved. */
+enum state_deletion {
+	STATE_DELETION_INFERRED, /* the source lacked the key */
+	STATE_DELETION_REPORTED, /* it has reported the delete */
+	/* Nothing: the key has got a lease that the route skips, or another
+	 * route has given it up. */
+	STATE_DELETION_OF_COPY,
+	STATE_DELETIONS
+};
+
 #define STATE_DELETE_REPORTED "reported by the source"
 
 /* A key that was deleted at the target. */
@@ -79,6 +87,7 @@ struct state_deleted {
 	uint64_t wall_ms; /* when */
 	uint64_t source_index;
 	const char *why; /* for a person: "reported by the source" */
+	enum state_deletion kind;
 };
 
 /* ---- reading and releasing them */
@@ -109,11 +118,11 @@ int state_quarantine_page(struct state *st, int64_t route, struct slice after,
 			  size_t limit, struct arena *arena,
 			  struct state_quarantined **rows, size_t *n,
 			  struct kv_err *err) KV_MUSTCHECK;
-/* All entries with that reason. It passes over the whole list. */
-int state_quarantine_by_reason(struct state *st, int64_t route,
-			       const char *reason, struct arena *arena,
-			       struct state_quarantined **rows, size_t *n,
-			       struct kv_err *err) KV_MUSTCHECK;
+/* All entries with that cause. It passes over the whole list. */
+int state_quarantine_by_cause(struct state *st, int64_t route,
+			      enum state_cause cause, struct arena *arena,
+			      struct state_quarantined **rows, size_t *n,
+			      struct kv_err *err) KV_MUSTCHECK;
 /* Is the source's key quarantined? */
 int state_quarantine_has(struct state *st, int64_t route, struct slice key,
 			 bool *has, struct kv_err *err) KV_MUSTCHECK;
@@ -199,17 +208,12 @@ struct state_verify {
 	/* Of the last complete one. */
 	uint64_t ended_ms;
 	uint64_t ended_keys;
+	/* Since then, the route was held, a store has lost data, the list of
+	 * differences was revised, or a comparison was canceled. */
+	bool is_outdated;
 	/* How many differences are listed, by their kind. */
 	uint64_t n[STATE_DIFFERENCES];
 };
-
-/* Has the route been held, a store lost data, the list of differences been
- * revised, or a comparison been canceled, since the last complete one? The
- * first three add 1 to `tried_ms`, which keeps the schedule. */
-static inline bool state_verify_is_outdated(const struct state_verify *v)
-{
-	return v->ended_ms != 0 && v->tried_ms != v->ended_ms;
-}
 
 struct state_difference {
 	struct slice key; /* the target's */

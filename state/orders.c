@@ -8,21 +8,11 @@
 
 static int64_t orders_sum(const char *name, const struct state_orders *o)
 {
-	uint8_t bytes[56];
-	struct pack b = {.p = bytes};
+	uint64_t parts[] = {sum_text(name),  o->paused_ms,  o->until_ms,
+			    o->reconcile_ms, o->release_ms, o->verify_ms,
+			    o->serial};
 
-	pack_u64(&b, sum_part(slice_str(name)));
-	pack_u64(&b, o->paused_ms);
-	pack_u64(&b, o->until_ms);
-	pack_u64(&b, o->reconcile_ms);
-	pack_u64(&b, o->release_ms);
-	if (o->verify_ms != 0) { /* rows of older files lack it */
-		pack_u64(&b, o->verify_ms);
-	}
-	if (o->serial != 0) {
-		pack_u64(&b, o->serial);
-	}
-	return sum_of(slice_of(b.p, b.n));
+	return sum_of_numbers(parts, KV_COUNT(parts));
 }
 
 int state_orders_load(struct state *st, const char *name,

@@ -16,15 +16,9 @@ struct state_orders {
 	uint64_t release_ms;   /* when deletes that waited were released */
 	uint64_t verify_ms;    /* when a comparison was asked for */
 	/* Grows with each pause and resume, so that agents can tell which one
-	 * came later; 0: there was none, or an older kvmirror has saved it. */
+	 * came later. It is at least paused_ms; 0: there was none. */
 	uint64_t serial;
 };
-
-/* The serial, or what stands in for it in a pause of an older kvmirror. */
-static inline uint64_t state_pause_serial(const struct state_orders *o)
-{
-	return KV_MAX(o->serial, o->paused_ms);
-}
 
 /* Loads the orders of the route with that name; all zeros: there are none. The
  * route need not have a row in the state. */
@@ -48,17 +42,22 @@ struct state_cut {
 			       */
 	uint64_t
 	    source_index; /* the new primary has all of the old one up to it */
-	uint64_t generation; /* 0 in a row of schema 8 */
+	uint64_t generation; /* 0: the switch has left no mark */
 	bool back;	     /* the route's source is primary, not its target */
 	bool waiting;	     /* nothing runs until the old store rejoins */
 	const char *stores;  /* see state_fingerprint; NULL or "": unknown */
+	/* The route that had this row until it got other stores, or NULL or "".
+	 * `name` is then no route's. */
+	const char *former_of;
 	/* For state_cut_save: one more row for the same transaction, or NULL.
 	 */
 	const struct state_cut *with;
 };
 
-/* Part of the name of a cut row whose route has other stores now. */
-#define STATE_CUT_FORMER " as of generation "
+static inline bool state_cut_is_former(const struct state_cut *c)
+{
+	return c->former_of != NULL && c->former_of[0] != '\0';
+}
 
 /* Does the route in the other direction run instead of the route? */
 static inline bool state_cut_runs_back(const struct state_cut *c)
@@ -67,7 +66,7 @@ static inline bool state_cut_runs_back(const struct state_cut *c)
 }
 
 /* Does it record that --forget has undone all switches below its generation?
- * Such a row makes neither store primary. Since schema 11. */
+ * Such a row makes neither store primary. */
 static inline bool state_cut_is_forgotten(const struct state_cut *c)
 {
 	return c->generation != 0 && c->cut_ms == 0 && !c->back;

@@ -2,14 +2,16 @@
  *
  *   name unknown            -> adds a row, and its progress       NEW
  *   both texts as saved     -> nothing                            SAME
- *   other filters           -> saves them, and makes the
- *                              checkpoint incomplete: a reconcile
- *                              comes even after a crash here      FILTERS
+ *   other filters           -> saves them and the former ones,
+ *                              and makes the checkpoint
+ *                              incomplete: a reconcile comes even
+ *                              after a crash here                 FILTERS
  *   other stores            -> the old row loses its name, and a
  *                              new one gets it, in one
  *                              transaction; then all that belongs
  *                              to the old one is removed in steps STORES
  */
+#include "state/fields.h"
 #include "state/state_int.h"
 
 /* Rows that one transaction removes, so that a large ledger does not fill the
@@ -78,12 +80,9 @@ static int sweep_route(struct state *st, int64_t route, struct kv_err *err)
  * route must not look like one. */
 static int64_t left_sum(int64_t route)
 {
-	uint8_t bytes[16];
-	struct pack b = {.p = bytes};
+	uint64_t parts[] = {sum_text("left"), (uint64_t)route};
 
-	pack_u64(&b, sum_part(slice_str("left")));
-	pack_u64(&b, (uint64_t)route);
-	return sum_of(slice_of(b.p, b.n));
+	return sum_of_numbers(parts, KV_COUNT(parts));
 }
 
 static int find_left(struct state *st, int64_t *route, struct kv_err *err)
@@ -114,70 +113,32 @@ int routes_sweep(struct state *st, struct kv_err *err)
 	return status;
 }
 
-/* ---- the fingerprint */
+/* ---- a route's row */
 
-static int64_t fingerprint_sum(struct slice name, struct slice stores,
-			       struct slice filters)
+static int64_t row_sum(const struct route_row *r)
 {
-	uint8_t bytes[24];
-	struct pack b = {.p = bytes};
+	uint64_t parts[] = {sum_text(r->name), sum_text(r->stores),
+			    sum_text(r->filters), sum_text(r->former_filters)};
 
-	pack_u64(&b, sum_part(name));
-	pack_u64(&b, sum_part(stores));
-	pack_u64(&b, sum_part(filters));
-	return sum_of(slice_of(b.p, b.n));
+	return sum_of_numbers(parts, KV_COUNT(parts));
 }
 
-static int64_t sum_of_fingerprint(const struct state_fingerprint *fp)
+static int find_in(struct sql *q, const char *name, struct arena *arena,
+		   struct route_row *found, struct kv_err *err)
 {
-	return fingerprint_sum(slice_str(fp->name), slice_str(fp->stores),
-			       slice_str(fp->filters));
-}
+	*found = (struct route_row){0};
+	while (found->id == 0 && sql_next(q)) {
+		struct route_row r = {.id = sql_get_int(q)};
 
-static bool same_stores(const struct state_fingerprint *fp, struct slice saved)
-{
-	struct slice now = slice_str(fp->stores);
-
-	return fp->same_stores != NULL ? fp->same_stores(saved, now)
-				       : slice_eq(saved, now);
-}
-
-/* Reads a row. True: it is the route's, and the results are set. */
-static bool compare_route(struct sql *q, const struct state_fingerprint *fp,
-			  int64_t *route, enum state_match *match,
-			  bool *same_policies)
-{
-	int64_t id = sql_get_int(q);
-	struct slice name = sql_get_blob(q);
-	struct slice stores = sql_get_blob(q);
-	struct slice filters = sql_get_blob(q);
-
-	if (sql_get_int(q) != fingerprint_sum(name, stores, filters)) {
-		sql_stop(q, KV_BROKEN, "a route's fingerprint");
-		return false;
-	}
-	if (!slice_eq(name, slice_str(fp->name))) {
-		return false;
-	}
-	*route = id;
-	*same_policies = fp->same_policies != NULL &&
-			 fp->same_policies(filters, slice_str(fp->filters));
-	if (!same_stores(fp, stores)) {
-		*match = STATE_ROUTE_STORES;
-	} else if (!slice_eq(filters, slice_str(fp->filters))) {
-		*match = STATE_ROUTE_FILTERS;
-	} else {
-		*match = STATE_ROUTE_SAME;
-	}
-	return true;
-}
-
-static int find_in(struct sql *q, const struct state_fingerprint *fp,
-		   int64_t *route, enum state_match *match, bool *same_policies,
-		   struct kv_err *err)
-{
-	while (sql_next(q) &&
-	       !compare_route(q, fp, route, match, same_policies)) {
+		r.name = sql_get_string(q, arena);
+		r.stores = sql_get_string(q, arena);
+		r.filters = sql_get_string(q, arena);
+		r.former_filters = sql_get_string(q, arena);
+		if (sql_get_int(q) != row_sum(&r)) {
+			sql_stop(q, KV_BROKEN, "a route's fingerprint");
+		} else if (strcmp(r.name, name) == 0) {
+			*found = r;
+		}
 	}
 	return sql_close(q, err);
 }
@@ -185,23 +146,21 @@ static int find_in(struct sql *q, const struct state_fingerprint *fp,
 /* A route whose name is damaged must not look like a new one with an empty
  * ledger. So a name that the index lacks is looked for in all rows, until both
  * have been found intact. */
-static int find_route(struct state *st, const struct state_fingerprint *fp,
-		      int64_t *route, enum state_match *match,
-		      bool *same_policies, struct kv_err *err)
+int route_row_load(struct state *st, const char *name, struct arena *arena,
+		   struct route_row *row, struct kv_err *err)
 {
 	struct sql q = sql_open(st, SQL_ROUTE_NAMED);
 	int64_t unindexed = 0;
 	int status;
 
-	*match = STATE_ROUTE_NEW;
-	sql_text(&q, fp->name);
-	status = find_in(&q, fp, route, match, same_policies, err);
-	if (status != KV_OK || *match != STATE_ROUTE_NEW || st->routes_intact) {
+	sql_text(&q, name);
+	status = find_in(&q, name, arena, row, err);
+	if (status != KV_OK || row->id != 0 || st->routes_intact) {
 		return status;
 	}
 	q = sql_open(st, SQL_ROUTE_LIST);
-	status = find_in(&q, fp, route, match, same_policies, err);
-	if (status == KV_OK && *match == STATE_ROUTE_NEW) {
+	status = find_in(&q, name, arena, row, err);
+	if (status == KV_OK && row->id == 0) {
 		status =
 		    sql_number(st,
 			       "SELECT count(*) FROM route AS a NOT INDEXED"
@@ -213,23 +172,44 @@ static int find_route(struct state *st, const struct state_fingerprint *fp,
 	return status;
 }
 
+int route_row_save(struct state *st, const struct route_row *row,
+		   struct kv_err *err)
+{
+	struct sql q = sql_open(st, SQL_ROUTE_SAVE);
+
+	sql_text(&q, row->stores);
+	sql_text(&q, row->filters);
+	sql_text(&q, row->former_filters);
+	sql_int(&q, row_sum(row));
+	sql_int(&q, row->id);
+	(void)sql_run(&q);
+	return sql_close(&q, err);
+}
+
 static int add_route(struct state *st, const struct state_fingerprint *fp,
 		     int64_t *route, struct kv_err *err)
 {
+	struct route_row row = {0, fp->name, fp->stores, fp->filters, ""};
 	struct sql q = sql_open(st, SQL_ROUTE_ADD);
 	int status;
 
-	sql_text(&q, fp->name);
-	sql_text(&q, fp->stores);
-	sql_text(&q, fp->filters);
-	sql_int(&q, sum_of_fingerprint(fp));
+	sql_text(&q, row.name);
+	sql_text(&q, row.stores);
+	sql_text(&q, row.filters);
+	sql_int(&q, row_sum(&row));
 	(void)sql_run(&q);
 	*route = sqlite3_last_insert_rowid(st->db);
 	status = sql_close(&q, err);
-	if (status != KV_OK) {
-		return status;
+	if (status == KV_OK) {
+		status = progress_add(st, *route, err);
 	}
-	return progress_add(st, *route, err);
+	if (status == KV_OK) {
+		status = tally_set(st, *route, &(struct row_tally){0}, err);
+	}
+	return status == KV_OK
+		   ? checkpoint_save(st, *route, &(struct state_checkpoint){0},
+				     err)
+		   : status;
 }
 
 static int leave_route(struct state *st, int64_t route, struct kv_err *err)
@@ -244,83 +224,95 @@ static int leave_route(struct state *st, int64_t route, struct kv_err *err)
 
 int routes_forget(struct state *st, const char *name, struct kv_err *err)
 {
-	struct state_fingerprint fp = {
-	    .name = name, .stores = "", .filters = ""};
-	enum state_match match;
-	int64_t route = 0;
-	bool same_policies;
-	int status = find_route(st, &fp, &route, &match, &same_policies, err);
+	struct arena arena = {0};
+	struct route_row row;
+	int status = route_row_load(st, name, &arena, &row, err);
 
-	return status == KV_OK && match != STATE_ROUTE_NEW
-		   ? leave_route(st, route, err)
-		   : status;
+	arena_free(&arena);
+	return status == KV_OK && row.id != 0 ? leave_route(st, row.id, err)
+					      : status;
 }
 
-static int refilter(struct state *st, int64_t route,
-		    const struct state_fingerprint *fp, bool same_policies,
-		    struct kv_err *err)
+/* ---- the fingerprint */
+
+static enum state_match match_of(const struct route_row *saved,
+				 const struct state_fingerprint *fp)
 {
+	bool (*same_stores)(struct slice saved, struct slice now) =
+	    fp->same_stores != NULL ? fp->same_stores : slice_eq;
+
+	if (saved->id == 0) {
+		return STATE_ROUTE_NEW;
+	}
+	if (!same_stores(slice_str(saved->stores), slice_str(fp->stores))) {
+		return STATE_ROUTE_STORES;
+	}
+	return strcmp(saved->filters, fp->filters) == 0 ? STATE_ROUTE_SAME
+							: STATE_ROUTE_FILTERS;
+}
+
+static int refilter(struct state *st, struct route_row row,
+		    const struct state_fingerprint *fp, struct kv_err *err)
+{
+	struct slice before = slice_str(row.filters);
 	struct state_checkpoint cp;
-	struct sql q = sql_open(st, SQL_ROUTE_FILTERS);
-	int status;
+	int status = state_checkpoint_load(st, row.id, &cp, err);
+	char *former;
 
-	sql_text(&q, fp->filters);
-	sql_int(&q, sum_of_fingerprint(fp));
-	sql_int(&q, route);
-	(void)sql_run(&q);
-	status = sql_close(&q, err);
-	if (status == KV_OK) {
-		status = state_checkpoint_load(st, route, &cp, err);
+	if (status != KV_OK) {
+		return status;
 	}
-	if (status == KV_OK && (cp.complete || cp.is_settings_pass)) {
-		cp.is_settings_pass = same_policies;
-		cp.replaces_replay = false;
-		cp.complete = false;
-		status = checkpoint_save(st, route, &cp, err);
+	former = kv_strdup(cp.has_former_filters ? row.former_filters : "");
+	if (!fields_have(slice_str(former), "filters", before)) {
+		fields_append(&former, "filters", row.filters);
 	}
-	return status;
-}
+	row.filters = fp->filters;
+	row.former_filters = former;
+	status = route_row_save(st, &row, err);
+	kv_free(former);
 
-/* Saves the text of the stores as it is today, for the next comparison. */
-static int rename_stores(struct state *st, int64_t route,
-			 const struct state_fingerprint *fp, struct kv_err *err)
-{
-	struct sql q = sql_open(st, SQL_ROUTE_STORES);
-
-	sql_text(&q, fp->stores);
-	sql_int(&q, sum_of_fingerprint(fp));
-	sql_int(&q, route);
-	(void)sql_run(&q);
-	return sql_close(&q, err);
+	if (cp.complete || cp.is_settings_pass) {
+		cp.is_settings_pass =
+		    fp->same_policies != NULL &&
+		    fp->same_policies(before, slice_str(fp->filters));
+	}
+	cp.replaces_replay = false;
+	cp.complete = false;
+	cp.has_former_filters = true;
+	cp.widened_at = 0;
+	return status == KV_OK ? checkpoint_save(st, row.id, &cp, err) : status;
 }
 
 static int match_route(struct state *st, const struct state_fingerprint *fp,
-		       int64_t *route, enum state_match *match,
-		       struct kv_err *err)
+		       struct arena *arena, int64_t *route,
+		       enum state_match *match, struct kv_err *err)
 {
-	bool same_policies = false;
-	int status = find_route(st, fp, route, match, &same_policies, err);
+	struct route_row row;
+	int status = route_row_load(st, fp->name, arena, &row, err);
 
-	if (status == KV_OK && *match == STATE_ROUTE_FILTERS) {
-		status = refilter(st, *route, fp, same_policies, err);
+	if (status != KV_OK) {
+		return status;
 	}
-	if (status == KV_OK &&
-	    (*match == STATE_ROUTE_FILTERS || *match == STATE_ROUTE_SAME)) {
-		return rename_stores(st, *route, fp, err);
+	*route = row.id;
+	*match = match_of(&row, fp);
+	row.stores = fp->stores; /* as it is today, for the next comparison */
+	if (*match == STATE_ROUTE_SAME) {
+		return route_row_save(st, &row, err);
 	}
-	if (status == KV_OK && *match == STATE_ROUTE_STORES) {
-		status = leave_route(st, *route, err);
+	if (*match == STATE_ROUTE_FILTERS) {
+		return refilter(st, row, fp, err);
 	}
-	if (status == KV_OK && *match != STATE_ROUTE_SAME) {
-		status = add_route(st, fp, route, err);
+	if (*match == STATE_ROUTE_STORES) {
+		status = leave_route(st, row.id, err);
 	}
-	return status;
+	return status == KV_OK ? add_route(st, fp, route, err) : status;
 }
 
 int state_route_open(struct state *st, const struct state_fingerprint *fp,
 		     int64_t *route, enum state_match *match,
 		     struct kv_err *err)
 {
+	struct arena arena = {0};
 	int status = tx_begin(st, SQL_BEGIN_WRITE, err);
 
 	*route = 0;
@@ -328,7 +320,9 @@ int state_route_open(struct state *st, const struct state_fingerprint *fp,
 	if (status != KV_OK) {
 		return status;
 	}
-	status = tx_end(st, match_route(st, fp, route, match, err), err);
+	status =
+	    tx_end(st, match_route(st, fp, &arena, route, match, err), err);
+	arena_free(&arena);
 	if (status == KV_OK && *match == STATE_ROUTE_STORES) {
 		status = routes_sweep(st, err);
 	}

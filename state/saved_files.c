@@ -62,40 +62,24 @@ static char *directory_of(const char *state)
 	return whole;
 }
 
-char *saved_file_name(const char *state, const char *route, uint64_t time_ms,
-		      bool is_lost)
+char *saved_file_path(const char *state, const char *route,
+		      struct saved_name name)
 {
 	char *directory = directory_of(state);
 	char *word = saved_file_route(state, route);
 	char when[TIME_TEXT_MAX];
 	char *path;
 
-	(void)time_text_compact(time_ms, when);
-	/* A time of exactly midnight means a routine file, whose name has only
-	 * the date. */
-	if (saved_file_is_routine(time_ms)) {
+	(void)time_text_compact(name.time_ms, when);
+	if (name.kind == SAVED_ROUTINE) {
 		when[DATE_CHARS] = '\0';
 	}
 	path = kv_asprintf("%s%s" MIDDLE "%s-%s%s" ENDING, directory,
-			   base_name(state), word, when, is_lost ? LOST : "");
+			   base_name(state), word, when,
+			   name.kind == SAVED_LOST ? LOST : "");
 	kv_free(directory);
 	kv_free(word);
 	return path;
-}
-
-bool saved_file_is_lost(const char *state, const char *route, uint64_t time_ms)
-{
-	char *path = saved_file_name(state, route, time_ms, true);
-	bool exists = access(path, F_OK) == 0;
-
-	kv_free(path);
-	return exists;
-}
-
-char *saved_file_path(const char *state, const char *route, uint64_t time_ms)
-{
-	return saved_file_name(state, route, time_ms,
-			       saved_file_is_lost(state, route, time_ms));
 }
 
 char *saved_file_pattern(const char *state, const char *route)
@@ -161,15 +145,14 @@ static bool parse_name(const char *state, const char *name, struct arena *arena,
 	    strncmp(name + own, MIDDLE, strlen(MIDDLE)) != 0) {
 		return false;
 	}
-	/* A date without a time is read as midnight, which is how the rest of
-	 * the agent recognizes a routine file: see saved_file_is_routine(). */
-	f->is_routine = parse_routine_tail(name + n - tail, &f->time_ms);
-	if (!f->is_routine) {
+	f->name.kind = SAVED_ROUTINE;
+	if (!parse_routine_tail(name + n - tail, &f->name.time_ms)) {
 		bool is_lost = strstr(name + n - tail, LOST) != NULL;
 
+		f->name.kind = is_lost ? SAVED_LOST : SAVED_REPLACED;
 		tail = TAIL_CHARS + (is_lost ? strlen(LOST) : 0);
 		if (n <= head + tail ||
-		    !parse_tail(name + n - tail, &f->time_ms)) {
+		    !parse_tail(name + n - tail, &f->name.time_ms)) {
 			return false;
 		}
 	}
@@ -222,11 +205,18 @@ static bool read_entry(const char *state, const char *directory,
 	return add_part(f, "");
 }
 
+static int by_name(const void *x, const void *y)
+{
+	const struct saved_name *a = x, *b = y;
+
+	return (a->time_ms > b->time_ms) - (a->time_ms < b->time_ms);
+}
+
 static int by_time(const void *x, const void *y)
 {
 	const struct saved_file *a = x, *b = y;
 
-	return (a->time_ms > b->time_ms) - (a->time_ms < b->time_ms);
+	return by_name(&a->name, &b->name);
 }
 
 int saved_files_list(const char *state, struct arena *arena,
@@ -262,21 +252,15 @@ int saved_files_list(const char *state, struct arena *arena,
 	return status;
 }
 
-static int by_number(const void *x, const void *y)
-{
-	const uint64_t *a = x, *b = y;
-
-	return (*a > *b) - (*a < *b);
-}
-
-uint64_t *saved_files_of_route(const char *state, const char *route, size_t *n)
+struct saved_name *saved_files_of_route(const char *state, const char *route,
+					size_t *n)
 {
 	char *directory = directory_of(state);
 	char *word = saved_file_route(state, route);
 	DIR *dir = opendir(directory);
 	const struct dirent *entry;
 	struct arena arena = {0};
-	uint64_t *times = NULL;
+	struct saved_name *names = NULL;
 	size_t cap = 0;
 
 	*n = 0;
@@ -286,12 +270,12 @@ uint64_t *saved_files_of_route(const char *state, const char *route, size_t *n)
 		if (strstr(entry->d_name, word) != NULL &&
 		    parse_name(state, entry->d_name, &arena, &f) &&
 		    strcmp(f.route, word) == 0) {
-			mem_grow((void **)&times, &cap, *n + 1, sizeof *times);
-			times[(*n)++] = f.time_ms;
+			mem_grow((void **)&names, &cap, *n + 1, sizeof *names);
+			names[(*n)++] = f.name;
 		}
 	}
-	if (times != NULL) {
-		qsort(times, *n, sizeof *times, by_number);
+	if (names != NULL) {
+		qsort(names, *n, sizeof *names, by_name);
 	}
 	if (dir != NULL) {
 		(void)closedir(dir);
@@ -299,7 +283,24 @@ uint64_t *saved_files_of_route(const char *state, const char *route, size_t *n)
 	arena_free(&arena);
 	kv_free(word);
 	kv_free(directory);
-	return times;
+	return names;
+}
+
+char *saved_file_last_path(const char *state, const char *route,
+			   const struct state_replaced *known)
+{
+	struct saved_name name = {known->file_is_routine ? SAVED_ROUTINE
+							 : SAVED_LOST,
+				  known->file_ms};
+	char *path = saved_file_path(state, route, name);
+
+	/* The checkpoint does not say whether the values were lost. */
+	if (name.kind == SAVED_LOST && access(path, F_OK) != 0) {
+		kv_free(path);
+		name.kind = SAVED_REPLACED;
+		path = saved_file_path(state, route, name);
+	}
+	return path;
 }
 
 static int find_free_bytes(const char *state, uint64_t *bytes,

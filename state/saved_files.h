@@ -16,36 +16,44 @@
 
 #include "state/state.h"
 
+enum saved_kind {
+	SAVED_REPLACED,
+	SAVED_LOST,
+	SAVED_ROUTINE /* a route's routine saves share one file a day */
+};
+
+/* What a file's name says, besides its route. */
+struct saved_name {
+	enum saved_kind kind;
+	uint64_t time_ms; /* when it was begun; see also saved_file_day() */
+};
+
+/* The time of the routine file of that day. */
+static inline uint64_t saved_file_day(uint64_t time_ms)
+{
+	return time_ms - time_ms % ((uint64_t)24 * 3600 * 1000);
+}
+
+/* Is it the file that a checkpoint names? */
+static inline bool saved_file_is_last(struct saved_name name,
+				      const struct state_replaced *known)
+{
+	return name.time_ms == known->file_ms &&
+	       (name.kind == SAVED_ROUTINE) == known->file_is_routine;
+}
+
 /* ROUTE in these names, for kv_free: the route's name, or its hash if the name
  * cannot be part of a file's. `state` is the path of the state file. */
 char *saved_file_route(const char *state, const char *route) KV_MUSTCHECK;
-/* The absolute path for a file that is begun at `time_ms`, for kv_free. */
-char *saved_file_name(const char *state, const char *route, uint64_t time_ms,
-		      bool is_lost) KV_MUSTCHECK;
-/* Is there a "lost" file of that time? */
-bool saved_file_is_lost(const char *state, const char *route, uint64_t time_ms);
-/* saved_file_name() of a file that exists. */
+/* A file's absolute path, for kv_free. */
 char *saved_file_path(const char *state, const char *route,
-		      uint64_t time_ms) KV_MUSTCHECK;
+		      struct saved_name name) KV_MUSTCHECK;
 /* The absolute path of all the route's files, with a * for the time. For
  * kv_free. */
 char *saved_file_pattern(const char *state, const char *route) KV_MUSTCHECK;
 
 /* Is it named like such a file, or like that of a rejoin? */
 bool saved_file_has_name(const char *path);
-
-/* A checkpoint and the journal identify a file by its time alone, so the time
- * also encodes the file's kind. A route's routine saves share one file a day,
- * whose time is exactly midnight in UTC. Every other file avoids that time. */
-static inline uint64_t saved_file_day(uint64_t time_ms)
-{
-	return time_ms - time_ms % ((uint64_t)24 * 3600 * 1000);
-}
-
-static inline bool saved_file_is_routine(uint64_t time_ms)
-{
-	return time_ms == saved_file_day(time_ms);
-}
 
 /* Most of a test's values are replaced right after --forget. Others follow
  * while its application still runs, or when a paused route resumes. */
@@ -55,22 +63,21 @@ static inline bool saved_file_is_routine(uint64_t time_ms)
  * since that would write them to production. `forgotten` is the generation of
  * the last --forget at the route's target, which is a time, or 0. An older file
  * may be that of an earlier rehearsal. */
-static inline bool saved_file_is_forgotten(uint64_t time_ms, bool is_lost,
+static inline bool saved_file_is_forgotten(struct saved_name name,
 					   uint64_t forgotten)
 {
-	if (forgotten == 0 || is_lost || saved_file_is_routine(time_ms)) {
+	if (forgotten == 0 || name.kind != SAVED_REPLACED) {
 		return false;
 	}
-	return time_ms <= forgotten + SAVED_FILE_REHEARSAL_MS;
+	return name.time_ms <= forgotten + SAVED_FILE_REHEARSAL_MS;
 }
 
 struct saved_file {
 	const char *path;
-	const char *route;   /* see saved_file_route */
-	uint64_t time_ms;    /* in its name */
+	const char *route; /* see saved_file_route */
+	struct saved_name name;
 	uint64_t written_ms; /* when it was last changed */
 	uint64_t bytes;
-	bool is_routine;
 };
 
 /* Lists the files of all routes into the arena, the oldest first. A missing
@@ -79,10 +86,14 @@ int saved_files_list(const char *state, struct arena *arena,
 		     struct saved_file **files, size_t *n,
 		     struct kv_err *err) KV_MUSTCHECK;
 
-/* The times of one route's files, the oldest first, for kv_free. It reads only
- * their names. A directory that cannot be read has none. */
-uint64_t *saved_files_of_route(const char *state, const char *route,
-			       size_t *n) KV_MUSTCHECK;
+/* The names of one route's files, the oldest first, for kv_free. A directory
+ * that cannot be read has none. */
+struct saved_name *saved_files_of_route(const char *state, const char *route,
+					size_t *n) KV_MUSTCHECK;
+
+/* The path of the file that a checkpoint names, for kv_free. */
+char *saved_file_last_path(const char *state, const char *route,
+			   const struct state_replaced *known) KV_MUSTCHECK;
 
 /* How many more bytes the files may take: together they get at most half of the
  * space that would be free without them. Creates the directory if it is

@@ -3,7 +3,8 @@
  *   user_version 0 --step--> 1 --step--> 2 ...   all in one transaction
  *
  * A new file takes all steps, too, so that every file is made in the same way.
- * A step is never changed after its release: another one is added.
+ * A step is never changed after its release: another one is added. What SQL
+ * cannot convert, upgrade/ does after the last step.
  *
  *   route      a route's name and fingerprint; name NULL: to be removed
  *   progress   its checkpoint, and the counts of its rows in other tables
@@ -21,7 +22,7 @@
  *   verify     how far a comparison of both stores is, and what the last one
  *              found; difference: the keys that it names
  */
-#include "state/state_int.h"
+#include "state/upgrade/upgrade.h"
 
 static const char *const schema_steps[SCHEMA_VERSION] = {
     "CREATE TABLE route(id INTEGER PRIMARY KEY, name TEXT UNIQUE,"
@@ -172,6 +173,28 @@ static const char *const schema_steps[SCHEMA_VERSION] = {
     "ALTER TABLE live ADD COLUMN side INTEGER NOT NULL DEFAULT 0;"
     "UPDATE live SET side = CASE WHEN error GLOB 'source: *' THEN 1"
     " WHEN error GLOB 'target: *' THEN 2 ELSE 0 END;",
+
+    /* Each column means one thing. No checksum is -1, so a row of `progress`
+       counts as damaged until upgrade_file() has found the old one intact. */
+    "ALTER TABLE progress RENAME TO progress_13;"
+    "CREATE TABLE progress(route INTEGER PRIMARY KEY,"
+    " source_identity TEXT NOT NULL DEFAULT '',"
+    " target_identity TEXT NOT NULL DEFAULT '',"
+    " checkpoint TEXT NOT NULL DEFAULT '', sum INTEGER NOT NULL DEFAULT -1,"
+    " owned INTEGER, gone INTEGER, yielded INTEGER, stale INTEGER,"
+    " left_alone INTEGER, overridden INTEGER, claims INTEGER, revived INTEGER,"
+    " quarantine INTEGER, foreign_keys INTEGER, last_conflict INTEGER,"
+    " held INTEGER, hold INTEGER, too_large INTEGER, bad_name INTEGER,"
+    " unreadable INTEGER, denied INTEGER,"
+    " tally_sum INTEGER NOT NULL DEFAULT -1);"
+    "INSERT INTO progress(route) SELECT route FROM progress_13;"
+    "ALTER TABLE route ADD COLUMN former_filters TEXT NOT NULL DEFAULT '';"
+    "ALTER TABLE ledger ADD COLUMN revived_index INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE deleted ADD COLUMN kind INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE cut ADD COLUMN former_of TEXT NOT NULL DEFAULT '';"
+    "ALTER TABLE verify ADD COLUMN outdated INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE live ADD COLUMN left_out INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE live ADD COLUMN left_out_text TEXT NOT NULL DEFAULT '';",
 };
 
 int schema_version(struct state *st, int64_t *version, struct kv_err *err)
@@ -200,6 +223,9 @@ static int take_steps(struct state *st, int64_t from, struct kv_err *err)
 
 	for (int64_t v = from; status == KV_OK && v < SCHEMA_VERSION; v++) {
 		status = sql_exec(st, schema_steps[v], err);
+	}
+	if (status == KV_OK && from <= 13) {
+		status = upgrade_file(st, err);
 	}
 	if (status != KV_OK) {
 		return status;

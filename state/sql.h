@@ -18,20 +18,32 @@
 
 /* Rows of the ledger that one statement adds. */
 #define LEDGER_RUN 16
-#define LEDGER_VALUES "(?, ?, ?, ?, ?, ?, ?, ?, ?)"
+#define LEDGER_VALUES "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
 #define LEDGER_VALUES_4 \
 	LEDGER_VALUES ", " LEDGER_VALUES ", " LEDGER_VALUES ", " LEDGER_VALUES
 
+#define ROW_COLUMNS                                                    \
+	"kind, source_index, version_a, version_b, hash, sum, leased," \
+	" revived_index"
+#define SELECT_ROWS "SELECT " ROW_COLUMNS ", key FROM ledger"
+#define INTO_LEDGER                                                           \
+	" INTO ledger(source_index, version_a, version_b, hash, sum, leased," \
+	" revived_index, route, key, kind) VALUES "
+/* The values of enum state_row_kind that count as such. */
+#define KINDS_OURS "1, 4, 7, 8"
+#define KINDS_YIELDED "3, 6"
+
 #define SELECT_SUMMARY                                                       \
-	"SELECT r.id, r.name, r.stores, r.filters,"                          \
-	" p.owned + p.yielded + p.stale,"                                    \
+	"SELECT r.id, r.name, r.stores, r.filters, r.former_filters,"        \
+	" p.owned + p.yielded + p.stale + p.overridden + p.claims + "        \
+	"p.revived,"                                                         \
 	" p.quarantine, p.foreign_keys, p.held, p.hold,"                     \
 	" (SELECT coalesce(sum(i.n), 0) FROM intent i WHERE i.route = "      \
 	"r.id),"                                                             \
 	" (SELECT count(*) FROM ledger d INDEXED BY ledger_leased"           \
 	" WHERE d.route = r.id AND d.leased = 1),"                           \
 	" l.phase, l.seen, l.applied, l.held, l.error, l.wall_ms, l.lag_ms," \
-	" l.side"                                                            \
+	" l.side, l.left_out, l.left_out_text"                               \
 	" FROM route r JOIN progress p ON p.route = r.id"                    \
 	" LEFT JOIN live l ON l.route = r.id"
 
@@ -42,70 +54,59 @@
 	X(BEGIN_WRITE, "BEGIN IMMEDIATE")                                      \
 	X(COMMIT, "COMMIT")                                                    \
 	X(ROLLBACK, "ROLLBACK")                                                \
-	X(ROUTE_LIST, "SELECT id, name, stores, filters, sum FROM route"       \
-		      " NOT INDEXED WHERE name IS NOT NULL")                   \
-	X(ROUTE_NAMED, "SELECT id, name, stores, filters, sum FROM route"      \
-		       " WHERE name = ?")                                      \
+	X(ROUTE_LIST, "SELECT id, name, stores, filters, former_filters, sum"  \
+		      " FROM route NOT INDEXED WHERE name IS NOT NULL")        \
+	X(ROUTE_NAMED, "SELECT id, name, stores, filters, former_filters, sum" \
+		       " FROM route WHERE name = ?")                           \
 	X(ROUTE_ADD, "INSERT INTO route(name, stores, filters, sum)"           \
 		     " VALUES(?, ?, ?, ?)")                                    \
-	X(ROUTE_STORES, "UPDATE route SET stores = ?, sum = ? WHERE id = ?")   \
-	X(ROUTE_FILTERS, "UPDATE route SET filters = ?, sum = ? WHERE id = ?") \
+	X(ROUTE_SAVE, "UPDATE route SET stores = ?, filters = ?,"              \
+		      " former_filters = ?, sum = ? WHERE id = ?")             \
 	X(ROUTE_LEAVE, "UPDATE route SET name = NULL, sum = ? WHERE id = ?")   \
 	X(ROUTE_LEFT, "SELECT id, sum FROM route WHERE name IS NULL LIMIT 1")  \
 	X(ROUTE_DROP, "DELETE FROM route WHERE id = ?")                        \
-	X(PROGRESS_ADD, "INSERT INTO progress(route, tally_sum) VALUES(?, ?)") \
+	X(PROGRESS_ADD, "INSERT INTO progress(route) VALUES(?)")               \
 	X(PROGRESS_DROP, "DELETE FROM progress WHERE route = ?")               \
 	X(CHECKPOINT_LOAD,                                                     \
-	  "SELECT saved, position, complete, source_identity,"                 \
-	  " target_identity, source_index, target_index, counters, sum,"       \
-	  " fuse_since_ms, fuse_deletes, fuse_older FROM progress"             \
-	  " WHERE route = ?")                                                  \
+	  "SELECT source_identity, target_identity, checkpoint, sum"           \
+	  " FROM progress WHERE route = ?")                                    \
 	X(CHECKPOINT_SAVE,                                                     \
-	  "UPDATE progress SET saved = 1, position = ?, complete = ?,"         \
-	  " source_identity = ?, target_identity = ?, source_index = ?,"       \
-	  " target_index = ?, counters = ?, sum = ?, fuse_since_ms = ?,"       \
-	  " fuse_deletes = ?, fuse_older = ? WHERE route = ?")                 \
+	  "UPDATE progress SET source_identity = ?, target_identity = ?,"      \
+	  " checkpoint = ?, sum = ? WHERE route = ?")                          \
 	X(TALLY_GET,                                                           \
-	  "SELECT owned, gone, yielded, stale, quarantine, foreign_keys,"      \
-	  " journal, held, hold, too_large, bad_name, unreadable, denied,"     \
-	  " left_alone, tally_sum FROM progress WHERE route = ?")              \
+	  "SELECT owned, gone, yielded, stale, left_alone, overridden, "       \
+	  "claims,"                                                            \
+	  " revived, quarantine, foreign_keys, last_conflict, held, hold,"     \
+	  " too_large, bad_name, unreadable, denied, tally_sum FROM progress"  \
+	  " WHERE route = ?")                                                  \
 	X(DETAILS,                                                             \
 	  "SELECT (SELECT coalesce(sum(n), 0) FROM intent WHERE route = ?1),"  \
 	  " (SELECT count(*) FROM ledger INDEXED BY ledger_leased"             \
 	  " WHERE route = ?1 AND leased = 1)")                                 \
 	X(TALLY_SET,                                                           \
 	  "UPDATE progress SET owned = ?, gone = ?, yielded = ?, stale = ?,"   \
-	  " quarantine = ?, foreign_keys = ?, journal = ?, held = ?,"          \
+	  " left_alone = ?, overridden = ?, claims = ?, revived = ?,"          \
+	  " quarantine = ?, foreign_keys = ?, last_conflict = ?, held = ?,"    \
 	  " hold = ?, too_large = ?, bad_name = ?, unreadable = ?,"            \
-	  " denied = ?, left_alone = ?, tally_sum = ? WHERE route = ?")        \
-	X(LEDGER_LEASED_PAGE,                                                  \
-	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
-	  " leased, key FROM ledger INDEXED BY ledger_leased"                  \
-	  " WHERE route = ? AND leased = 1 AND kind IN (?, 5) AND key > ?"     \
+	  " denied = ?, tally_sum = ? WHERE route = ?")                        \
+	X(LEDGER_LEASED_PAGE, SELECT_ROWS                                      \
+	  " INDEXED BY ledger_leased"                                          \
+	  " WHERE route = ? AND leased = 1 AND kind IN (" KINDS_YIELDED        \
+	  ", 5) AND key > ?"                                                   \
 	  " ORDER BY key LIMIT ?")                                             \
-	X(LEDGER_LEASED_OURS,                                                  \
-	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
-	  " leased, key FROM ledger INDEXED BY ledger_leased"                  \
-	  " WHERE route = ? AND leased = 1 AND kind IN (?, ?) ORDER BY key")   \
-	X(LEDGER_COUNT_LIKE,                                                   \
-	  "SELECT count(*) FROM ledger WHERE route = ? AND kind = ?"           \
-	  " AND version_a = ? AND version_b = ?")                              \
-	X(LEDGER_KIND_PAGE,                                                    \
-	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
-	  " leased, key FROM ledger"                                           \
-	  " WHERE route = ? AND kind = ? AND key > ? ORDER BY key LIMIT ?")    \
+	X(LEDGER_LEASED_OURS, SELECT_ROWS                                      \
+	  " INDEXED BY ledger_leased"                                          \
+	  " WHERE route = ? AND leased = 1 AND kind IN (" KINDS_OURS           \
+	  ") ORDER BY key")                                                    \
+	X(LEDGER_YIELDED_PAGE,                                                 \
+	  SELECT_ROWS " WHERE route = ? AND kind IN (" KINDS_YIELDED ")"       \
+		      " AND key > ? ORDER BY key LIMIT ?")                     \
 	X(LEDGER_PAGE,                                                         \
-	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
-	  " leased, key FROM ledger WHERE route = ? AND key > ? ORDER BY key " \
-	  "LIMIT ?")                                                           \
-	X(LEDGER_FIRST,                                                        \
-	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
-	  " leased, key FROM ledger WHERE route = ? AND kind = 1"              \
-	  " ORDER BY key LIMIT ?")                                             \
-	X(LEDGER_LAST,                                                         \
-	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
-	  " leased, key FROM ledger WHERE route = ? AND kind = 1"              \
-	  " ORDER BY key DESC LIMIT ?")                                        \
+	  SELECT_ROWS " WHERE route = ? AND key > ? ORDER BY key LIMIT ?")     \
+	X(LEDGER_FIRST, SELECT_ROWS " WHERE route = ? AND kind = 1"            \
+				    " ORDER BY key LIMIT ?")                   \
+	X(LEDGER_LAST, SELECT_ROWS " WHERE route = ? AND kind = 1"             \
+				   " ORDER BY key DESC LIMIT ?")               \
 	X(LEDGER_COUNT_LEASED,                                                 \
 	  "SELECT count(*) FROM ledger INDEXED BY ledger_leased"               \
 	  " WHERE route = ? AND leased = 1 AND kind = 1")                      \
@@ -113,41 +114,34 @@
 	  "SELECT key FROM ledger WHERE route = ? AND key >= ? AND kind = 1"   \
 	  " AND leased = 0 ORDER BY key LIMIT 1 OFFSET ?")                     \
 	X(LEDGER_GET,                                                          \
-	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
-	  " leased FROM ledger WHERE route = ? AND key = ?")                   \
-	X(LEDGER_NEWEST,                                                       \
-	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
-	  " leased, key FROM ledger WHERE route = ? AND kind = 1"              \
-	  " ORDER BY source_index DESC LIMIT ?")                               \
+	  "SELECT " ROW_COLUMNS " FROM ledger WHERE route = ? AND key = ?")    \
+	X(LEDGER_NEWEST, SELECT_ROWS " WHERE route = ? AND kind = 1"           \
+				     " ORDER BY source_index DESC LIMIT ?")    \
 	X(LEDGER_NEWEST_UNLEASED,                                              \
-	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
-	  " leased, key FROM ledger WHERE route = ? AND kind = 1"              \
-	  " AND leased = 0 ORDER BY source_index DESC LIMIT 1")                \
+	  SELECT_ROWS " WHERE route = ? AND kind = 1"                          \
+		      " AND leased = 0 ORDER BY source_index DESC LIMIT 1")    \
 	X(LEDGER_INDEXES,                                                      \
 	  "SELECT source_index, key FROM ledger WHERE route = ? AND kind = 1") \
 	X(LEDGER_KIND, "SELECT kind FROM ledger WHERE route = ? AND key = ?")  \
 	X(LEDGER_UPDATE,                                                       \
 	  "UPDATE ledger SET source_index = ?, version_a = ?, version_b = ?,"  \
-	  " hash = ?, sum = ?, leased = ?"                                     \
+	  " hash = ?, sum = ?, leased = ?, revived_index = ?"                  \
 	  " WHERE route = ? AND key = ? AND kind = ?")                         \
 	X(LEDGER_PUT,                                                          \
-	  "INSERT INTO ledger(source_index, version_a, version_b, hash, sum,"  \
-	  " leased, route, key, kind) VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?)"       \
+	  "INSERT" INTO_LEDGER LEDGER_VALUES                                   \
 	  " ON CONFLICT(route, key) DO UPDATE SET"                             \
 	  " source_index = excluded.source_index,"                             \
 	  " version_a = excluded.version_a, version_b = excluded.version_b,"   \
 	  " hash = excluded.hash, sum = excluded.sum,"                         \
-	  " leased = excluded.leased, kind = excluded.kind")                   \
-	X(LEDGER_NEW,                                                          \
-	  "INSERT INTO ledger(source_index, version_a, version_b, hash, sum,"  \
-	  " leased, route, key, kind) VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?)"       \
-	  " ON CONFLICT(route, key) DO NOTHING")                               \
+	  " leased = excluded.leased, kind = excluded.kind,"                   \
+	  " revived_index = excluded.revived_index")                           \
+	X(LEDGER_NEW, "INSERT" INTO_LEDGER LEDGER_VALUES                       \
+		      " ON CONFLICT(route, key) DO NOTHING")                   \
 	X(LEDGER_ANY, "SELECT 1 FROM ledger WHERE route = ? AND key >= ?"      \
 		      " AND key <= ? LIMIT 1")                                 \
 	X(LEDGER_NEW_RUN,                                                      \
-	  "INSERT OR IGNORE INTO ledger(source_index, version_a, version_b,"   \
-	  " hash, sum, leased, route, key, kind) VALUES " LEDGER_VALUES_4      \
-	  ", " LEDGER_VALUES_4 ", " LEDGER_VALUES_4 ", " LEDGER_VALUES_4)      \
+	  "INSERT OR IGNORE" INTO_LEDGER LEDGER_VALUES_4 ", " LEDGER_VALUES_4  \
+	  ", " LEDGER_VALUES_4 ", " LEDGER_VALUES_4)                           \
 	X(LEDGER_DROP, "DELETE FROM ledger WHERE route = ? AND key = ?")       \
 	X(LEDGER_PURGE, "DELETE FROM ledger INDEXED BY ledger_gone"            \
 			" WHERE route = ? AND kind = 2 AND source_index <= ?") \
@@ -167,11 +161,12 @@
 	X(ORDERS_DROP, "DELETE FROM orders WHERE name = ?")                    \
 	X(CUT_LIST,                                                            \
 	  "SELECT name, discard, cut_ms, finished_ms, source_index,"           \
-	  " generation, back, waiting, stores, sum FROM cut ORDER BY name")    \
+	  " generation, back, waiting, stores, former_of, sum FROM cut"        \
+	  " ORDER BY name")                                                    \
 	X(CUT_SAVE,                                                            \
 	  "INSERT OR REPLACE INTO cut(name, discard, cut_ms, finished_ms,"     \
-	  " source_index, generation, back, waiting, stores, sum)"             \
-	  " VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")                             \
+	  " source_index, generation, back, waiting, stores, former_of, sum)"  \
+	  " VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")                          \
 	X(CUT_DROP, "DELETE FROM cut WHERE name = ?")                          \
 	X(STAMP_LOAD,                                                          \
 	  "SELECT journal, term, seq, exact, led, unshared, sum FROM stamp"    \
@@ -186,11 +181,11 @@
 	X(STRAY_DROP, "DELETE FROM stray WHERE server = ?")                    \
 	X(VERIFY_LOAD,                                                         \
 	  "SELECT began_ms, place, keys, tried_ms, ended_ms, ended_keys,"      \
-	  " missing, extra, changed FROM verify WHERE route = ?")              \
+	  " outdated, missing, extra, changed FROM verify WHERE route = ?")    \
 	X(VERIFY_SAVE,                                                         \
 	  "INSERT OR REPLACE INTO verify(began_ms, place, keys, tried_ms,"     \
-	  " ended_ms, ended_keys, missing, extra, changed, route)"             \
-	  " VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")                             \
+	  " ended_ms, ended_keys, outdated, missing, extra, changed, route)"   \
+	  " VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")                          \
 	X(VERIFY_DROP, "DELETE FROM verify WHERE route = ?")                   \
 	X(DIFFERENCE_COUNT,                                                    \
 	  "SELECT kind, count(*) FROM difference"                              \
@@ -243,9 +238,9 @@
 	  "FROM "                                                              \
 	  "quarantine"                                                         \
 	  " WHERE route = ? AND key > ? ORDER BY key LIMIT ?")                 \
-	X(QUARANTINE_BY_REASON,                                                \
+	X(QUARANTINE_BY_CAUSE,                                                 \
 	  "SELECT key, reason, source_index, wall_ms, stale, class, cause"     \
-	  " FROM quarantine WHERE route = ? AND reason = ? ORDER BY key")      \
+	  " FROM quarantine WHERE route = ? AND cause = ? ORDER BY key")       \
 	X(QUARANTINE_GET, "SELECT key, reason, source_index, wall_ms, stale, " \
 			  "class, cause FROM quarantine"                       \
 			  " WHERE route = ? AND key = ?")                      \
@@ -293,13 +288,16 @@
 	  "SELECT count(*) FROM held WHERE route = ? AND is_foreign = 1")      \
 	X(DELETED_LAST, "SELECT coalesce(max(seq), 0) FROM deleted"            \
 			" WHERE route = ?")                                    \
-	X(DELETED_ADD, "INSERT INTO deleted(route, seq, key, wall_ms,"         \
-		       " source_index, why) VALUES(?, ?, ?, ?, ?, ?)")         \
+	X(DELETED_ADD,                                                         \
+	  "INSERT INTO deleted(route, seq, key, wall_ms,"                      \
+	  " source_index, why, kind) VALUES(?, ?, ?, ?, ?, ?, ?)")             \
 	X(DELETED_TRIM, "DELETE FROM deleted WHERE route = ? AND seq <= ?")    \
-	X(DELETED_GET, "SELECT key, wall_ms, source_index, why FROM deleted"   \
+	X(DELETED_GET, "SELECT key, wall_ms, source_index, why, kind"          \
+		       " FROM deleted"                                         \
 		       " WHERE route = ? AND key = ?"                          \
 		       " ORDER BY seq DESC LIMIT 1")                           \
-	X(DELETED_ALL, "SELECT key, wall_ms, source_index, why FROM deleted"   \
+	X(DELETED_ALL, "SELECT key, wall_ms, source_index, why, kind"          \
+		       " FROM deleted"                                         \
 		       " WHERE route = ? ORDER BY seq")                        \
 	X(DELETED_KEYS,                                                        \
 	  "SELECT key FROM deleted d WHERE route = ? AND NOT EXISTS"           \
@@ -322,17 +320,12 @@
 	  "DELETE FROM foreign_key WHERE route = ?1 AND key IN"                \
 	  " (SELECT key FROM foreign_key WHERE route = ?1 LIMIT ?2)")          \
 	X(LIVE_SAVE,                                                           \
-	  "INSERT INTO live(route, phase, seen, applied, held, error, "        \
-	  "wall_ms,"                                                           \
-	  " lag_ms, side) VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?)"                   \
-	  " ON CONFLICT(route) DO UPDATE SET phase = excluded.phase,"          \
-	  " seen = excluded.seen, applied = excluded.applied,"                 \
-	  " held = excluded.held, error = excluded.error,"                     \
-	  " wall_ms = excluded.wall_ms, lag_ms = excluded.lag_ms,"             \
-	  " side = excluded.side")                                             \
+	  "INSERT OR REPLACE INTO live(route, phase, seen, applied, held,"     \
+	  " error, wall_ms, lag_ms, side, left_out, left_out_text)"            \
+	  " VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")                          \
 	X(LIVE_LOAD,                                                           \
-	  "SELECT phase, seen, applied, held, error, wall_ms, lag_ms, side"    \
-	  " FROM live WHERE route = ?")                                        \
+	  "SELECT phase, seen, applied, held, error, wall_ms, lag_ms, side,"   \
+	  " left_out, left_out_text FROM live WHERE route = ?")                \
 	X(LIVE_DROP, "DELETE FROM live WHERE route = ?")                       \
 	X(SUMMARIES,                                                           \
 	  SELECT_SUMMARY " WHERE r.name IS NOT NULL ORDER BY r.name")          \

@@ -115,7 +115,7 @@ enum state_match {
 	STATE_ROUTE_NEW,
 	STATE_ROUTE_SAME,
 	/* The filters differ. The ledger is kept; the checkpoint is not
-	 * `complete` any more. */
+	 * `complete` any more, and `has_former_filters`. */
 	STATE_ROUTE_FILTERS,
 	/* The stores differ. All that was saved of the route is dropped. */
 	STATE_ROUTE_STORES
@@ -156,11 +156,27 @@ struct state_counters {
 #undef X
 };
 
+/* What is known of a store's history, compared with the one that the ledger was
+ * made with. A greater value overrides a smaller one. The numbers are saved. */
+enum history {
+	HISTORY_SAME,
+	HISTORY_DOUBTED, /* it may be another */
+	HISTORY_REPLACED /* the store went back, or is another store */
+};
+
+/* A store that a ledger was made with (agent/rules/identity/identity.h). */
+struct state_store {
+	char identity[STATE_IDENTITY_MAX]; /* "": not known */
+	/* What has become of it. Unless that is HISTORY_SAME, the next start
+	 * reconciles. */
+	enum history history;
+	/* After an edit of the URI: identity_address() of the old one, or 0. */
+	uint32_t address;
+};
+
 /* Keys of the source with an attribute that the route does not copy. */
 struct state_dropped {
-	/* False until a reconcile has begun to count: versions up to c38a5f5
-	 * did not. */
-	bool counted;
+	bool counted;  /* a reconcile has begun to count */
 	bool at_least; /* there may be more than `n` */
 	uint64_t n;
 	uint64_t attr;		   /* which one: enum store_attr */
@@ -175,7 +191,7 @@ struct state_fuse {
 	uint64_t deletes;
 	uint64_t older[STATE_FUSE_OLDER];
 	/* The most mirrored keys in each of these periods, the present one
-	 * first. 0: an older version has counted the deletes. */
+	 * first. */
 	uint64_t peaks[1 + STATE_FUSE_OLDER];
 };
 
@@ -191,9 +207,8 @@ enum state_hold_cause {
 };
 
 /* What the fuse remembers about the deletes that wait, or that the reconcile
- * under way may find. All members are numbers, as they are saved by name. */
+ * under way may find. */
 struct state_hold {
-	uint64_t known; /* 0 in a file of an older version */
 	/* A reconcile has begun and not ended, so the list of deletes that wait
 	 * is incomplete. */
 	uint64_t reconciling;
@@ -208,28 +223,28 @@ struct state_hold {
 };
 
 /* The values that a route has saved before it replaced them (saved_files.h).
- * All members are numbers, as they are saved by name. */
+ */
 struct state_replaced {
 	uint64_t values;      /* ever */
 	uint64_t file_ms;     /* the time in the name of the last file */
+	bool file_is_routine; /* and its kind */
 	uint64_t file_values; /* in that file */
 	/* When values were last saved because the source had gone back. */
 	uint64_t rollback_ms;
 	uint64_t rollback_from_ms; /* state_hold.began_ms at that time */
-	/* The ledger may have rows of an earlier history of the source. Only
-	 * versions before 0.9 read this, after a downgrade or with `ha`. */
-	uint64_t earlier_history;
 };
 
 /* Why a route is in doubt. The numbers are saved. */
 enum state_doubt_cause {
 	STATE_DOUBT_NONE,
-	STATE_DOUBT_MARK,    /* its target took over from a similar store */
-	STATE_DOUBT_ROLLBACK /* its source went back, or was replaced */
+	STATE_DOUBT_MARK,     /* its target took over from a similar store */
+	STATE_DOUBT_ROLLBACK, /* its source went back, or was replaced */
+	/* It has no ledger to show which of the stores is newer. */
+	STATE_DOUBT_FIRST_COPY
 };
 
 /* What a person has allowed. Each value includes those before it. The numbers
- * are saved, and version 0.4 reads any but 0 as RELEASED_DOUBT. */
+ * are saved. */
 enum state_released {
 	STATE_RELEASED_NOTHING,
 	STATE_RELEASED_DOUBT,
@@ -237,10 +252,9 @@ enum state_released {
 };
 
 /* A route in doubt writes nothing until a person releases it, see
- * agent/rules/switch/doubt.h. All members are numbers, as they are saved by
- * name. */
+ * agent/rules/switch/doubt.h. */
 struct state_doubt {
-	uint64_t known; /* 0 in a checkpoint of an older version */
+	uint64_t known; /* the route has judged the marks in its stores */
 	uint64_t cause; /* enum state_doubt_cause */
 	/* The ID that a release has to name; 0: the keys are not counted yet.
 	 */
@@ -248,17 +262,13 @@ struct state_doubt {
 	/* What a reconcile would do to the target's keys. */
 	uint64_t overwrites;
 	uint64_t deletes;
+	uint64_t target_lacks; /* keys of the source; only for a first copy */
 	/* enum state_released; it lasts until the next reconcile has ended. */
 	uint64_t released;
 
 	/* The generation and time of the primary mark that is the cause, and of
 	 * the last one that was accepted. */
-	union {
-		uint64_t mark;
-		/* In a doubt of a first copy, which has no mark: how many of
-		 * the source's keys the target lacks. */
-		uint64_t target_lacks;
-	};
+	uint64_t mark;
 	uint64_t mark_ms;
 	uint64_t accepted_mark;
 	uint64_t accepted_mark_ms;
@@ -285,12 +295,7 @@ struct state_checkpoint {
 	 * different indexes, and while rows are missing that were removed for a
 	 * later change. */
 	bool exact;
-	/* With `complete`: when keys were adopted, none of them belonged to
-	 * somebody else's lease. False in a file whose version did not check
-	 * it. */
-	bool owners;
-	char source_identity[STATE_IDENTITY_MAX];
-	char target_identity[STATE_IDENTITY_MAX];
+	struct state_store source, target;
 	uint64_t source_index; /* the greatest index seen of each side */
 	uint64_t target_index;
 	/* The run of the source (store_origin) in which all changes up to
@@ -306,6 +311,12 @@ struct state_checkpoint {
 	 * for the reconcile, so it spares keys that only the target changed. */
 	bool is_settings_pass;
 	bool replaces_replay; /* with it: only the outage does */
+	/* The filters have changed since the last reconcile ended, so the
+	 * ledger was made with those in state_summary.former_filters. */
+	bool has_former_filters;
+	/* The source's index when the first reconcile with the present filters
+	 * began; 0: it has not. See agent/context/former_filters.h. */
+	uint64_t widened_at;
 	/* For the source and the target: hashes of the identities that it had
 	 * before it was replaced, the latest first; or 0. */
 	uint64_t former[2][STATE_FORMER];

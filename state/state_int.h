@@ -128,7 +128,7 @@ void group_init(struct state *st);
 /* ---- schema.c */
 
 #define SCHEMA_APPLICATION_ID 0x6b766d73 /* "kvms" */
-#define SCHEMA_VERSION 13
+#define SCHEMA_VERSION 14
 
 /* Creates the tables, or updates older ones, in one transaction. */
 int schema_migrate(struct state *st, struct kv_err *err) KV_MUSTCHECK;
@@ -145,6 +145,20 @@ int dump_load(struct state *st, const uint8_t *bytes, size_t n,
 
 /* ---- routes.c */
 
+/* A row of the table `route`. */
+struct route_row {
+	int64_t id; /* 0: there is none */
+	const char *name, *stores, *filters;
+	const char *former_filters; /* see state_summary */
+};
+
+/* Reads the row of the route with that name into the arena. */
+int route_row_load(struct state *st, const char *name, struct arena *arena,
+		   struct route_row *row, struct kv_err *err) KV_MUSTCHECK;
+/* Saves the texts of an existing row. */
+int route_row_save(struct state *st, const struct route_row *row,
+		   struct kv_err *err) KV_MUSTCHECK;
+
 /* Removes what routes have left that got other stores, in small transactions.
  */
 int routes_sweep(struct state *st, struct kv_err *err) KV_MUSTCHECK;
@@ -159,19 +173,30 @@ int checkpoint_save(struct state *st, int64_t route,
 		    const struct state_checkpoint *cp,
 		    struct kv_err *err) KV_MUSTCHECK;
 
-/* ---- checkpoint_text.c */
+/* ---- checkpoint_json.c */
 
-/* The counters of a checkpoint, its hold and more as one text. */
-#define COUNTERS_MAX 3072
-void counters_print(const struct state_checkpoint *cp, char text[COUNTERS_MAX]);
-void counters_parse(const char *text, struct state_checkpoint *cp);
+/* All of a checkpoint but the identities, as a JSON object in `text`. */
+#define CHECKPOINT_JSON_MAX 5120
+struct slice checkpoint_print(const struct state_checkpoint *cp,
+			      char text[CHECKPOINT_JSON_MAX]);
+/* The reverse of that. False: the text is no JSON object. */
+bool checkpoint_parse(struct slice text, struct state_checkpoint *cp);
+/* Sets the number that has this name in that object, if there is one. */
+void checkpoint_set(struct state_checkpoint *cp, struct slice name,
+		    uint64_t value);
+
+/* ---- cut.c */
+
+/* Saves or removes one row inside the caller's transaction. */
+int cut_save(struct state *st, struct state_cut c,
+	     struct kv_err *err) KV_MUSTCHECK;
 
 /* ---- tally.c */
 
 /* Numbers of rows of a route, or differences of them. Each commit updates them.
  */
 struct row_tally {
-	int64_t rows[STATE_ROW_LEFT + 1]; /* by base kind */
+	int64_t rows[STATE_ROW_KINDS];
 	int64_t quarantine;
 	int64_t foreign;
 	int64_t last_conflict; /* the last number given to a conflict */
@@ -183,6 +208,8 @@ struct row_tally {
 
 /* A saved number as a count: 0 if it is negative. */
 uint64_t tally_count(int64_t n);
+/* The rows that are ours or yielded. */
+uint64_t tally_keys(const struct row_tally *t);
 /* The id that a person sees of the deletes that wait. */
 uint64_t hold_id(const struct row_tally *t);
 /* Route 0 is empty: a dry run has that number if the route has never run. */
@@ -191,6 +218,11 @@ int tally_get(struct state *st, int64_t route, struct row_tally *t,
 /* Adds differences. Writes nothing when all are 0. */
 int tally_add(struct state *st, int64_t route, struct row_tally *t,
 	      struct kv_err *err) KV_MUSTCHECK;
+/* Saves the numbers as they are. */
+int tally_set(struct state *st, int64_t route, struct row_tally *t,
+	      struct kv_err *err) KV_MUSTCHECK;
+/* Adds the row for a new route's numbers and checkpoint. Both have to be saved
+ * before they can be read. */
 int progress_add(struct state *st, int64_t route,
 		 struct kv_err *err) KV_MUSTCHECK;
 /* Fails a query that has not found the row that progress_add made. */
@@ -210,7 +242,7 @@ int ledger_read(struct state *st, int64_t route, const struct slice *keys,
 
 /* Reads all rows of a statement whose parameters are bound into the arena. The
  * key's column comes after those of the row. */
-#define LEDGER_KEY_COLUMN 7
+#define LEDGER_KEY_COLUMN 8
 void ledger_rows(struct sql *q, int64_t route, struct arena *arena,
 		 struct state_row **rows, size_t *n);
 
@@ -281,9 +313,6 @@ struct memory {
 	struct newest newest;
 	struct spaced spaced;
 	struct ledger_walk walk;
-	/* How many rows are overridden, once they have been counted. */
-	bool knows_overridden;
-	uint64_t overridden;
 	struct state_recorder *recorder; /* or NULL; is never forgotten */
 	/* Likewise: what the last replay has settled, as entries of a segment.
 	 */
@@ -300,13 +329,6 @@ void memory_free(struct state *st);
 void newest_clear(struct newest *l);
 void spaced_clear(struct spaced *s);
 void walk_clear(struct ledger_walk *w);
-
-/* ---- ledger/overridden.c */
-
-/* Counts the overridden rows. Only the first call passes over the ledger,
- * unless another process writes the file. */
-int overridden_count(struct state *st, int64_t route, uint64_t *n,
-		     struct kv_err *err) KV_MUSTCHECK;
 
 /* ---- intents.c */
 
@@ -425,8 +447,14 @@ struct slice unpack_bytes(struct unpack *b, size_t n);
 
 /* A checksum of 32 bits, as it is saved. SQLite's pages have none. */
 int64_t sum_of(struct slice bytes);
+/* The same of some numbers, such as the results of sum_part(). */
+int64_t sum_of_numbers(const uint64_t *numbers, size_t n);
 /* The checksum of a text or a key that is a part of another sum. */
 uint64_t sum_part(struct slice bytes);
+static inline uint64_t sum_text(const char *text)
+{
+	return sum_part(slice_str(text));
+}
 
 /* Makes room for element number n in an array that grows in the arena, and
  * returns that element, zeroed. */

@@ -17,6 +17,8 @@ static int live_save(struct state *st, int64_t route,
 	sql_u64(&q, live->wall_ms);
 	sql_u64(&q, live->lag_ms);
 	sql_int(&q, live->error_side);
+	sql_u64(&q, live->left_out);
+	sql_text(&q, live->left_out_text);
 	(void)sql_run(&q);
 	return sql_close(&q, err);
 }
@@ -43,7 +45,8 @@ int state_live_forget(struct state *st, const char *only, struct kv_err *err)
 	}
 	q = sql_open_once(st,
 			  "UPDATE live SET phase = '', seen = 0, applied = 0,"
-			  " held = '', error = '' WHERE route NOT IN (SELECT id"
+			  " held = '', error = '', left_out = 0,"
+			  " left_out_text = '' WHERE route NOT IN (SELECT id"
 			  " FROM route JOIN stamp USING(name) WHERE exact)"
 			  " AND (?1 = '' OR route IN"
 			  " (SELECT id FROM route WHERE name = ?1))");
@@ -62,6 +65,8 @@ static void live_read(struct sql *q, struct state_live *live)
 	live->wall_ms = sql_get_u64(q);
 	live->lag_ms = sql_get_u64(q);
 	live->error_side = (unsigned)sql_get_int(q) & STATE_SIDES;
+	live->left_out = sql_get_u64(q);
+	sql_get_text(q, live->left_out_text, sizeof live->left_out_text);
 }
 
 int64_t state_live_number(const char *name)
@@ -91,6 +96,7 @@ static void summary_read(struct sql *q, struct arena *arena, void *row)
 	s->name = sql_get_string(q, arena);
 	s->stores = sql_get_string(q, arena);
 	s->filters = sql_get_string(q, arena);
+	s->former_filters = sql_get_string(q, arena);
 	s->keys = tally_count(sql_get_int(q));
 	s->quarantine = tally_count(sql_get_int(q));
 	s->foreign = tally_count(sql_get_int(q));

@@ -18,6 +18,10 @@ struct state_live {
 	/* How old the target was at wall_ms: it had what the source had then.
 	 */
 	uint64_t lag_ms;
+	/* Names beside the prefix that the route leaves out, and a text about
+	 * them (agent/upkeep/left_out.h). */
+	uint64_t left_out;
+	char left_out_text[KV_ERR_TEXT_MAX];
 };
 
 int state_live_save(struct state *st, int64_t route,
@@ -41,6 +45,9 @@ struct state_summary {
 	int64_t route;
 	char *name;		/* in the arena */
 	char *stores, *filters; /* its fingerprint; in the arena */
+	/* If the checkpoint `has_former_filters`: one field (fields.h) for each
+	 * text that `filters` has been since the last reconcile ended. */
+	char *former_filters;
 	struct state_live live;
 	/* .index is what `status` calls "saved" */
 	struct state_checkpoint checkpoint;

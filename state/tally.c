@@ -4,16 +4,13 @@
 #include "state/summary.h"
 
 /* The counts as an array of numbers, in the order of their columns. */
-enum {
-	TALLY_FIRST = STATE_ROW_STALE + 3,
-	TALLY_COLUMNS = TALLY_FIRST + 2 + STATE_CLASSES - 1 + 1
-};
+enum { TALLY_COLUMNS = STATE_ROW_KINDS - 1 + 5 + STATE_CLASSES - 1 };
 
 static void tally_numbers(struct row_tally *t, int64_t *numbers[TALLY_COLUMNS])
 {
 	size_t n = 0;
 
-	for (int k = STATE_ROW_OWNED; k <= STATE_ROW_STALE; k++) {
+	for (int k = STATE_ROW_NONE + 1; k < STATE_ROW_KINDS; k++) {
 		numbers[n++] = &t->rows[k];
 	}
 	numbers[n++] = &t->quarantine;
@@ -24,39 +21,26 @@ static void tally_numbers(struct row_tally *t, int64_t *numbers[TALLY_COLUMNS])
 	for (int c = STATE_CLASS_OTHER + 1; c < STATE_CLASSES; c++) {
 		numbers[n++] = &t->classes[c];
 	}
-	numbers[n++] = &t->rows[STATE_ROW_LEFT];
 	POST(n == TALLY_COLUMNS);
 }
 
 /* The counts have a checksum, as the fuse of inferred deletes relies on them.
- * Those behind the first TALLY_FIRST columns were added by later schemas. At
- * the end, columns that are 0 do not count, so that the rows of older files
- * stay valid. */
+ */
 static int64_t tally_sum(int64_t route, int64_t *const numbers[TALLY_COLUMNS])
 {
-	uint8_t bytes[8 + 8 * TALLY_COLUMNS];
-	struct pack b = {.p = bytes};
-	size_t n = TALLY_COLUMNS;
+	uint64_t parts[1 + TALLY_COLUMNS] = {(uint64_t)route};
 
-	while (n > TALLY_FIRST && *numbers[n - 1] == 0) {
-		n--;
+	for (size_t i = 0; i < TALLY_COLUMNS; i++) {
+		parts[1 + i] = (uint64_t)*numbers[i];
 	}
-	pack_u64(&b, (uint64_t)route);
-	for (size_t i = 0; i < n; i++) {
-		pack_u64(&b, (uint64_t)*numbers[i]);
-	}
-	return sum_of(slice_of(b.p, b.n));
+	return sum_of_numbers(parts, KV_COUNT(parts));
 }
 
 int progress_add(struct state *st, int64_t route, struct kv_err *err)
 {
 	struct sql q = sql_open(st, SQL_PROGRESS_ADD);
-	struct row_tally zero = {0};
-	int64_t *numbers[TALLY_COLUMNS];
 
-	tally_numbers(&zero, numbers);
 	sql_int(&q, route);
-	sql_int(&q, tally_sum(route, numbers));
 	(void)sql_run(&q);
 	return sql_close(&q, err);
 }
@@ -88,11 +72,13 @@ int tally_get(struct state *st, int64_t route, struct row_tally *t,
 	return sql_close(&q, err);
 }
 
-static int tally_set(struct state *st, int64_t route,
-		     int64_t *const numbers[TALLY_COLUMNS], struct kv_err *err)
+int tally_set(struct state *st, int64_t route, struct row_tally *t,
+	      struct kv_err *err)
 {
 	struct sql q = sql_open(st, SQL_TALLY_SET);
+	int64_t *numbers[TALLY_COLUMNS];
 
+	tally_numbers(t, numbers);
 	for (size_t i = 0; i < TALLY_COLUMNS; i++) {
 		sql_int(&q, *numbers[i]);
 	}
@@ -123,7 +109,7 @@ int tally_add(struct state *st, int64_t route, struct row_tally *t,
 	for (size_t i = 0; i < TALLY_COLUMNS; i++) {
 		*sums[i] += *more[i];
 	}
-	return status == KV_OK ? tally_set(st, route, sums, err) : status;
+	return status == KV_OK ? tally_set(st, route, &now, err) : status;
 }
 
 uint64_t tally_count(int64_t n)
@@ -136,11 +122,22 @@ uint64_t hold_id(const struct row_tally *t)
 	return tally_count(t->hold) + 1;
 }
 
-static uint64_t keys_of(const struct row_tally *t)
+static uint64_t yielded_of(const struct row_tally *t)
 {
-	return tally_count(t->rows[STATE_ROW_OWNED] +
-			   t->rows[STATE_ROW_YIELDED] +
-			   t->rows[STATE_ROW_STALE]);
+	return tally_count(t->rows[STATE_ROW_YIELDED] +
+			   t->rows[STATE_ROW_OVERRIDDEN]);
+}
+
+static uint64_t stale_of(const struct row_tally *t)
+{
+	return tally_count(t->rows[STATE_ROW_STALE] + t->rows[STATE_ROW_CLAIM] +
+			   t->rows[STATE_ROW_REVIVED]);
+}
+
+uint64_t tally_keys(const struct row_tally *t)
+{
+	return tally_count(t->rows[STATE_ROW_OWNED]) + yielded_of(t) +
+	       stale_of(t);
 }
 
 int state_ledger_count(struct state *st, int64_t route, uint64_t *n,
@@ -149,7 +146,7 @@ int state_ledger_count(struct state *st, int64_t route, uint64_t *n,
 	struct row_tally t;
 	int status = tally_get(st, route, &t, err);
 
-	*n = keys_of(&t);
+	*n = tally_keys(&t);
 	return status;
 }
 
@@ -167,16 +164,13 @@ int state_count_lists(struct state *st, int64_t route,
 		    counts->classes[c], counts->classes[STATE_CLASS_OTHER]);
 	}
 	counts->foreign = tally_count(t.foreign);
-	counts->yielded = tally_count(t.rows[STATE_ROW_YIELDED]);
+	counts->yielded = yielded_of(&t);
+	counts->overridden = tally_count(t.rows[STATE_ROW_OVERRIDDEN]);
 	counts->left = tally_count(t.rows[STATE_ROW_LEFT]);
-	counts->stale = tally_count(t.rows[STATE_ROW_STALE]);
+	counts->stale = stale_of(&t);
 	counts->held = tally_count(t.held);
 	counts->hold = t.held > 0 ? hold_id(&t) : 0;
-	counts->keys = keys_of(&t);
-	counts->overridden = 0;
-	if (status == KV_OK && counts->yielded > 0) {
-		status = overridden_count(st, route, &counts->overridden, err);
-	}
+	counts->keys = tally_keys(&t);
 	return status;
 }
 

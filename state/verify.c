@@ -22,6 +22,7 @@ int state_verify_load(struct state *st, int64_t route, struct arena *arena,
 		v->tried_ms = sql_get_u64(&q);
 		v->ended_ms = sql_get_u64(&q);
 		v->ended_keys = sql_get_u64(&q);
+		v->is_outdated = sql_get_int(&q) != 0;
 		for (size_t i = 0; i < STATE_DIFFERENCES; i++) {
 			v->n[i] = sql_get_u64(&q);
 		}
@@ -59,6 +60,7 @@ static int save_row(struct state *st, int64_t route,
 	sql_u64(&q, v->tried_ms);
 	sql_u64(&q, v->ended_ms);
 	sql_u64(&q, v->ended_keys);
+	sql_int(&q, v->is_outdated);
 	for (size_t i = 0; i < STATE_DIFFERENCES; i++) {
 		sql_u64(&q, n[i]);
 	}

@@ -119,6 +119,8 @@ endforeach()
 
 target_compile_definitions(test_route_scripts PRIVATE
   KVTEST_STORIES="${PROJECT_SOURCE_DIR}/tests/unit/route/stories")
+target_compile_definitions(test_state_upgrade PRIVATE
+  KVTEST_SCHEMA_13="${PROJECT_SOURCE_DIR}/tests/unit/state/schema_13.sql")
 
 # Calls that these tests make fail.
 target_link_options(test_resolve PRIVATE -Wl,--wrap=getaddrinfo)

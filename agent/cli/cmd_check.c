@@ -37,18 +37,6 @@ static void load_switches(const struct cli *cli, const struct cli_args *args,
 		KV_OK) {
 		s->n = 0;
 	}
-	/* A row of schema 8 does not name its stores, but the ledger does. */
-	for (size_t i = 0; i < s->n; i++) {
-		struct state_cut *row = &s->rows[i];
-		struct state_summary *ledger = NULL;
-
-		if (row->stores[0] == '\0' &&
-		    state_summary_of(st, row->name, &s->arena, &ledger,
-				     &ignored) == KV_OK &&
-		    ledger != NULL) {
-			row->stores = ledger->stores;
-		}
-	}
 	state_close(st);
 	kv_free(path);
 }

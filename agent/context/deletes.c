@@ -26,6 +26,15 @@ const char *delete_why_text(enum delete_why why)
 	return texts[why];
 }
 
+enum state_deletion delete_why_kind(enum delete_why why)
+{
+	if (why == DELETE_SKIPPED || why == DELETE_GIVEN) {
+		return STATE_DELETION_OF_COPY;
+	}
+	return why == DELETE_REPORTED ? STATE_DELETION_REPORTED
+				      : STATE_DELETION_INFERRED;
+}
+
 enum delete_why delete_why_of(const struct route_env *env, bool is_delete,
 			      bool inferred, bool skipped)
 {
@@ -71,20 +80,13 @@ static void begin_hold(struct route_env *env)
 		       keys - KV_MIN(env->fuse.pending, keys));
 	if (env->lists.held == 0 && !hold->reconciling) {
 		*hold = (struct state_hold){.keys = env->lists.keys,
-					    .known = 1,
 					    .began_ms = sched_wall(env->sched)};
 	}
 }
 
-/* Older versions did not save why deletes wait: only a person ends that hold.
- */
 void delete_loaded(struct route_env *env)
 {
 	env->fuse = (struct env_fuse){0};
-	if (env->lists.held > 0 && !env->pos.cp.hold.known) {
-		*position_edit_hold(env) =
-		    (struct state_hold){.cause = STATE_HOLD_MANY, .known = 1};
-	}
 }
 
 bool delete_has_older(const struct route_env *env)

@@ -47,6 +47,7 @@ enum delete_why {
 
 /* The reason in words, for the log: "reported by the source". */
 const char *delete_why_text(enum delete_why why);
+enum state_deletion delete_why_kind(enum delete_why why);
 
 /* Is the delete inferred? Then the source is read by name first, and the fuse
  * counts the delete. */

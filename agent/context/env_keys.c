@@ -64,7 +64,6 @@ struct slice env_source_key(const struct route_env *env, struct slice key,
 	return source_key;
 }
 
-/* This is also true of contested keys, which are stored with NO_ROOM. */
 bool env_is_no_room(enum state_cause cause)
 {
 	return cause == STATE_CAUSE_NO_ROOM || cause == STATE_CAUSE_NO_RIGHT ||

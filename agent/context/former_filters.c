@@ -1,35 +1,46 @@
 /* former_filters.c: which keys a reverse route has left out until now. */
 #include "agent/context/former_filters.h"
 
+#include "agent/context/position.h"
 #include "agent/rules/filter.h"
-#include "store/store_ops.h"
 
-void former_filters_begin(struct former_filters *f, uint64_t source_index)
+struct conf_route *former_filters_add(struct former_filters *f)
 {
-	if (f->widened_at == 0) {
-		f->widened_at = source_index;
+	mem_grow((void **)&f->confs, &f->cap, f->n + 1, sizeof *f->confs);
+	f->confs[f->n] = (struct conf_route){0};
+	return &f->confs[f->n++];
+}
+
+void former_filters_begin(struct route_env *env, uint64_t source_index)
+{
+	if (env->former_filters.n > 0 && env->pos.cp.widened_at == 0) {
+		position_set_widened_at(env, source_index);
 	}
 }
 
-bool former_filters_left_out(const struct former_filters *f,
+bool former_filters_left_out(const struct route_env *env,
 			     const struct store_pair *source,
 			     bool has_new_store)
 {
-	if (!filter_pass(&f->conf, source->key)) {
-		return has_new_store || f->widened_at == 0 ||
-		       source->index <= f->widened_at;
-	}
-	/* A restore also brings back old keys whose rows are gone. And no
-	 * filter applies to the prefix's own value. */
-	if (has_new_store || store_is_prefix_key(source->key)) {
+	const struct former_filters *f = &env->former_filters;
+	uint64_t widened_at = env->pos.cp.widened_at;
+
+	if (!has_new_store && widened_at != 0 && source->index > widened_at) {
 		return false;
 	}
-	return f->passed_index != 0 && source->index <= f->passed_index;
+	for (size_t i = 0; i < f->n; i++) {
+		if (!filter_pass(&f->confs[i], source->key)) {
+			return true;
+		}
+	}
+	return false;
 }
 
 void former_filters_clear(struct former_filters *f)
 {
-	conf_route_clear(&f->conf);
-	f->widened_at = 0;
-	f->passed_index = 0;
+	for (size_t i = 0; i < f->n; i++) {
+		conf_route_clear(&f->confs[i]);
+	}
+	kv_free(f->confs);
+	*f = (struct former_filters){0};
 }

@@ -83,7 +83,8 @@ void position_reconciled(struct route_env *env, uint64_t index, bool exact,
 	p->reached = KV_MAX(p->reached, to);
 	p->checked_to = KV_MAX(p->checked_to, to);
 	p->private_cp.complete = true;
-	p->private_cp.owners = true;
+	p->private_cp.has_former_filters = false;
+	p->private_cp.widened_at = 0;
 	p->private_cp.exact = exact && p->unnamed_to <= to;
 	move_checkpoint(p, to, run);
 }
@@ -137,6 +138,11 @@ void position_set_replaces_replay(struct route_env *env, bool replaces_replay)
 	env->pos.private_cp.replaces_replay = replaces_replay;
 }
 
+void position_set_widened_at(struct route_env *env, uint64_t index)
+{
+	env->pos.private_cp.widened_at = index;
+}
+
 void position_note_unnamed(struct route_env *env, uint64_t index)
 {
 	if (index > env->pos.cp.index) {
@@ -147,11 +153,12 @@ void position_note_unnamed(struct route_env *env, uint64_t index)
 
 /* ---- what is saved along with the indexes */
 
-char *position_edit_identity(struct route_env *env, enum mark_side side)
+struct state_store *position_edit_store(struct route_env *env,
+					enum mark_side side)
 {
 	struct state_checkpoint *cp = &env->pos.private_cp;
 
-	return side == MARK_SOURCE ? cp->source_identity : cp->target_identity;
+	return side == MARK_SOURCE ? &cp->source : &cp->target;
 }
 
 uint64_t *position_edit_former(struct route_env *env, enum mark_side side)

@@ -52,6 +52,8 @@ void position_set_incomplete(struct route_env *env);
 /* Does only a changed setting call for that reconcile? */
 void position_set_settings_pass(struct route_env *env, bool is_settings_pass);
 void position_set_replaces_replay(struct route_env *env, bool replaces_replay);
+/* See former_filters.h. */
+void position_set_widened_at(struct route_env *env, uint64_t index);
 /* Until `index` the source may have had a key that neither the ledger nor a
  * list names. */
 void position_note_unnamed(struct route_env *env, uint64_t index);
@@ -61,8 +63,8 @@ void position_note_unnamed(struct route_env *env, uint64_t index);
  * Other modules have the rules for these parts. Each function returns one part
  * to change, and gives no access to the rest of the checkpoint. */
 
-/* A text of STATE_IDENTITY_MAX bytes. */
-char *position_edit_identity(struct route_env *env, enum mark_side side);
+struct state_store *position_edit_store(struct route_env *env,
+					enum mark_side side);
 /* An array of STATE_FORMER hashes. */
 uint64_t *position_edit_former(struct route_env *env, enum mark_side side);
 struct state_fuse *position_edit_fuse(struct route_env *env);

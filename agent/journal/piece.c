@@ -116,7 +116,7 @@ struct slice note_value(struct slice note, struct slice key, struct arena *a)
 
 /* Later versions keep the checksum, so they are not taken for damage. */
 enum record_verdict note_parse(const struct store_pair *pair,
-			       struct slice *note)
+			       struct state_found *note)
 {
 	struct slice v = pair->value;
 	struct kv_hash sum;
@@ -124,12 +124,16 @@ enum record_verdict note_parse(const struct store_pair *pair,
 	if (v.n < FRAME_BYTES) {
 		return RECORD_DAMAGED;
 	}
-	*note = slice_of(v.p + FRAME_BYTES, v.n - FRAME_BYTES);
-	sum = sum_of(pair->key, *note);
+	*note = (struct state_found){
+	    .bytes = slice_of(v.p + FRAME_BYTES, v.n - FRAME_BYTES),
+	    .format = v.p[0],
+	    .version_a = pair->version.a,
+	    .version_b = pair->version.b};
+	sum = sum_of(pair->key, note->bytes);
 	if (memcmp(sum.b, v.p + 1, SUM_BYTES) != 0) {
 		return RECORD_DAMAGED;
 	}
-	return v.p[0] > JOURNAL_VERSION ? RECORD_NEWER : RECORD_INTACT;
+	return note->format > JOURNAL_VERSION ? RECORD_NEWER : RECORD_INTACT;
 }
 
 struct slice piece_value(const struct piece *p, struct slice key,
@@ -154,8 +158,9 @@ struct slice piece_value(const struct piece *p, struct slice key,
 enum record_verdict piece_parse(const struct store_pair *pair, struct piece *p)
 {
 	uint64_t v[NUMBERS];
-	struct slice s = {0};
-	enum record_verdict verdict = note_parse(pair, &s);
+	struct state_found whole = {0};
+	enum record_verdict verdict = note_parse(pair, &whole);
+	struct slice s = whole.bytes;
 
 	if (verdict != RECORD_INTACT || s.n < sizeof v) {
 		return verdict == RECORD_NEWER ? verdict : RECORD_DAMAGED;
@@ -173,6 +178,7 @@ enum record_verdict piece_parse(const struct store_pair *pair, struct piece *p)
 				    .base_bytes = v[5],
 				    .bytes = v[6],
 				    .pieces = v[7]},
-			    .bytes = slice_of(s.p + sizeof v, s.n - sizeof v)};
+			    .bytes = slice_of(s.p + sizeof v, s.n - sizeof v),
+			    .format = whole.format};
 	return RECORD_INTACT;
 }

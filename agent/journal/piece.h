@@ -5,7 +5,7 @@
 #include "agent/journal/journal.h"
 #include "state/record/records.h"
 
-#define JOURNAL_VERSION 1
+#define JOURNAL_VERSION STATE_RECORD_FORMAT
 
 /* The first letter of a record's name. Pieces sort before notes. */
 enum record_kind { KIND_PIECE = 's', KIND_NOTE = 'w' };
@@ -27,6 +27,7 @@ struct piece {
 	struct state_position after; /* the piece before it */
 	struct journal_tip tip;	     /* tip.end is its own position */
 	struct slice bytes;
+	unsigned format; /* of a piece that was read */
 };
 
 /* The key DIR/NAME, in the arena. */
@@ -46,6 +47,6 @@ enum record_verdict { RECORD_INTACT, RECORD_DAMAGED, RECORD_NEWER };
 /* The results point into the pair. piece_parse leaves out p->tip.end. */
 enum record_verdict piece_parse(const struct store_pair *pair, struct piece *p);
 enum record_verdict note_parse(const struct store_pair *pair,
-			       struct slice *note);
+			       struct state_found *note);
 
 #endif /* KV_PIECE_H */

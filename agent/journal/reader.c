@@ -7,15 +7,9 @@
 #include "store/base/scope.h"
 #include "store/internal/paging.h"
 
-/* Slices whose bytes are from kv_malloc. */
-struct blobs {
-	struct slice *items;
-	size_t n, cap;
-};
-
-/* Likewise. */
-struct notes {
-	struct state_found_note *items;
+/* Segments or notes, whose bytes are from kv_malloc. */
+struct records {
+	struct state_found *items;
 	size_t n, cap;
 };
 
@@ -25,8 +19,7 @@ struct chain {
 	bool anchored;	/* the segments continue a base, or the stamp */
 	bool forks;	/* a piece skips the position of the file's stamp */
 	uint64_t index; /* of the target, at the last record */
-	struct blobs segments;
-	struct notes notes;
+	struct records segments, notes;
 	/* The segment whose last piece has not come yet. */
 	struct piece first;
 	struct state_position part_end;
@@ -60,42 +53,25 @@ struct reader_work {
 	struct chain chain;
 };
 
-static void blobs_add(struct blobs *b, const void *p, size_t n)
-{
-	mem_grow((void **)&b->items, &b->cap, b->n + 1, sizeof *b->items);
-	b->items[b->n++] = slice_of(p, n);
-}
-
-static void blobs_clear(struct blobs *b)
-{
-	for (size_t i = 0; i < b->n; i++) {
-		kv_free((void *)(uintptr_t)b->items[i].p);
-	}
-	kv_free(b->items);
-	*b = (struct blobs){0};
-}
-
-static void notes_add(struct notes *l, struct slice bytes,
-		      struct store_version version)
+static void records_add(struct records *l, struct state_found record)
 {
 	mem_grow((void **)&l->items, &l->cap, l->n + 1, sizeof *l->items);
-	l->items[l->n++] = (struct state_found_note){
-	    slice_of(kv_memdup(bytes.p, bytes.n), bytes.n), version.a,
-	    version.b};
+	l->items[l->n++] = record;
 }
 
-static void notes_free(struct notes *l)
+static void records_clear(struct records *l)
 {
 	for (size_t i = 0; i < l->n; i++) {
 		kv_free((void *)(uintptr_t)l->items[i].bytes.p);
 	}
 	kv_free(l->items);
+	*l = (struct records){0};
 }
 
 static void chain_clear(struct chain *c)
 {
-	blobs_clear(&c->segments);
-	notes_free(&c->notes);
+	records_clear(&c->segments);
+	records_clear(&c->notes);
 	kv_free(c->part);
 	*c = (struct chain){0};
 }
@@ -164,13 +140,15 @@ static void end_segment(struct reader_work *w, const struct piece *last)
 
 	PRE(last->last && c->part != NULL);
 	if (c->first.base) {
-		blobs_clear(&c->segments);
+		records_clear(&c->segments);
 		c->anchored = true;
 		f->has_gap = false;
 	} else if (state_position_cmp(c->first.after, f->tip.end) != 0) {
 		f->has_gap = true;
 	}
-	blobs_add(&c->segments, c->part, c->part_n);
+	records_add(&c->segments,
+		    (struct state_found){.bytes = slice_of(c->part, c->part_n),
+					 .format = last->format});
 	c->part = NULL;
 	f->tip = last->tip;
 }
@@ -219,7 +197,7 @@ static enum record_verdict add_record(struct reader_work *w,
 	struct journal_found *f = &w->reader->found;
 	struct state_position covered = {f->tip.end.term, f->tip.covered};
 	enum record_verdict verdict;
-	struct slice note;
+	struct state_found note;
 	struct piece piece;
 
 	f->term = KV_MAX(f->term, at.term);
@@ -238,7 +216,8 @@ static enum record_verdict add_record(struct reader_work *w,
 	}
 	verdict = note_parse(pair, &note);
 	if (verdict == RECORD_INTACT) {
-		notes_add(&w->chain.notes, note, pair->version);
+		note.bytes.p = kv_memdup(note.bytes.p, note.bytes.n);
+		records_add(&w->chain.notes, note);
 		w->chain.index = KV_MAX(w->chain.index, pair->index);
 	}
 	return verdict;

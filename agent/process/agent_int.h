@@ -117,7 +117,8 @@ struct agent_cut {
 	struct list link;
 	struct list by_name; /* in agent.cut_names */
 	char *name;	     /* of the route */
-	char *back; /* of the route in the other direction: NAME-back */
+	char *back;	 /* of the route in the other direction: NAME-back */
+	char *former_of; /* see state_cut */
 	/* As it is saved; owns `stores`. It may record no switch at all. */
 	struct state_cut row;
 	bool forgotten; /* its keeper is about to remove the cut row */
@@ -237,6 +238,7 @@ struct agent_cut *agent_find_cut_row(struct agent *a, const char *name);
 /* The same, but makes an empty one if there is none. */
 struct agent_cut *agent_need_cut(struct agent *a,
 				 const char *name) KV_MUSTCHECK;
+void agent_set_former_of(struct agent_cut *cut, const char *route);
 /* Copies a cut row to a name that no route has, since its route has other
  * stores now. It still counts for any route between its own stores. */
 struct agent_cut *agent_copy_to_former(struct agent *a,

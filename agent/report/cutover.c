@@ -348,8 +348,7 @@ static void add_forgotten(json_t *object, struct agent *a,
 	if (route.replaced.file_ms < st->began_ms || !agent_leads(r)) {
 		return;
 	}
-	file =
-	    saved_file_path(a->p.state_path, st->name, route.replaced.file_ms);
+	file = saved_file_last_path(a->p.state_path, st->name, &route.replaced);
 	json_add_text(object, "saved_file", file);
 	json_add_uint(object, "saved_keys", route.replaced.file_values);
 	kv_free(file);

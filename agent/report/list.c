@@ -158,7 +158,7 @@ static struct slice place_in(struct page *g, const struct saved_file *f,
 {
 	char *place = arena_alloc(&g->arena, PLACE_DIGITS + key.n + 1);
 
-	(void)snprintf(place, PLACE_DIGITS + 1, "%020" PRIu64, f->time_ms);
+	(void)snprintf(place, PLACE_DIGITS + 1, "%020" PRIu64, f->name.time_ms);
 	memcpy(place + PLACE_DIGITS, key.p, key.n);
 	return slice_of(place, PLACE_DIGITS + key.n);
 }
@@ -181,7 +181,8 @@ static int read_saved_file(struct page *g, const struct saved_file *f,
 	for (size_t i = 0; status == KV_OK && i < n; i++) {
 		json_t *entry = add_entry(g, keys[i]);
 
-		json_add_uint(entry, "time_ms", f->time_ms);
+		json_add_uint(entry, "time_ms", f->name.time_ms);
+		json_add_bool(entry, "routine", f->name.kind == SAVED_ROUTINE);
 		json_add_text(entry, "file", f->path);
 		g->last = place_in(g, f, keys[i]);
 		g->n++;

@@ -8,23 +8,24 @@
 /* For so long, later files do not hide those of a rollback. */
 #define ROLLBACK_SHOWN_MS ((uint64_t)24 * 3600 * 1000)
 
-/* The route's files on this machine. Each is known by the time in its name. */
+/* The route's files on this machine. */
 struct files {
 	const struct report_replaced *r;
-	uint64_t *times; /* the oldest first */
+	struct saved_name *names; /* the oldest first */
 	size_t n;
 	uint64_t loss_ms; /* see find_loss() */
 	enum bring_back_way way;
 };
 
-static uint64_t newest_lost_file(const struct files *f)
+/* NULL: there is none. */
+static const struct saved_name *newest_lost_file(const struct files *f)
 {
 	for (size_t i = f->n; i-- > 0;) {
-		if (saved_file_is_lost(f->r->state, f->r->route, f->times[i])) {
-			return f->times[i];
+		if (f->names[i].kind == SAVED_LOST) {
+			return &f->names[i];
 		}
 	}
-	return 0;
+	return NULL;
 }
 
 /* When the source began to lose the values that may be needed now, or 0. */
@@ -37,69 +38,65 @@ static uint64_t find_loss(const struct files *f)
 		return r->hold_began_ms;
 	}
 	if (r->has_failed_over) { /* which has dropped the checkpoint */
-		uint64_t newest_ms = newest_lost_file(f);
+		const struct saved_name *lost = newest_lost_file(f);
+		uint64_t newest_ms = lost == NULL ? 0 : lost->time_ms;
 
 		return newest_ms - KV_MIN(ROLLBACK_SHOWN_MS, newest_ms);
 	}
 	if (rollback_ms < r->pass_ms ||
-	    rollback_ms + ROLLBACK_SHOWN_MS < f->times[f->n - 1]) {
+	    rollback_ms + ROLLBACK_SHOWN_MS < f->names[f->n - 1].time_ms) {
 		return 0;
 	}
 	return r->known->rollback_from_ms;
 }
 
-static bool is_of_loss(const struct files *f, uint64_t time_ms)
+/* `file` may be NULL. */
+static bool is_of_loss(const struct files *f, const struct saved_name *file)
 {
-	return f->loss_ms != 0 && time_ms >= f->loss_ms &&
-	       saved_file_is_lost(f->r->state, f->r->route, time_ms);
+	return f->loss_ms != 0 && file != NULL && file->kind == SAVED_LOST &&
+	       file->time_ms >= f->loss_ms;
 }
 
-static bool is_forgotten(const struct report_replaced *r, uint64_t time_ms)
-{
-	return saved_file_is_forgotten(
-	    time_ms, saved_file_is_lost(r->state, r->route, time_ms),
-	    r->forgotten);
-}
-
-static uint64_t find_last(const struct files *f)
+static const struct saved_name *find_last(const struct files *f)
 {
 	if (f->r->values == 0) {
 		return newest_lost_file(f);
 	}
 	for (size_t i = 0; i < f->n; i++) {
-		if (f->times[i] == f->r->known->file_ms) {
-			return f->times[i];
+		if (saved_file_is_last(f->names[i], f->r->known)) {
+			return &f->names[i];
 		}
 	}
-	return f->times[f->n - 1];
+	return &f->names[f->n - 1];
 }
 
-static uint64_t count_values(const struct report_replaced *r, uint64_t time_ms,
-			     const char *path)
+static uint64_t count_values(const struct report_replaced *r,
+			     struct saved_name file, const char *path)
 {
 	/* Each agent has a routine file of that name, and a single pass may
 	 * have continued one that the checkpoint did not name. */
 	bool is_shared =
-	    saved_file_is_routine(time_ms) && (r->has_ha || r->pass_ms != 0);
+	    file.kind == SAVED_ROUTINE && (r->has_ha || r->pass_ms != 0);
 
-	if (time_ms == r->known->file_ms && !is_shared) {
+	if (saved_file_is_last(file, r->known) && !is_shared) {
 		return r->known->file_values;
 	}
 	return saved_file_count(path);
 }
 
-static json_t *describe(const struct files *f, uint64_t time_ms)
+static json_t *describe(const struct files *f, const struct saved_name *file)
 {
 	const struct report_replaced *r = f->r;
-	char *path = saved_file_path(r->state, r->route, time_ms);
+	char *path = saved_file_path(r->state, r->route, *file);
 	char *command = bring_back_command(&r->stores, f->way, path);
 	char *restore =
 	    bring_back_command(&r->stores, BRING_BACK_TO_TARGET, path);
 	char *show_earlier = bring_back_show_earlier(path);
 	json_t *object = json_object();
 
-	json_add_uint(object, "file_ms", time_ms);
-	json_add_uint(object, "file_values", count_values(r, time_ms, path));
+	json_add_uint(object, "file_ms", file->time_ms);
+	json_add_bool(object, "routine", file->kind == SAVED_ROUTINE);
+	json_add_uint(object, "file_values", count_values(r, *file, path));
 	json_add_text(object, "file", path);
 	json_add_text(object, "restore", restore);
 	json_add_text(object, "command", command);
@@ -108,7 +105,7 @@ static json_t *describe(const struct files *f, uint64_t time_ms)
 	json_add_text(object, "restore_warning",
 		      bring_back_warning(&r->stores, BRING_BACK_TO_TARGET));
 	json_add_text(object, "show_earlier", show_earlier);
-	json_add_bool(object, "of_loss", is_of_loss(f, time_ms));
+	json_add_bool(object, "of_loss", is_of_loss(f, file));
 	kv_free(path);
 	kv_free(command);
 	kv_free(restore);
@@ -117,21 +114,21 @@ static json_t *describe(const struct files *f, uint64_t time_ms)
 }
 
 /* Is the file shown, after newer ones with `shown` values? */
-static bool is_wanted(const struct files *f, uint64_t time_ms, uint64_t last,
-		      uint64_t shown)
+static bool is_wanted(const struct files *f, const struct saved_name *file,
+		      const struct saved_name *last, uint64_t shown)
 {
 	uint64_t since_ms = f->r->pass_ms;
 
-	if (time_ms == last) {
+	if (file == last) {
 		return true;
 	}
 	if (since_ms == 0) {
-		return is_of_loss(f, time_ms);
+		return is_of_loss(f, file);
 	}
-	if (saved_file_is_routine(time_ms)) {
+	if (file->kind == SAVED_ROUTINE) {
 		since_ms = saved_file_day(since_ms);
 	}
-	return shown < f->r->values && time_ms >= since_ms;
+	return shown < f->r->values && file->time_ms >= since_ms;
 }
 
 /* The files of a loss come first, and the oldest of them last: it has the
@@ -141,21 +138,22 @@ static bool is_wanted(const struct files *f, uint64_t time_ms, uint64_t last,
 static void add_files(json_t *object, const struct files *f)
 {
 	json_t *list = json_object_get(object, "bring_back");
-	uint64_t last = find_last(f), shown = 0;
+	const struct saved_name *last = find_last(f);
+	uint64_t shown = 0;
 	size_t n_lost = 0;
 
 	for (size_t i = f->n; i-- > 0;) {
 		json_t *file;
 
-		if (!is_wanted(f, f->times[i], last, shown)) {
+		if (!is_wanted(f, &f->names[i], last, shown)) {
 			continue;
 		}
-		file = describe(f, f->times[i]);
+		file = describe(f, &f->names[i]);
 		shown += json_number_of(file, "file_values");
-		if (f->times[i] == last) {
+		if (&f->names[i] == last) {
 			(void)json_object_update_existing(object, file);
 		}
-		if (is_forgotten(f->r, f->times[i])) {
+		if (saved_file_is_forgotten(f->names[i], f->r->forgotten)) {
 			json_decref(file);
 			continue;
 		}
@@ -170,8 +168,7 @@ static void add_way(json_t *object, struct files *f)
 {
 	struct bring_back stores = f->r->stores;
 
-	stores.source_went_back =
-	    f->loss_ms != 0 && is_of_loss(f, newest_lost_file(f));
+	stores.source_went_back = is_of_loss(f, newest_lost_file(f));
 	f->way = bring_back_way(&stores);
 	json_add_text(object, "overwrites", bring_back_overwrites(f->way));
 	json_add_bool(object, "needs_pause",
@@ -184,9 +181,9 @@ static uint64_t count_lost(const struct files *f)
 	uint64_t values = 0;
 
 	for (size_t i = 0; i < f->n; i++) {
-		if (is_of_loss(f, f->times[i])) {
+		if (is_of_loss(f, &f->names[i])) {
 			char *path = saved_file_path(f->r->state, f->r->route,
-						     f->times[i]);
+						     f->names[i]);
 
 			values += saved_file_count(path);
 			kv_free(path);
@@ -204,12 +201,12 @@ json_t *report_replaced(const struct report_replaced *r)
 	json_t *object;
 
 	if (r->state != NULL && may_have_files) {
-		f.times = saved_files_of_route(r->state, r->route, &f.n);
+		f.names = saved_files_of_route(r->state, r->route, &f.n);
 	}
 	f.loss_ms = f.n > 0 ? find_loss(&f) : 0;
 	values = r->values > 0 ? r->values : count_lost(&f);
 	if (values == 0) {
-		kv_free(f.times);
+		kv_free(f.names);
 		return json_null();
 	}
 	object = json_object();
@@ -230,7 +227,7 @@ json_t *report_replaced(const struct report_replaced *r)
 		add_way(object, &f);
 		add_files(object, &f);
 	}
-	kv_free(f.times);
+	kv_free(f.names);
 	return object;
 }
 

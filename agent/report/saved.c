@@ -169,7 +169,7 @@ static int load_verify(struct report_file *f, int64_t route,
 		out->keys = v.keys;
 		out->ended_ms = v.ended_ms;
 		out->ended_keys = v.ended_keys;
-		out->is_outdated = state_verify_is_outdated(&v);
+		out->is_outdated = v.is_outdated;
 		memcpy(out->n, v.n, sizeof out->n);
 		out->first = first;
 	}
@@ -342,10 +342,6 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 		status = contested_count(f->state, r->route, &counts,
 					 &n_contested, err);
 	}
-	if (status == KV_OK) {
-		status = left_out_load(f->state, r->name, &st->left_out,
-				       st->left_out_text, err);
-	}
 	if (status != KV_OK) {
 		return status;
 	}
@@ -353,6 +349,9 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	source = stores == NULL ? NULL : fingerprint_uri(stores, "source");
 	target = stores == NULL ? NULL : fingerprint_uri(stores, "target");
 	fill(f, &now, removed, &s);
+	st->left_out = r->live.left_out;
+	memcpy(st->left_out_text, r->live.left_out_text,
+	       sizeof st->left_out_text);
 	if (cut->cut_ms != 0) {
 		st->left_out = 0;
 		st->phase_since_ms = cut->cut_ms;

@@ -283,7 +283,7 @@ static bool is_refused(const struct plan *p, const struct plan_line *line,
 	}
 	return row->source_index == line->index &&
 	       row->cause != STATE_CAUSE_SOURCE_HIDDEN &&
-	       !contested_is_reason(row->reason);
+	       row->cause != STATE_CAUSE_CONTESTED;
 }
 
 /* Turns puts that the target has refused before into quarantined keys. Runs on

@@ -10,17 +10,14 @@
 #include "agent/route/route_int.h"
 #include "agent/write/reverse.h"
 #include "agent/write/shared.h"
+#include "state/fields.h"
 
 /* Appends a field to the fingerprint of the settings, in place of the one that
  * was appended before. */
 static void set_field(struct route *r, const char *name, const char *value)
 {
-	char *filters = kv_asprintf("%.*s%zu:%s=%zu:%s\n",
-				    (int)r->load.filters_n, r->load.filters,
-				    strlen(name), name, strlen(value), value);
-
-	kv_free(r->load.filters);
-	r->load.filters = filters;
+	r->load.filters[r->load.filters_n] = '\0';
+	fields_append(&r->load.filters, name, value);
 }
 
 /* ---- pairs ---- */

@@ -232,7 +232,7 @@ void route_status(const struct route *r, struct route_status *out)
 	out->replaced = r->env.pos.cp.replaced;
 	out->doubt = r->env.pos.cp.doubt;
 	out->forgotten = replaced_forgotten(&r->env);
-	out->doubts_first_copy = route_is_first_copy_in_doubt(r);
+	out->doubts_first_copy = doubt_is_of_first_copy(&r->env.pos.cp);
 	out->changed_variables = r->scan.changed_variables;
 	out->extra = r->seed.extra;
 	out->saved_values = r->env.counts.saved_values;
@@ -317,5 +317,7 @@ void route_save_status(struct route *r)
 	l.error_side = st.error.tags & STATE_SIDES;
 	l.seen = KV_MAX(r->follow.position, l.applied);
 	l.lag_ms = st.lag_ms;
-	live_save(&r->live, &l, &r->left_out.found);
+	l.left_out = r->left_out.found.names;
+	memcpy(l.left_out_text, r->left_out.found.text, sizeof l.left_out_text);
+	live_save(&r->live, &l);
 }

@@ -40,7 +40,7 @@
  * other. Add 2, because serial + 1 is reserved for the automatic resume. */
 static uint64_t next_serial(const struct state_orders *o, uint64_t wall_ms)
 {
-	return KV_MAX(wall_ms, state_pause_serial(o) + 2);
+	return KV_MAX(wall_ms, o->serial + 2);
 }
 
 static int change_orders(const struct route_command *c, uint64_t wall_ms,
@@ -60,9 +60,8 @@ static int change_orders(const struct route_command *c, uint64_t wall_ms,
 	case ROUTE_ORDER_RESUME:
 		/* The end of a pause must not end a longer one. */
 		if (c->until_ms == 0 || c->until_ms == o->until_ms) {
-			o->serial = c->until_ms == 0
-					? next_serial(o, wall_ms)
-					: state_pause_serial(o) + 1;
+			o->serial = c->until_ms == 0 ? next_serial(o, wall_ms)
+						     : o->serial + 1;
 			o->paused_ms = 0;
 			o->until_ms = 0;
 		}

@@ -330,37 +330,27 @@ uint64_t fuse_recent_net(struct state_fuse *fuse, uint64_t now, uint64_t keys)
 	uint64_t recent = fuse_recent(fuse, now), peak = keys;
 
 	for (size_t i = 0; i < KV_COUNT(fuse->peaks); i++) {
-		uint64_t deletes = i == 0 ? fuse->deletes : fuse->older[i - 1];
-
-		if (deletes > 0 && fuse->peaks[i] == 0) {
-			return recent; /* the peak is not known */
-		}
 		peak = KV_MAX(peak, fuse->peaks[i]);
 	}
 	return KV_MIN(recent, peak - keys);
 }
 
-/* A peak is at least 1, because 0 means that it is not known. */
 void fuse_note_keys(struct state_fuse *fuse, uint64_t now, uint64_t keys)
 {
 	move_slots(fuse, now);
-	if (fuse->peaks[0] == 0) {
-		/* An older version may have counted some without a peak. */
-		fuse->peaks[0] = KV_MAX(keys + fuse->deletes, 1);
-	}
 	fuse->peaks[0] = KV_MAX(fuse->peaks[0], keys);
 }
 
 void fuse_count(struct state_fuse *fuse, uint64_t now)
 {
-	fuse_note_keys(fuse, now, 0); /* the peak may be in the slot before */
+	move_slots(fuse, now);
 	fuse->deletes++;
 }
 
 void fuse_excuse(struct state_fuse *fuse)
 {
 	for (size_t i = 0; i < KV_COUNT(fuse->peaks); i++) {
-		if (fuse->peaks[i] > 1) {
+		if (fuse->peaks[i] > 0) {
 			fuse->peaks[i]--;
 		}
 	}

@@ -86,7 +86,7 @@ void reference_recall(struct reference *ref, struct state *state)
 {
 	bool is_target = ref->side == SURVEY_TARGET;
 	struct state_checkpoint cp;
-	const char *identity;
+	const struct state_store *saved;
 	struct kv_err err;
 	int64_t route = 0;
 
@@ -96,13 +96,11 @@ void reference_recall(struct reference *ref, struct state *state)
 	    state_checkpoint_load(state, route, &cp, &err) != KV_OK) {
 		return;
 	}
-	identity = is_target ? cp.target_identity : cp.source_identity;
-	if (identity_history(identity) == HISTORY_REPLACED) {
+	saved = is_target ? &cp.target : &cp.source;
+	if (saved->history == HISTORY_REPLACED) {
 		return; /* the ledger describes a store that was replaced */
 	}
-	if (identity_history(identity) == HISTORY_SAME) {
-		memcpy(ref->identity, identity, sizeof ref->identity);
-	}
+	memcpy(ref->identity, saved->identity, sizeof ref->identity);
 	ref->index = is_target ? cp.target_index : cp.source_index;
 	recall_rows(ref, state, route);
 }

@@ -185,61 +185,10 @@ void left_out_finish_forecast(const struct left_out *b, struct forecast *f)
 	forecast_finish(f);
 }
 
-bool left_out_is_raw(const struct store *source)
-{
-	const struct uri *u = store_uri(source);
-
-	for (size_t i = 0; i < u->n_options; i++) {
-		if (strcmp(u->options[i].name, "raw_prefix") == 0) {
-			return true;
-		}
-	}
-	return false;
-}
-
 void left_out_cancel(struct left_out *b)
 {
 	if (b->busy) {
 		b->canceled = true;
 		store_cancel(&b->scan.req);
 	}
-}
-
-/* ---- in the state file ----
- *
- * The count is a status row of its own, under a name that no route can have:
- * `seen` is the count, and `error` the text. */
-
-static int64_t row_of(const char *route)
-{
-	char *name = kv_asprintf("left out: %s", route);
-	int64_t row = state_live_number(name);
-
-	kv_free(name);
-	return row;
-}
-
-int left_out_save(struct state *st, const char *route, uint64_t names,
-		  const char *text, struct kv_err *err)
-{
-	struct state_live row;
-	int status = state_live_load(st, row_of(route), &row, err);
-
-	if (status != KV_OK || strcmp(row.error, text) == 0) {
-		return status;
-	}
-	row.seen = names;
-	memcpy(row.error, text, sizeof row.error);
-	return state_live_save(st, row_of(route), &row, err);
-}
-
-int left_out_load(struct state *st, const char *route, uint64_t *names,
-		  char *text, struct kv_err *err)
-{
-	struct state_live row = {0};
-	int status = state_live_load(st, row_of(route), &row, err);
-
-	*names = row.seen;
-	memcpy(text, row.error, sizeof row.error);
-	return status;
 }

@@ -52,16 +52,7 @@ void left_out_count(struct left_out *b, struct store *source, bool empty,
 void left_out_finish_forecast(const struct left_out *b, struct forecast *f);
 /* Does the URI stand for the whole store, without confirming ?prefix=/? */
 bool left_out_is_whole(const struct store *source);
-/* Does the URI have a raw_prefix? */
-bool left_out_is_raw(const struct store *source);
 /* Asks for an early end; `done` is still called if a scan is under way. */
 void left_out_cancel(struct left_out *b);
-
-/* Keep a route's `names` and `text` in the state file, for `status`. `text` has
- * KV_ERR_TEXT_MAX bytes. The next agent starts without them. */
-int left_out_save(struct state *st, const char *route, uint64_t names,
-		  const char *text, struct kv_err *err) KV_MUSTCHECK;
-int left_out_load(struct state *st, const char *route, uint64_t *names,
-		  char *text, struct kv_err *err) KV_MUSTCHECK;
 
 #endif /* KV_LEFT_OUT_H */

@@ -58,8 +58,8 @@ struct verify_status {
 	/* When the last complete one ended; 0: there was none. */
 	uint64_t ended_ms;
 	uint64_t ended_keys;
-	bool is_outdated;	       /* see state_verify_is_outdated() */
-	uint64_t n[STATE_DIFFERENCES]; /* keys that differ, by kind */
+	bool is_outdated;		      /* see struct state_verify */
+	uint64_t n[STATE_DIFFERENCES];	      /* keys that differ, by kind */
 	const struct state_difference *first; /* some of them */
 	size_t n_first;
 	struct parent_findings parents; /* not in the state file */

@@ -24,10 +24,9 @@ void history_continue(struct route_env *env, const struct store_origin *source,
 /* Adds to what is known of both stores. HISTORY_SAME changes nothing. */
 void history_note(struct route_env *env, enum history source,
 		  enum history target);
-/* The identity of the store that the route has worked with last, for
- * identity_judge(). */
-const char *history_known_identity(const struct route_env *env,
-				   enum mark_side side);
+/* The store that the route has worked with last. */
+struct state_store history_known_store(const struct route_env *env,
+				       enum mark_side side);
 /* Sets *err to say that this key proves a rollback of the source. A route that
  * gets this error starts over. */
 void history_fail_went_back(struct slice source_key, struct kv_err *err);

@@ -158,7 +158,7 @@ bool reverse_doubts_target(const struct route_env *env)
 	const struct route_env *reverse = env->pair.reverse;
 
 	return reverse != NULL && reverse->pos.cp.doubt.hold != 0 &&
-	       reverse->pos.cp.doubt.cause == STATE_DOUBT_ROLLBACK;
+	       doubt_is_of_source(&reverse->pos.cp.doubt);
 }
 
 bool reverse_has_contested(const struct route_env *env, struct slice key)

@@ -60,7 +60,6 @@ void memory_forget(struct state *st)
 		newest_clear(&st->memories[i]->newest);
 		spaced_clear(&st->memories[i]->spaced);
 		walk_clear(&st->memories[i]->walk);
-		st->memories[i]->knows_overridden = false;
 	}
 }
 

@@ -14,8 +14,6 @@ int state_ledger_leased(struct state *st, int64_t route, struct arena *arena,
 	}
 	q = sql_open(st, SQL_LEDGER_LEASED_OURS);
 	sql_int(&q, route);
-	sql_int(&q, STATE_ROW_OWNED);
-	sql_int(&q, STATE_ROW_STALE);
 	ledger_rows(&q, route, arena, rows, n);
 	return tx_end(st, sql_close(&q, err), err);
 }

@@ -1,6 +1,5 @@
 /* ledger.c: the rows of the ledger. Each row has a checksum of its route, its
  * key and its content, which is checked whenever the row is read. */
-#include "state/ledger/stored_row.h"
 #include "state/state_int.h"
 
 /* Indexes are saved as SQLite's signed numbers: a larger one would count as
@@ -9,19 +8,21 @@
 
 #define ROW_LEASED ((uint64_t)256)
 
-static int64_t row_sum(int64_t route, const struct stored_row *r)
+static int64_t row_sum(int64_t route, const struct state_row *r)
 {
-	uint8_t bytes[64];
+	uint8_t bytes[72];
 	struct pack b = {.p = bytes};
 
 	pack_u64(&b, (uint64_t)route);
 	pack_u64(&b, sum_part(r->key));
-	/* Rows without a lease have the same checksum as in older files. */
 	pack_u64(&b, (uint64_t)r->kind | (r->leased ? ROW_LEASED : 0));
 	pack_u64(&b, r->source_index);
 	pack_u64(&b, r->version_a);
 	pack_u64(&b, r->version_b);
 	pack_bytes(&b, r->hash.b, sizeof r->hash.b);
+	if (r->kind == STATE_ROW_REVIVED) {
+		pack_u64(&b, r->revived_index);
+	}
 	return sum_of(slice_of(b.p, b.n));
 }
 
@@ -30,28 +31,27 @@ static int64_t row_sum(int64_t route, const struct stored_row *r)
 /* Reads the columns of a row whose key is set already. */
 static void row_read(struct sql *q, int64_t route, struct state_row *row)
 {
-	struct stored_row r = {.key = row->key};
 	int64_t kind = sql_get_int(q);
 	struct slice hash;
 	int64_t sum;
 
-	r.source_index = sql_get_u64(q);
-	r.version_a = sql_get_u64(q);
-	r.version_b = sql_get_u64(q);
+	row->source_index = sql_get_u64(q);
+	row->version_a = sql_get_u64(q);
+	row->version_b = sql_get_u64(q);
 	hash = sql_get_blob(q);
-	if (!IN(STATE_ROW_OWNED, kind, STATE_ROW_LEFT) ||
-	    hash.n != sizeof r.hash.b) {
+	if (!IN(STATE_ROW_OWNED, kind, STATE_ROW_KINDS - 1) ||
+	    hash.n != sizeof row->hash.b) {
 		sql_stop(q, KV_BROKEN, "a ledger row is invalid");
 		return;
 	}
-	r.kind = (enum state_row_kind)kind;
-	memcpy(r.hash.b, hash.p, sizeof r.hash.b);
+	row->kind = (enum state_row_kind)kind;
+	memcpy(row->hash.b, hash.p, sizeof row->hash.b);
 	sum = sql_get_int(q);
-	r.leased = sql_get_int(q) != 0;
-	if (sum != row_sum(route, &r)) {
+	row->leased = sql_get_int(q) != 0;
+	row->revived_index = kind == STATE_ROW_REVIVED ? sql_get_u64(q) : 0;
+	if (sum != row_sum(route, row)) {
 		sql_stop(q, KV_BROKEN, "a ledger row has a wrong checksum");
 	}
-	*row = state_row_decode(&r);
 }
 
 int ledger_read(struct state *st, int64_t route, const struct slice *keys,
@@ -171,20 +171,18 @@ int state_ledger_ends(struct state *st, int64_t route, size_t n,
 
 /* ---- writing */
 
-static void bind_row(struct sql *q, int64_t route, const struct state_row *row)
+static void bind_row(struct sql *q, int64_t route, const struct state_row *r)
 {
-	struct stored_row r = state_row_encode(row);
-
-	sql_u64(q, r.source_index);
-	sql_u64(q, r.version_a);
-	sql_u64(q, r.version_b);
-	/* Not r.hash: SQLite reads the bytes after this function has ended. */
-	sql_blob(q, slice_of(row->hash.b, sizeof row->hash.b));
-	sql_int(q, row_sum(route, &r));
-	sql_int(q, r.leased ? 1 : 0);
+	sql_u64(q, r->source_index);
+	sql_u64(q, r->version_a);
+	sql_u64(q, r->version_b);
+	sql_blob(q, slice_of(r->hash.b, sizeof r->hash.b));
+	sql_int(q, row_sum(route, r));
+	sql_int(q, r->leased ? 1 : 0);
+	sql_u64(q, r->revived_index);
 	sql_int(q, route);
-	sql_blob(q, r.key);
-	sql_int(q, r.kind);
+	sql_blob(q, r->key);
+	sql_int(q, r->kind);
 }
 
 /* The statements that put and remove rows, and what counts these. */
@@ -199,7 +197,7 @@ struct putter {
 	struct ledger_walk *walk;
 };
 
-/* Counts that a row changed its base kind. STATE_ROW_NONE: there was, or is, no
+/* Counts that a row changed its kind. STATE_ROW_NONE: there was, or is, no
  * row. */
 static void count_row(struct putter *p, struct slice key,
 		      enum state_row_kind old, enum state_row_kind now)
@@ -237,7 +235,7 @@ static enum state_row_kind old_kind(struct putter *p, struct slice key)
 	sql_blob(&p->kind, key);
 	if (sql_next(&p->kind)) {
 		kind = sql_get_int(&p->kind);
-		if (!IN(STATE_ROW_OWNED, kind, STATE_ROW_LEFT)) {
+		if (!IN(STATE_ROW_OWNED, kind, STATE_ROW_KINDS - 1)) {
 			sql_stop(&p->kind, KV_BROKEN,
 				 "a ledger row is invalid");
 			kind = STATE_ROW_NONE;
@@ -255,8 +253,7 @@ static void put_row(struct putter *p, const struct state_row *r)
 
 	if (p->add_first) {
 		if (run_row(p, &p->add, r) > 0) {
-			count_row(p, r->key, STATE_ROW_NONE,
-				  state_row_base_kind(r));
+			count_row(p, r->key, STATE_ROW_NONE, r->kind);
 			return;
 		}
 		p->add_first = false;
@@ -271,7 +268,7 @@ static void put_row(struct putter *p, const struct state_row *r)
 	}
 	p->add_first = old == STATE_ROW_NONE;
 	(void)run_row(p, &p->put, r);
-	count_row(p, r->key, old, state_row_base_kind(r));
+	count_row(p, r->key, old, r->kind);
 }
 
 /* Are these LEDGER_RUN rows to be put, in the order of their keys? */
@@ -310,8 +307,7 @@ static bool add_run(struct putter *p, const struct state_row *rows)
 	}
 	if (sql_run(&p->run) == LEDGER_RUN) {
 		for (size_t i = 0; i < LEDGER_RUN; i++) {
-			count_row(p, rows[i].key, STATE_ROW_NONE,
-				  state_row_base_kind(&rows[i]));
+			count_row(p, rows[i].key, STATE_ROW_NONE, rows[i].kind);
 		}
 	} else {
 		sql_stop(&p->run, KV_BROKEN,
@@ -386,30 +382,6 @@ static int putter_close(struct putter *p, struct kv_err *err)
 	return close_both(&p->drop, status, err);
 }
 
-/* Call this before the rows are put. */
-static int recount_overridden(struct state *st, int64_t route,
-			      const struct state_row *rows, size_t n,
-			      struct kv_err *err)
-{
-	struct memory *m = memory_of(st, route);
-
-	for (size_t i = 0; m->knows_overridden && i < n; i++) {
-		struct state_row old = {0};
-
-		if (m->overridden > 0) {
-			int status =
-			    ledger_read(st, route, &rows[i].key, 1, &old, err);
-
-			if (status != KV_OK) {
-				return status;
-			}
-		}
-		m->overridden -= old.kind == STATE_ROW_OVERRIDDEN ? 1 : 0;
-		m->overridden += rows[i].kind == STATE_ROW_OVERRIDDEN ? 1 : 0;
-	}
-	return KV_OK;
-}
-
 int ledger_put(struct state *st, int64_t route, const struct state_row *rows,
 	       size_t n, struct row_tally *t, struct kv_err *err)
 {
@@ -417,9 +389,6 @@ int ledger_put(struct state *st, int64_t route, const struct state_row *rows,
 	struct memory *m = memory_of(st, route);
 	int status = check_rows(rows, n, err);
 
-	if (status == KV_OK) {
-		status = recount_overridden(st, route, rows, n, err);
-	}
 	if (status != KV_OK || n == 0) {
 		return status;
 	}

@@ -15,8 +15,9 @@
 
 /* ---- rows */
 
+/* The numbers are saved. */
 enum state_row_kind {
-	/* The base kinds. Their numbers are saved. */
+	/* The base kinds. */
 
 	STATE_ROW_NONE = 0,  /* there is no row; a commit removes it */
 	STATE_ROW_OWNED = 1, /* we wrote the value, or found it equal */
@@ -38,17 +39,18 @@ enum state_row_kind {
 	/* Special cases of YIELDED and STALE. None of them has a version. */
 
 	/* Yielded to an earlier route that writes the same tree. */
-	STATE_ROW_OVERRIDDEN,
+	STATE_ROW_OVERRIDDEN = 6,
 	/* Stale, and taken from another ledger of the same route, as when
 	 * agents with `ha` merge their state files. It has no source_index. The
 	 * key is ours only if `hash` is the state_claim_hash() of what the
 	 * target has now. */
-	STATE_ROW_CLAIM,
+	STATE_ROW_CLAIM = 7,
 	/* Stale in both routes of a two-way pair: a restore has brought a
 	 * deleted key back at one store, and it waits for a person.
 	 * `revived_index` and `hash` are the key's at that store. */
-	STATE_ROW_REVIVED
+	STATE_ROW_REVIVED = 8
 };
+#define STATE_ROW_KINDS (STATE_ROW_REVIVED + 1)
 
 struct state_row {
 	struct slice key; /* the target's key, relative */

@@ -27,7 +27,7 @@ static int64_t all_rows(const struct row_tally *t)
 {
 	int64_t n = 0;
 
-	for (int k = STATE_ROW_OWNED; k <= STATE_ROW_LEFT; k++) {
+	for (int k = STATE_ROW_OWNED; k < STATE_ROW_KINDS; k++) {
 		n += t->rows[k];
 	}
 	return n;

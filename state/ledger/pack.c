@@ -72,6 +72,18 @@ int64_t sum_of(struct slice bytes)
 	return (int64_t)(sum_part(bytes) >> 32);
 }
 
+int64_t sum_of_numbers(const uint64_t *numbers, size_t n)
+{
+	uint8_t bytes[24 * sizeof *numbers];
+	struct pack b = {.p = bytes};
+
+	PRE(n * sizeof *numbers <= sizeof bytes);
+	for (size_t i = 0; i < n; i++) {
+		pack_u64(&b, numbers[i]);
+	}
+	return sum_of(slice_of(b.p, b.n));
+}
+
 void *arena_room(struct arena *a, void **items, size_t *cap, size_t n,
 		 size_t size)
 {

@@ -18,7 +18,6 @@ static int read_page(struct state *st, enum sql_id query, int64_t route,
 	}
 	q = sql_open(st, query);
 	sql_int(&q, route);
-	sql_int(&q, STATE_ROW_YIELDED);
 	sql_blob(&q, after);
 	sql_int(&q, (int64_t)limit);
 	ledger_rows(&q, route, arena, rows, n);
@@ -29,8 +28,8 @@ int state_yielded_page(struct state *st, int64_t route, struct slice after,
 		       size_t limit, struct arena *arena,
 		       struct state_row **rows, size_t *n, struct kv_err *err)
 {
-	return read_page(st, SQL_LEDGER_KIND_PAGE, route, after, limit, arena,
-			 rows, n, err);
+	return read_page(st, SQL_LEDGER_YIELDED_PAGE, route, after, limit,
+			 arena, rows, n, err);
 }
 
 int state_yielded_leased_page(struct state *st, int64_t route,

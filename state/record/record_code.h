@@ -1,23 +1,11 @@
 /* record_code.h: the format of bases, segments and notes. It is stored in
- * users' targets: a change needs a new JOURNAL_VERSION, and this version must
- * stay readable.
- *
- * Each function both writes and reads, so the two directions cannot disagree.
- */
+ * users' targets: a change after a release needs a new STATE_RECORD_FORMAT, and
+ * a reader for the old one in upgrade/. */
 #ifndef KV_STATE_RECORD_CODE_H
 #define KV_STATE_RECORD_CODE_H
 
+#include "state/record/coder.h"
 #include "state/record/records.h"
-#include "state/state_int.h"
-
-/* Zeroed, it writes. With `arena` it reads `in`, and stops at in.bad. */
-struct coder {
-	struct pack out; /* for kv_free */
-	size_t cap;
-	struct arena *arena;
-	struct unpack in;
-	struct slice key; /* the last one of the entry */
-};
 
 /* What is small enough to be in every segment as a whole. */
 struct record_head {
@@ -31,6 +19,12 @@ struct record_head {
 	size_t n_intents;
 };
 
+struct record_verify {
+	bool has_part;
+	struct state_verified part;
+	struct state_verify saved;
+};
+
 /* A segment is a series of entries that ends with a HEAD. In a base, the first
  * one is a ROUTE. The numbers are stored. */
 struct record_entry {
@@ -42,22 +36,29 @@ struct record_entry {
 		RECORD_HEAD
 	} kind;
 	union {
-		struct state_fingerprint route; /* without the name */
+		struct route_row route; /* without id and name */
 		struct state_commit commit;
 		bool released; /* see held_set_released() */
-		struct {
-			bool has_part;
-			struct state_verified part;
-			struct state_verify saved;
-		} verify;
+		struct record_verify verify;
 		struct record_head head;
 	};
 };
 
-/* For reading, the entry must be zeroed. */
+/* What state_note() makes. */
+struct record_note {
+	bool is_conclusive;
+	struct state_intent *intents;
+	size_t n;
+};
+
+/* For reading, the entry or note must be zeroed. */
 void code_entry(struct coder *c, struct record_entry *e);
-/* Reads what state_note() has made. The intents of a conclusive note are done.
- */
-void code_read_note(struct coder *c, struct state_intent **intents, size_t *n);
+void code_note(struct coder *c, struct record_note *x);
+
+/* The parts that format 1 has, too. */
+void code_intents(struct coder *c, struct state_intent **intents, size_t *n);
+void code_commit(struct coder *c, struct state_commit *x, code_element *row,
+		 code_element *deleted, code_element *quarantined);
+void code_verify(struct coder *c, struct record_verify *x);
 
 #endif /* KV_STATE_RECORD_CODE_H */

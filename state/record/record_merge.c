@@ -2,8 +2,6 @@
  * route inherits from another file. agent/journal/README.md has the rules. */
 #include "state/record/record_merge.h"
 
-#include "state/ledger/stored_row.h"
-
 #define PAGE_ROWS 4096
 
 /* ---- a pause */
@@ -22,27 +20,11 @@ static bool lasts_as_long(const struct state_orders *a,
 	return a->until_ms == 0 || IN(1, b->until_ms, a->until_ms);
 }
 
-static bool keeps_pause(const struct state_replay *in,
-			const struct state_stamp *was,
-			const struct state_orders *own,
-			const struct state_orders *head)
+bool merge_orders(const struct state_replay *in, const struct state_orders *own,
+		  struct state_orders *head)
 {
-	if (!is_paused(own, in->wall_ms) || lasts_as_long(head, own) ||
-	    state_pause_serial(own) <= state_pause_serial(head)) {
-		return false;
-	}
-	if (own->serial != 0 && head->serial != 0) {
-		return true;
-	}
-	/* A journal has no serial from the term of an older kvmirror until the
-	 * next command. If it has had the pause, somebody has ended it. */
-	return was->unshared_pause || in->is_unrelated;
-}
-
-bool merge_orders(const struct state_replay *in, const struct state_stamp *was,
-		  const struct state_orders *own, struct state_orders *head)
-{
-	if (keeps_pause(in, was, own, head)) {
+	if (is_paused(own, in->wall_ms) && !lasts_as_long(head, own) &&
+	    own->serial > head->serial) {
 		head->paused_ms = own->paused_ms;
 		head->until_ms = own->until_ms;
 		head->serial = own->serial;
@@ -77,16 +59,13 @@ static bool is_worth_claiming(const struct merger *m,
 
 static struct state_row claim_of(const struct state_row *row)
 {
-	struct stored_row stored = state_row_encode(row);
-
 	if (row->kind == STATE_ROW_CLAIM) {
 		return *row;
 	}
 	return (struct state_row){
 	    .key = row->key,
 	    .kind = STATE_ROW_CLAIM,
-	    .hash =
-		state_claim_hash(row->hash, stored.version_a, stored.version_b),
+	    .hash = state_claim_hash(row->hash, row->version_a, row->version_b),
 	    .leased = row->leased};
 }
 
@@ -222,15 +201,12 @@ static void carry_hold(struct state_summary *journal,
 		*to = (struct state_hold){.began_ms = from->began_ms,
 					  .saved = from->saved};
 	}
-	to->known = to->reconciling = 1;
+	to->reconciling = 1;
 	to->keys = KV_MAX(to->keys, from->keys);
 	to->replaced |= from->replaced;
 	to->cause = KV_MAX(to->cause, from->cause);
 	to->needs_count = KV_MAX(to->needs_count, from->needs_count);
 	to->needs_percent = KV_MAX(to->needs_percent, from->needs_percent);
-	if (own->held > 0 && !from->known) {
-		to->cause = KV_MAX(to->cause, STATE_HOLD_MANY);
-	}
 }
 
 static uint64_t counted_deletes(const struct state_checkpoint *cp)
@@ -329,7 +305,8 @@ static int add_heir(struct state *st, const struct state_inherit *in,
 		    struct kv_err *err)
 {
 	const struct state_checkpoint *from = &in->from->checkpoint;
-	struct state_checkpoint cp = {.doubt.known = 1};
+	struct state_checkpoint cp = {
+	    .source = from->source, .target = from->target, .doubt.known = 1};
 	struct state_commit c = {.checkpoint = &cp};
 	enum state_match match;
 	int status = state_route_find(st, in->route.name, &c.route, err);
@@ -337,10 +314,6 @@ static int add_heir(struct state *st, const struct state_inherit *in,
 	if (status != KV_OK || c.route != 0) {
 		return status;
 	}
-	memcpy(cp.source_identity, from->source_identity,
-	       sizeof cp.source_identity);
-	memcpy(cp.target_identity, from->target_identity,
-	       sizeof cp.target_identity);
 	status = state_route_open(st, &in->route, &c.route, &match, err);
 	return status == KV_OK ? state_commit(st, &c, err) : status;
 }

@@ -4,10 +4,10 @@
 
 #include "state/record/record_code.h"
 
-/* Adds the file's commands to those of a head. `was` is the file's stamp. True:
- * the file has a pause that the journal lacks. */
-bool merge_orders(const struct state_replay *in, const struct state_stamp *was,
-		  const struct state_orders *own, struct state_orders *head);
+/* Adds the file's commands to those of a head. True: the file has a pause that
+ * the journal lacks. */
+bool merge_orders(const struct state_replay *in, const struct state_orders *own,
+		  struct state_orders *head);
 
 /* Call this when the segments are replayed, and before the rows that a base has
  * replaced are removed. `own` is what the file had before, or NULL. Sets

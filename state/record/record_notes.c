@@ -7,6 +7,8 @@
 
 #include <stdlib.h>
 
+#include "state/upgrade/upgrade.h"
+
 struct intents {
 	struct state_intent *items; /* from kv_malloc */
 	size_t n, cap;
@@ -75,7 +77,7 @@ static bool has(const struct intents *sorted, const struct state_intent *intent)
  * So has a changed key, unless the store counts the changes of each key. */
 static void infer_version(struct state_row *row, const struct state_row *before,
 			  const struct state_intent *put,
-			  const struct state_found_note *note)
+			  const struct state_found *note)
 {
 	bool counts_changes = note->version_b != 0;
 
@@ -95,7 +97,7 @@ static void infer_version(struct state_row *row, const struct state_row *before,
 
 static struct state_row row_after(const struct state_row *before,
 				  const struct state_intent *intent,
-				  const struct state_found_note *note)
+				  const struct state_found *note)
 {
 	struct state_row row = {.key = intent->key,
 				.kind = STATE_ROW_GONE,
@@ -111,7 +113,7 @@ static struct state_row row_after(const struct state_row *before,
 }
 
 static int settle(struct note_player *p, const struct state_intent *intents,
-		  size_t n, const struct state_found_note *note)
+		  size_t n, const struct state_found *note)
 {
 	struct slice *keys = arena_alloc(&p->arena, n * sizeof *keys);
 	struct state_row *rows = arena_alloc(&p->arena, n * sizeof *rows);
@@ -131,7 +133,7 @@ static int settle(struct note_player *p, const struct state_intent *intents,
 		if (intents[i].is_delete) {
 			deleted[c.n_deleted++] = (struct state_deleted){
 			    keys[i], p->in->wall_ms, intents[i].source_index,
-			    STATE_DELETE_REPORTED};
+			    STATE_DELETE_REPORTED, STATE_DELETION_REPORTED};
 		}
 		add(&p->settled, &intents[i]);
 	}
@@ -146,27 +148,31 @@ static int settle(struct note_player *p, const struct state_intent *intents,
 
 /* ---- playing */
 
-static int play_note(struct note_player *p, const struct state_found_note *note)
+static int play_note(struct note_player *p, const struct state_found *note)
 {
 	struct coder c = {.arena = &p->arena,
 			  .in = {.p = note->bytes.p, .n = note->bytes.n}};
-	struct state_intent *intents = NULL;
-	size_t n;
+	struct record_note x = {0};
 
-	code_read_note(&c, &intents, &n);
+	if (note->format == STATE_RECORD_FORMAT) {
+		code_note(&c, &x);
+	} else {
+		upgrade_note(&c, &x);
+	}
 	if (c.in.bad || c.in.n > 0) {
 		return record_fail_unknown(p->in, p->err);
 	}
-	for (size_t i = 0; i < n; i++) {
+	for (size_t i = 0; i < x.n; i++) {
+		x.intents[i].is_done = x.is_conclusive;
 		/* A source that is behind this index has been restored. */
 		p->cp.source_index =
-		    KV_MAX(p->cp.source_index, intents[i].source_index);
+		    KV_MAX(p->cp.source_index, x.intents[i].source_index);
 	}
-	if (p->in->settles && n > 0 && intents[0].is_done) {
-		return settle(p, intents, n, note);
+	if (p->in->settles && x.n > 0 && x.is_conclusive) {
+		return settle(p, x.intents, x.n, note);
 	}
-	for (size_t i = 0; i < n; i++) {
-		add(&p->open, &intents[i]);
+	for (size_t i = 0; i < x.n; i++) {
+		add(&p->open, &x.intents[i]);
 	}
 	return KV_OK;
 }

@@ -2,6 +2,7 @@
  * entries go through the same functions as the changes that they record. */
 #include "state/record/record_merge.h"
 #include "state/record/record_notes.h"
+#include "state/upgrade/upgrade.h"
 
 struct player {
 	struct state *st;
@@ -28,15 +29,22 @@ static int drop(struct player *p, enum sql_id rows)
 }
 
 /* A base begins: the route gets new, empty rows. */
-static int play_route(struct player *p, struct state_fingerprint *fp)
+static int play_route(struct player *p, struct route_row *row)
 {
+	struct state_fingerprint fp = {.name = p->in->name,
+				       .stores = row->stores,
+				       .filters = row->filters};
 	struct state_lease lease;
 	enum state_match match;
 
-	fp->name = p->in->name;
 	if (state_lease_load(p->st, p->route, &lease, p->err) != KV_OK ||
-	    routes_forget(p->st, fp->name, p->err) != KV_OK ||
-	    state_route_open(p->st, fp, &p->route, &match, p->err) != KV_OK ||
+	    routes_forget(p->st, fp.name, p->err) != KV_OK ||
+	    state_route_open(p->st, &fp, &p->route, &match, p->err) != KV_OK) {
+		return p->err->status;
+	}
+	row->id = p->route;
+	row->name = fp.name;
+	if (route_row_save(p->st, row, p->err) != KV_OK ||
 	    lease.id[0] == '\0') {
 		return p->err->status;
 	}
@@ -66,8 +74,7 @@ static int play_head(struct player *p, struct record_head *h)
 	if (own.reconcile_ms > h->wall_ms) {
 		h->orders.reconcile_ms = own.reconcile_ms;
 	}
-	p->stamp.unshared_pause =
-	    merge_orders(p->in, &p->was, &own, &h->orders);
+	p->stamp.unshared_pause = merge_orders(p->in, &own, &h->orders);
 	/* The copies of leased keys outlast a hand-over only on their lease. */
 	if (h->lease.id[0] != '\0' &&
 	    state_lease_save(p->st, p->route, &h->lease, p->err) != KV_OK) {
@@ -118,23 +125,32 @@ static int play_entry(struct player *p, struct record_entry *e, bool last)
 	}
 }
 
-static struct coder reader_of(struct player *p, struct slice bytes)
+static int read_entry(struct player *p, struct coder *c, unsigned format,
+		      struct record_entry *e)
 {
-	return (struct coder){.arena = &p->arena,
-			      .in = {.p = bytes.p, .n = bytes.n}};
+	int status = KV_OK;
+
+	memset(e, 0, sizeof *e);
+	arena_reset(&p->arena);
+	if (format == STATE_RECORD_FORMAT) {
+		code_entry(c, e);
+	} else {
+		status = upgrade_entry(p->st, p->in, c, e, p->err);
+	}
+	return status == KV_OK && c->in.bad ? fail_unknown(p) : status;
 }
 
-static int play_segment(struct player *p, struct slice bytes, bool last)
+static int play_segment(struct player *p, const struct state_found *segment,
+			bool last)
 {
-	struct coder c = reader_of(p, bytes);
+	struct coder c = {.arena = &p->arena,
+			  .in = {.p = segment->bytes.p, .n = segment->bytes.n}};
 	struct record_entry e;
 	int status;
 
 	do {
-		memset(&e, 0, sizeof e);
-		arena_reset(&p->arena);
-		code_entry(&c, &e);
-		status = c.in.bad ? fail_unknown(p) : play_entry(p, &e, last);
+		status = read_entry(p, &c, segment->format, &e);
+		status = status == KV_OK ? play_entry(p, &e, last) : status;
 	} while (status == KV_OK && e.kind != RECORD_HEAD);
 	return status == KV_OK && c.in.n > 0 ? fail_unknown(p) : status;
 }
@@ -190,7 +206,7 @@ static int play(struct player *p, struct arena *arena)
 	}
 	for (size_t i = 0; status == KV_OK && i < in->n_segments; i++) {
 		status =
-		    play_segment(p, in->segments[i], i + 1 == in->n_segments);
+		    play_segment(p, &in->segments[i], i + 1 == in->n_segments);
 	}
 	/* Without a new head, the intents of notes that are gone would stay
 	 * done. */

@@ -128,22 +128,19 @@ static int read_now(struct state *st, const char *name, struct arena *arena,
 		    struct now *now, struct kv_err *err)
 {
 	struct record_head *h = &now->head.head;
-	struct sql q = sql_open(st, SQL_ROUTE_NAMED);
 	struct row_tally t;
 	int64_t *ids;
 
 	memset(now, 0, sizeof *now);
 	now->settings.kind = RECORD_ROUTE;
 	now->head.kind = RECORD_HEAD;
-	sql_text(&q, name);
-	if (sql_next(&q)) {
-		now->route = sql_get_int(&q);
-		(void)sql_get_blob(&q);
-		now->settings.route.stores = sql_get_string(&q, arena);
-		now->settings.route.filters = sql_get_string(&q, arena);
-	}
 	kv_err_clear(err);
-	if (sql_close(&q, err) != KV_OK || now->route == 0 ||
+	if (route_row_load(st, name, arena, &now->settings.route, err) !=
+	    KV_OK) {
+		return err->status;
+	}
+	now->route = now->settings.route.id;
+	if (now->route == 0 ||
 	    state_checkpoint_load(st, now->route, &h->cp, err) != KV_OK ||
 	    state_orders_load(st, name, &h->orders, err) != KV_OK ||
 	    state_live_load(st, now->route, &h->live, err) != KV_OK ||
@@ -220,25 +217,6 @@ static void attach(struct state *st, struct state_recorder *r, struct now *now)
 	memory_of(st, r->route)->recorder = r;
 }
 
-/* A new journal begins with a serial. One that lacks it has been written by an
- * older kvmirror, which may have ended a pause: see record_merge.c. */
-static int give_first_serial(struct state *st, const char *name,
-			     struct kv_err *err)
-{
-	struct state_stamp stamp;
-	struct state_orders o;
-
-	if (state_stamp_load(st, name, &stamp, err) != KV_OK ||
-	    state_orders_load(st, name, &o, err) != KV_OK) {
-		return err->status;
-	}
-	if (stamp.journal != 0 || o.serial != 0) {
-		return KV_OK;
-	}
-	o.serial = 1;
-	return state_orders_save(st, name, &o, err);
-}
-
 /* The log begins with what the replay has added to the journal's rows. */
 static void log_settled(struct state *st, struct state_recorder *r)
 {
@@ -258,9 +236,6 @@ int state_record(struct state *st, const char *name, bool continues,
 	struct now now;
 	int status = read_now(st, name, &arena, &now, err);
 
-	if (status == KV_OK) {
-		status = give_first_serial(st, name, err);
-	}
 	r->name = name;
 	list_init(&r->in_tx);
 	st->n_recorders++;

@@ -12,6 +12,9 @@
 #include "state/ledger/ledger.h"
 #include "state/summary.h"
 
+/* The format of the segments and notes that are made. Earlier ones are read. */
+#define STATE_RECORD_FORMAT 2
+
 /* ---- stamps */
 
 /* A position in a journal. Each leader has a higher term than those before. */
@@ -94,22 +97,23 @@ int state_record_take(struct state *st, struct state_recorder *r,
 struct slice state_note(const struct state_intent *intents, size_t n,
 			bool is_conclusive, struct arena *arena);
 
-/* A note as the target has it. */
-struct state_found_note {
-	struct slice bytes;
-	uint64_t version_a, version_b; /* of its own key */
-};
-
 /* ---- replaying */
+
+/* A segment or a note as the target has it. */
+struct state_found {
+	struct slice bytes;
+	unsigned format;	       /* at most STATE_RECORD_FORMAT */
+	uint64_t version_a, version_b; /* of a note's own key */
+};
 
 struct state_replay {
 	const char *name;
 	/* They begin with a base, or continue where the file's exact stamp is.
 	 */
-	const struct slice *segments;
+	const struct state_found *segments;
 	size_t n_segments;
 	/* They become open intents, unless the file has these already. */
-	const struct state_found_note *notes;
+	const struct state_found *notes;
 	size_t n_notes;
 	/* For a take-over: conclusive notes become rows instead. The file is
 	 * then not exact, and a recorder that continues has these rows. */

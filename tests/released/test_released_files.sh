@@ -298,7 +298,7 @@ for folder in "${RELEASES[@]}"; do
 	released_unpack "$folder" "$T/$(basename "$folder")"
 	status_reads
 	expect_resume
-	equal "schema, which older versions must refuse" 13 "$(file_sql run.db 'PRAGMA user_version')"
+	equal "schema, which older versions must refuse" 14 "$(file_sql run.db 'PRAGMA user_version')"
 	rows_count
 	"$KVMIRROR" sync 'sqlite:source.db?prefix=/sync' \
 		'sqlite:target.db?prefix=/sync' --state sync.db --json >sync.out ||

@@ -11,7 +11,6 @@
 #include "agent/report/report.h"
 #include "agent/route/health.h"
 #include "conf/suggest.h"
-#include "state/saved_files.h"
 #include "store/base/text/shell_word.h"
 #include "store/base/text/time_text.h"
 
@@ -500,8 +499,8 @@ static bool is_routine_of_quiet_job(const struct sync_pass *s, int code)
 			     json_number_of(replaced, "values");
 	}
 	for (size_t i = 0; i < json_array_size(files); i++) {
-		is_routine &= saved_file_is_routine(
-		    json_number_of(json_array_get(files, i), "file_ms"));
+		is_routine &= json_is_true(
+		    json_object_get(json_array_get(files, i), "routine"));
 	}
 	json_decref(replaced);
 	return is_routine;

@@ -179,14 +179,23 @@ static void check_confirmed(const struct file *f, json_t *route)
 	}
 }
 
+static bool is_former_cut(const struct file *f, const char *name)
+{
+	for (size_t i = 0; i < f->saved.n_cuts; i++) {
+		if (strcmp(f->saved.cuts[i].name, name) == 0) {
+			return state_cut_is_former(&f->saved.cuts[i]);
+		}
+	}
+	return false;
+}
+
 static int show_status(struct file *f, const struct state_summary *r,
 		       bool removed)
 {
 	json_t *route = NULL, *reverse = NULL;
 	int status;
 
-	if (strstr(r->name, STATE_CUT_FORMER) != NULL &&
-	    live_route(f, r->name) == NULL) {
+	if (is_former_cut(f, r->name) && live_route(f, r->name) == NULL) {
 		return KV_OK; /* it is a cut row, and no route */
 	}
 	status = read_status(f, r, removed, &route);
@@ -381,7 +390,7 @@ static int show_all(struct file *f)
 		for (size_t i = 0; i < f->saved.n; i++) {
 			const char *name = f->saved.routes[i].name;
 
-			if (strstr(name, STATE_CUT_FORMER) == NULL) {
+			if (!is_former_cut(f, name)) {
 				no_route_add(&known, name);
 			}
 		}

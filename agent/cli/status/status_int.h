@@ -89,8 +89,10 @@ void status_print_leader(struct out *o, const json_t *route);
 void status_print_left_out(struct out *o, const json_t *route);
 /* How many saved values the route has on its agent's machine. */
 uint64_t status_saved_values(const json_t *route);
-/* time_text() of a saved file. A file of routine saves has only a date. */
-const char *status_saved_time(uint64_t file_ms, char *when);
+/* time_text() of that member of a saved file. A file of routine saves has only
+ * a date. */
+const char *status_saved_time(const json_t *file, const char *member,
+			      char *when);
 /* Prints that number, and the commands that bring the values back. */
 void status_print_replaced(struct out *o, const json_t *route);
 /* Prints these commands only if the source has recently gone back. */

@@ -17,7 +17,7 @@ void status_print_entry(struct out *o, const char *list, const json_t *entry)
 
 	if (o->terminal && strcmp(list, "replaced") == 0) {
 		out_text(o, "%-20s\t",
-			 status_saved_time(number(entry, "time_ms"), when));
+			 status_saved_time(entry, "time_ms", when));
 	} else if (has_time) {
 		out_text(o, "%s\t", time_text(number(entry, "time_ms"), when));
 	}

@@ -35,10 +35,11 @@ uint64_t status_saved_values(const json_t *route)
 	return report_count_values(files);
 }
 
-const char *status_saved_time(uint64_t file_ms, char *when)
+const char *status_saved_time(const json_t *file, const char *member,
+			      char *when)
 {
-	(void)time_text(file_ms, when);
-	if (saved_file_is_routine(file_ms)) {
+	(void)time_text(number(file, member), when);
+	if (json_is_true(json_object_get(file, "routine"))) {
 		when[strcspn(when, "T")] = '\0';
 	}
 	return when;
@@ -79,7 +80,7 @@ static void print_file(struct out *o, const json_t *route, const json_t *file)
 		       summary_count(values, sizeof values,
 				     number(file, "file_values"), "value",
 				     "values"),
-		       status_saved_time(number(file, "file_ms"), when), store);
+		       status_saved_time(file, "file_ms", when), store);
 	print_line(o, "  ", label, file, "command");
 	if (shows_both_commands(route)) {
 		print_line(o, "  ",

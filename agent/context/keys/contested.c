@@ -6,11 +6,6 @@ bool contested_has(const struct contested *set, struct slice source_key)
 	return set->keys.n > 0 && slice_map_get(&set->keys, source_key) != NULL;
 }
 
-bool contested_is_reason(const char *reason)
-{
-	return reason != NULL && strcmp(reason, CONTESTED_REASON) == 0;
-}
-
 int contested_load(struct state *st, int64_t route,
 		   const struct state_list_counts *counts, struct arena *arena,
 		   struct state_quarantined **entries, size_t *n,
@@ -18,13 +13,11 @@ int contested_load(struct state *st, int64_t route,
 {
 	*entries = NULL;
 	*n = 0;
-	/* A contested key is stored like one for which the target has no room:
-	 * STATE_CAUSE_NO_ROOM, in this class. Only its reason differs. */
 	if (counts->classes[STATE_CLASS_OTHER] == 0) {
 		return KV_OK;
 	}
-	return state_quarantine_by_reason(st, route, CONTESTED_REASON, arena,
-					  entries, n, err);
+	return state_quarantine_by_cause(st, route, STATE_CAUSE_CONTESTED,
+					 arena, entries, n, err);
 }
 
 int contested_count(struct state *st, int64_t route,
@@ -60,7 +53,7 @@ void contested_reset(struct contested *set,
 void contested_note_saved(struct contested *set, const struct state_commit *c)
 {
 	for (size_t i = 0; i < c->n_quarantine; i++) {
-		if (contested_is_reason(c->quarantine[i].reason)) {
+		if (c->quarantine[i].cause == STATE_CAUSE_CONTESTED) {
 			add(set, c->quarantine[i].key);
 		} else {
 			slice_map_remove(&set->keys, c->quarantine[i].key);

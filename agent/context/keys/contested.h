@@ -10,8 +10,7 @@
  * hand the key over while it is in this set. Instead, it is handed the key when
  * the contest ends.
  *
- * The set mirrors the quarantine's entries with CONTESTED_REASON. They are
- * stored with STATE_CAUSE_NO_ROOM, which older versions also retry. */
+ * The set mirrors the quarantine's entries with STATE_CAUSE_CONTESTED. */
 #ifndef KV_CONTESTED_H
 #define KV_CONTESTED_H
 
@@ -19,8 +18,6 @@
 #include "store/base/slice_map.h"
 #include "store/store.h"
 
-/* State files and journals identify a contested key by this exact text, so it
- * must never be reworded. */
 #define CONTESTED_REASON                                                    \
 	"another client keeps changing this key at the target, so guarded " \
 	"writes fail; stop that client, or exclude the key"
@@ -38,8 +35,6 @@ struct contested {
 };
 
 bool contested_has(const struct contested *set, struct slice source_key);
-/* Is it the reason of a contested key? It may be NULL. */
-bool contested_is_reason(const char *reason);
 
 /* Reads the entries of the contested keys. `counts` must be the route's. */
 int contested_load(struct state *st, int64_t route,

@@ -287,12 +287,12 @@ static void facts_work(void *ctx)
 		c->failover.ledger = s->route;
 		c->failover.is_seeded = s->checkpoint.index != 0;
 		c->failover.saved.dropped = cp->dropped;
-		(void)!left_out_load(st, c->st.from,
-				     &c->failover.saved.left_out,
-				     c->failover.saved.left_out_text, NULL);
+		c->failover.saved.left_out = s->live.left_out;
+		memcpy(c->failover.saved.left_out_text, s->live.left_out_text,
+		       sizeof s->live.left_out_text);
 		f->known = true;
 		f->is_in_doubt = cp->doubt.cause != STATE_DOUBT_NONE;
-		f->source_went_back = cp->doubt.cause == STATE_DOUBT_ROLLBACK ||
+		f->source_went_back = doubt_is_of_source(&cp->doubt) ||
 				      (s->held > 0 && cp->hold.replaced != 0);
 		f->doubts_first_copy =
 		    doubt_is_of_first_copy(cp) && cp->doubt.hold != 0;

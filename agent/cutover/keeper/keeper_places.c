@@ -243,7 +243,7 @@ static int add_pause(struct keeper *k, const char *name,
 	}
 	o.paused_ms = pause->paused_ms;
 	o.until_ms = pause->until_ms;
-	o.serial = KV_MAX(state_pause_serial(pause), o.serial + 1);
+	o.serial = KV_MAX(pause->serial, o.serial + 1);
 	stamp.unshared_pause = true;
 	if (state_stamp_save(st, name, &stamp, &k->err) != KV_OK) {
 		return k->err.status;
@@ -384,7 +384,7 @@ static int accept_first_copy(struct keeper *k)
 	status = state_checkpoint_load(st, c.route, &cp, &k->err);
 	/* A source that is known to be replaced still holds the route. */
 	if (status != KV_OK || state_has_run(&cp) ||
-	    identity_history(cp.source_identity) == HISTORY_REPLACED) {
+	    cp.source.history == HISTORY_REPLACED) {
 		return status;
 	}
 	if (!is_strict && !doubt_is_of_first_copy(&cp)) {

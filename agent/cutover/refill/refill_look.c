@@ -238,13 +238,6 @@ void refill_judge_prefix(struct refill *f)
 
 /* ---- the list of deletes ---- */
 
-/* The route also deletes copies of keys that the source still has. */
-static bool is_by_application(const struct state_deleted *d)
-{
-	return strcmp(d->why, delete_why_text(DELETE_SKIPPED)) != 0 &&
-	       strcmp(d->why, delete_why_text(DELETE_GIVEN)) != 0;
-}
-
 /* The reverse route of a pair lists the keys under our source's names. */
 static int load_deletes(struct refill *f, int64_t ledger,
 			enum mapping_mode mapping)
@@ -262,7 +255,7 @@ static int load_deletes(struct refill *f, int64_t ledger,
 		if (mapping_to_target(mapping, rows[i].key, &arena, &key,
 				      NULL) == KV_OK) {
 			*(bool *)key_table_add(&known->deleted, key) =
-			    is_by_application(&rows[i]);
+			    rows[i].kind != STATE_DELETION_OF_COPY;
 		}
 	}
 	if (status == KV_OK && n >= STATE_DELETED_MAX) {
@@ -368,7 +361,7 @@ static int save_beginning(struct refill *f)
 	int status =
 	    state_checkpoint_load(state, f->ledger, &cp, &f->known.err);
 
-	if (status != KV_OK || cp.doubt.cause != STATE_DOUBT_ROLLBACK) {
+	if (status != KV_OK || !doubt_is_of_source(&cp.doubt)) {
 		return status;
 	}
 	doubt_begin_refill(&cp.doubt);

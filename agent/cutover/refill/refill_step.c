@@ -143,11 +143,11 @@ static void check_cause(struct refill *f)
 {
 	const struct state_doubt *doubt =
 	    &route_env_of(f->live->route)->pos.cp.doubt;
-	enum state_doubt_cause expected =
-	    f->policy.only_held ? STATE_DOUBT_NONE : STATE_DOUBT_ROLLBACK;
+	bool is_same = f->policy.only_held ? doubt->cause == STATE_DOUBT_NONE
+					   : doubt_is_of_source(doubt);
 	struct kv_err err = {0};
 
-	if (f->st.step < REFILL_STEP_FOLLOW && doubt->cause != expected) {
+	if (f->st.step < REFILL_STEP_FOLLOW && !is_same) {
 		(void)kv_fail(&err, KV_REFUSED,
 			      "the route no longer waits for the same reason");
 		refill_fail(f, &err);

@@ -2,30 +2,14 @@
  * configuration that is being loaded. */
 #include "agent/process/agent_int.h"
 #include "agent/process/cuts/clashes.h"
-#include "state/summary.h"
 #include "store/base/log.h"
 
 /* ---- the state file ---- */
 
-/* A cut row of schema 8 does not name its stores, but the route's ledger does.
- */
-static const char *stores_of_ledger(struct agent *a, const char *name,
-				    struct arena *arena)
-{
-	struct state_summary *route;
-	int status = state_summary_of(a->state, name, arena, &route, NULL);
-
-	/* Damage stops its own route. The stores were read. */
-	return (status == KV_OK || status == KV_BROKEN) && route != NULL
-		   ? route->stores
-		   : "";
-}
-
 /* Takes over a row of the state. */
 static int load_cut(struct agent *a, const struct state_cut *row,
-		    struct arena *arena, struct kv_err *err)
+		    struct kv_err *err)
 {
-	const char *stores = row->stores;
 	struct agent_cut *cut;
 	int status = KV_OK;
 
@@ -39,13 +23,13 @@ static int load_cut(struct agent *a, const struct state_cut *row,
 	if (status != KV_OK || (row->cut_ms == 0 && row->generation == 0)) {
 		return status;
 	}
-	stores =
-	    stores[0] == '\0' ? stores_of_ledger(a, row->name, arena) : stores;
 	cut = agent_need_cut(a, row->name);
 	cut->row = *row;
 	cut->row.name = cut->name;
 	cut->row.discard = "";
-	cut->row.stores = stores[0] == '\0' ? NULL : kv_strdup(stores);
+	cut->row.stores =
+	    row->stores[0] == '\0' ? NULL : kv_strdup(row->stores);
+	agent_set_former_of(cut, row->former_of);
 	return KV_OK;
 }
 
@@ -59,7 +43,7 @@ int agent_load_cuts(struct agent *a, struct kv_err *err)
 	arena_init(&arena);
 	status = state_cuts_load(a->state, &arena, &rows, &n, err);
 	for (size_t i = 0; status == KV_OK && i < n; i++) {
-		status = load_cut(a, &rows[i], &arena, err);
+		status = load_cut(a, &rows[i], err);
 	}
 	arena_free(&arena);
 	return status;
@@ -145,11 +129,6 @@ int agent_check_cut(struct agent *a, const struct conf_route *conf,
 		       "file, or remove the line and swap source and target");
 }
 
-static bool is_former(const struct agent_cut *cut)
-{
-	return strstr(cut->name, STATE_CUT_FORMER) != NULL;
-}
-
 void agent_add_ways_back(struct agent *a, struct conf *conf)
 {
 	for (struct agent_cut *cut = NULL;
@@ -161,7 +140,8 @@ void agent_add_ways_back(struct agent *a, struct conf *conf)
 			int status = conf_add_way_back(conf, cut->name, NULL);
 
 			POST(status == KV_OK || status == KV_BAD_ARGUMENT);
-		} else if (state_cut_runs_back(&cut->row) && !is_former(cut)) {
+		} else if (state_cut_runs_back(&cut->row) &&
+			   !state_cut_is_former(&cut->row)) {
 			LOG_WARN(
 			    "the reverse route is not running: its original "
 			    "route is no longer in the configuration",

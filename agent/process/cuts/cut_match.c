@@ -87,11 +87,8 @@ bool agent_cut_matches(const struct agent_cut *cut,
 /* Was it the cut row of a route of this name, before a store was changed? */
 static bool is_former_of(const struct agent_cut *cut, const char *name)
 {
-	size_t n = strlen(name);
-
-	return strncmp(cut->name, name, n) == 0 &&
-	       strncmp(cut->name + n, STATE_CUT_FORMER,
-		       strlen(STATE_CUT_FORMER)) == 0;
+	return state_cut_is_former(&cut->row) &&
+	       strcmp(cut->former_of, name) == 0;
 }
 
 /* May it be a cut row of this route, from before a store got a new address? The
@@ -164,8 +161,8 @@ static void find_former(struct agent_marks *at, const struct conf_route *conf)
 
 /* Is `cut` to be preferred to `best`, which may be NULL? Rows of one generation
  * record the same switch. The route's own must win then, or its keeper would
- * follow that switch again and again. But rows of schema 8 all have generation
- * 0, and only their time tells them apart. */
+ * follow that switch again and again. But switches without a mark all have
+ * generation 0, and only their time tells them apart. */
 static bool is_better(const struct agent_marks *at, const struct agent_cut *cut,
 		      const struct agent_cut *best)
 {
@@ -253,6 +250,7 @@ void agent_replace_cut_row(struct agent *a, struct agent_cut *cut,
 	cut->row = *row;
 	cut->row.discard = "";
 	cut->row.with = NULL;
+	cut->row.former_of = cut->former_of;
 	cut->row.stores = row->stores == NULL ? NULL : kv_strdup(row->stores);
 	cut->forgotten = false;
 	for (struct agent_route *r = NULL; (r = agent_next(a, r)) != NULL;) {

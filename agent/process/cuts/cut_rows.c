@@ -144,10 +144,18 @@ struct agent_cut *agent_need_cut(struct agent *a, const char *name)
 	return cut;
 }
 
+void agent_set_former_of(struct agent_cut *cut, const char *route)
+{
+	char *copy = kv_strdup(route);
+
+	kv_free(cut->former_of);
+	cut->row.former_of = cut->former_of = copy;
+}
+
 struct agent_cut *agent_copy_to_former(struct agent *a,
 				       const struct agent_cut *cut)
 {
-	char *name = kv_asprintf("%s" STATE_CUT_FORMER "%" PRIu64, cut->name,
+	char *name = kv_asprintf("%s as of generation %" PRIu64, cut->name,
 				 agent_cut_mark(cut).generation);
 	struct agent_cut *copy = agent_need_cut(a, name);
 
@@ -157,6 +165,8 @@ struct agent_cut *agent_copy_to_former(struct agent *a,
 	copy->row = cut->row;
 	copy->row.name = copy->name;
 	copy->row.stores = kv_strdup(cut->row.stores);
+	agent_set_former_of(
+	    copy, state_cut_is_former(&cut->row) ? cut->former_of : cut->name);
 	return copy;
 }
 
@@ -170,6 +180,7 @@ void agent_clear_cuts(struct agent *a)
 		kv_free((char *)cut->row.stores);
 		kv_free(cut->name);
 		kv_free(cut->back);
+		kv_free(cut->former_of);
 		kv_free(cut);
 	}
 }

@@ -301,8 +301,8 @@ static void compare(struct leader_progress *p,
 		p->oldest = (struct lag_moment){0}; /* the source went back */
 	}
 	if ((source->index < cp->index && !has_own_indexes(p)) ||
-	    identity_history(cp->source_identity) != HISTORY_SAME ||
-	    identity_judge_across_uris(cp->source_identity, source->identity) ==
+	    cp->source.history != HISTORY_SAME ||
+	    identity_judge_across_uris(cp->source.identity, source->identity) ==
 		HISTORY_REPLACED) {
 		end_round(p, went_back);
 		return;

@@ -1,8 +1,6 @@
 /* fingerprint.c: describes a route as text, which the state keeps beside the
- * ledger. A text is a list of fields, each "LENGTH:NAME=LENGTH:VALUE" and a
- * newline. The lengths keep a value from being read as another field. The
- * state files of users have these texts: do not change what a route is
- * described by. */
+ * ledger. A text is a list of fields (state/fields.h). The state files of users
+ * have these texts, and a route whose text changes has to reconcile. */
 #include "agent/route/identity/fingerprint.h"
 
 #include "agent/rules/identity/identity.h"
@@ -13,9 +11,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/read/excluded_files.h"
-#include "conf/glob.h"
 #include "conf/settings.h"
+#include "state/fields.h"
 #include "store/base/files/input.h"
 #include "store/base/files/path.h"
 #include "store/internal/folder.h"
@@ -39,17 +36,6 @@ char *fingerprint_path(const struct uri *u, bool is_folder)
 					   : path_absolute(u->path);
 }
 
-/* Appends a field to the text, which may be NULL. */
-static void append(char **text, const char *name, const char *value)
-{
-	char *longer =
-	    kv_asprintf("%s%zu:%s=%zu:%s\n", *text == NULL ? "" : *text,
-			strlen(name), name, strlen(value), value);
-
-	kv_free(*text);
-	*text = longer;
-}
-
 /* Writes "localhost" as 127.0.0.1, so that both are the same. */
 static void append_endpoint(char **text, const char *endpoint)
 {
@@ -57,11 +43,11 @@ static void append_endpoint(char **text, const char *endpoint)
 	char *numeric;
 
 	if (strncmp(endpoint, name, sizeof name - 1) != 0) {
-		append(text, "endpoint", endpoint);
+		fields_append(text, "endpoint", endpoint);
 		return;
 	}
 	numeric = kv_asprintf("127.0.0.1:%s", endpoint + sizeof name - 1);
-	append(text, "endpoint", numeric);
+	fields_append(text, "endpoint", numeric);
 	kv_free(numeric);
 }
 
@@ -69,40 +55,38 @@ static void append_store(char **text, const char *name, const struct store *st)
 {
 	const struct uri *u = store_uri(st);
 
-	append(text, name, u->scheme);
+	fields_append(text, name, u->scheme);
 	for (size_t i = 0; u->path == NULL && i < u->n_endpoints; i++) {
 		append_endpoint(text, u->endpoints[i]);
 	}
 	if (u->path != NULL) {
 		char *absolute = fingerprint_path(u, store_is_folder(st));
 
-		append(text, "path", absolute);
+		fields_append(text, "path", absolute);
 		kv_free(absolute);
 	}
-	append(text, "prefix", u->prefix);
+	fields_append(text, "prefix", u->prefix);
 	/* The options that say which store it is, for example ?prefix=. */
 	for (size_t i = 0; i < u->n_options; i++) {
 		if (store_is_named_by(st, u->options[i].name)) {
-			append(text, u->options[i].name, u->options[i].value);
+			fields_append(text, u->options[i].name,
+				      u->options[i].value);
 		}
 	}
 }
 
-/* Appends the options that change which keys the store shows. The defaults are
- * not written, as texts of older state files have no such field. */
+/* Appends the options that change which keys the store shows. */
 static void append_view(char **text, const char *name, const struct store *st)
 {
 	char *view = store_view(st);
 
 	if (view[0] != '\0') {
-		append(text, name, view);
+		fields_append(text, name, view);
 	}
 	kv_free(view);
 }
 
-/* Appends all settings after whose change a route has to reconcile. Settings
- * that older state files do not have are written only if they are not the
- * default. */
+/* Appends all settings after whose change a route has to reconcile. */
 static void append_filters(char **text, const struct conf_route *conf)
 {
 	for (const struct conf_setting *s = conf_settings; s->key != NULL;
@@ -115,17 +99,10 @@ static void append_filters(char **text, const struct conf_route *conf)
 			char *const *globs = conf_globs(conf, s, &n);
 
 			for (size_t i = 0; i < n; i++) {
-				append(text, s->key, globs[i]);
+				fields_append(text, s->key, globs[i]);
 			}
-		} else if ((s->flags & CONF_SAVED) != 0 ||
-			   !conf_is_default(conf, s)) {
-			append(text, s->key, conf_word(conf, s));
-		}
-	}
-	/* In older versions, such a pattern matched nothing. */
-	for (size_t i = 0; i < conf->n_exclude; i++) {
-		if (glob_is_name(conf->exclude[i])) {
-			append(text, "exclude_name", conf->exclude[i]);
+		} else {
+			fields_append(text, s->key, conf_word(conf, s));
 		}
 	}
 }
@@ -137,16 +114,12 @@ void route_fingerprint(const struct conf_route *conf,
 	*stores = NULL;
 	append_store(stores, "source", source);
 	append_store(stores, "target", target);
-	append(stores, "escape", conf_escape_name(conf->escape));
+	fields_append(stores, "escape", conf_escape_name(conf->escape));
 
 	*filters = NULL;
 	append_filters(filters, conf);
-	/* Older versions copied the keys of such files. */
-	if (excluded_files_apply(conf, source)) {
-		append(filters, "exclude_files", "yes");
-	}
 	if (conf->meta_prefix != NULL) {
-		append(filters, "meta_prefix", conf->meta_prefix);
+		fields_append(filters, "meta_prefix", conf->meta_prefix);
 	}
 	append_view(filters, "source_view", source);
 	append_view(filters, "target_view", target);
@@ -154,117 +127,27 @@ void route_fingerprint(const struct conf_route *conf,
 
 /* ---- comparing ---- */
 
-struct field {
-	struct slice name;
-	struct slice value;
-};
-
-/* Takes "LENGTH:" and so many bytes off the text; false: it does not begin like
- * that. */
-static bool take_counted(struct slice *text, struct slice *out)
-{
-	size_t n = 0;
-	size_t i = 0;
-
-	while (i < text->n && text->p[i] >= '0' && text->p[i] <= '9' &&
-	       n <= text->n) {
-		n = n * 10 + (size_t)(text->p[i++] - '0');
-	}
-	if (i == 0 || i >= text->n || text->p[i] != ':' ||
-	    n > text->n - i - 1) {
-		return false;
-	}
-	*out = slice_of(text->p + i + 1, n);
-	*text = slice_of(text->p + i + 1 + n, text->n - i - 1 - n);
-	return true;
-}
-
-static bool take_byte(struct slice *text, char c)
-{
-	if (text->n == 0 || text->p[0] != (uint8_t)c) {
-		return false;
-	}
-	*text = slice_of(text->p + 1, text->n - 1);
-	return true;
-}
-
-static bool take_field(struct slice *text, struct field *f)
-{
-	return take_counted(text, &f->name) && take_byte(text, '=') &&
-	       take_counted(text, &f->value) && take_byte(text, '\n');
-}
-
-static bool is_named(const struct field *f, const char *name)
-{
-	return slice_eq(f->name, slice_str(name));
-}
-
 static bool is_endpoint(const struct field *f)
 {
-	return is_named(f, "endpoint");
-}
-
-/* Finds the first field with this name. */
-static bool find_field(struct slice text, struct slice name, struct field *f)
-{
-	while (take_field(&text, f)) {
-		if (slice_eq(f->name, name)) {
-			return true;
-		}
-	}
-	return false;
-}
-
-/* Returns the value of that field; empty: there is none. */
-static struct slice value_of(struct slice text, const char *name)
-{
-	struct field f;
-
-	return find_field(text, slice_str(name), &f) ? f.value : slice_str("");
-}
-
-static bool names_endpoint(struct slice store, struct slice endpoint)
-{
-	struct field f;
-
-	while (take_field(&store, &f)) {
-		if (is_endpoint(&f) && slice_eq(f.value, endpoint)) {
-			return true;
-		}
-	}
-	return false;
+	return field_is(f, "endpoint");
 }
 
 /* Do two stores have an endpoint in common, or does neither have any? */
 static bool share_endpoint(struct slice saved, struct slice now)
 {
 	struct field f;
-	bool any = find_field(saved, slice_str("endpoint"), &f);
+	bool any = fields_find(saved, slice_str("endpoint"), &f);
 
-	while (take_field(&now, &f)) {
+	while (fields_take(&now, &f)) {
 		if (!is_endpoint(&f)) {
 			continue;
 		}
-		if (names_endpoint(saved, f.value)) {
+		if (fields_have(saved, "endpoint", f.value)) {
 			return true;
 		}
 		any = true;
 	}
 	return !any;
-}
-
-/* Older state files have relative paths as they were typed. */
-static bool same_path(struct slice saved, struct slice now)
-{
-	char *typed = saved.n == 0 || saved.p[0] == '/'
-			  ? NULL
-			  : kv_asprintf("%.*s", (int)saved.n, saved.p);
-	char *absolute = typed == NULL ? NULL : path_absolute(typed);
-	bool same = absolute != NULL && slice_eq(slice_str(absolute), now);
-
-	kv_free(typed);
-	kv_free(absolute);
-	return same;
 }
 
 static struct slice without_tls(struct slice scheme)
@@ -284,12 +167,11 @@ static bool same_field(const struct field *saved, const struct field *now)
 	if (!slice_eq(saved->name, now->name)) {
 		return false;
 	}
-	if (is_named(now, "source") || is_named(now, "target")) {
+	if (field_is(now, "source") || field_is(now, "target")) {
 		return slice_eq(without_tls(saved->value),
 				without_tls(now->value));
 	}
-	return slice_eq(saved->value, now->value) ||
-	       (is_named(now, "path") && same_path(saved->value, now->value));
+	return slice_eq(saved->value, now->value);
 }
 
 /* The fields of one store; empty: the text does not have that side. */
@@ -298,12 +180,12 @@ static struct slice side_of(struct slice text, const char *side)
 	struct slice begin = text, end;
 	struct field f;
 
-	while (take_field(&text, &f) && !is_named(&f, side)) {
+	while (fields_take(&text, &f) && !field_is(&f, side)) {
 		begin = text;
 	}
 	end = text;
-	while (take_field(&text, &f) && !is_named(&f, "target") &&
-	       !is_named(&f, "escape")) {
+	while (fields_take(&text, &f) && !field_is(&f, "target") &&
+	       !field_is(&f, "escape")) {
 		end = text;
 	}
 	return slice_of(begin.p, begin.n - end.n);
@@ -311,7 +193,7 @@ static struct slice side_of(struct slice text, const char *side)
 
 static enum fingerprint_change change_of_value(const struct field *f)
 {
-	return is_named(f, "path") || is_named(f, "base_path")
+	return field_is(f, "path") || field_is(f, "base_path")
 		   ? FINGERPRINT_ADDRESS
 		   : FINGERPRINT_TREE;
 }
@@ -319,8 +201,8 @@ static enum fingerprint_change change_of_value(const struct field *f)
 /* Of a field that was added or removed. */
 static enum fingerprint_change change_of_presence(const struct field *f)
 {
-	if (is_named(f, "dc") || is_named(f, "namespace") ||
-	    is_named(f, "partition")) {
+	if (field_is(f, "dc") || field_is(f, "namespace") ||
+	    field_is(f, "partition")) {
 		return FINGERPRINT_SELECTOR;
 	}
 	return change_of_value(f);
@@ -334,18 +216,18 @@ fingerprint_change_of(struct slice saved, struct slice now, const char *side)
 	    share_endpoint(was, is) ? FINGERPRINT_SAME : FINGERPRINT_ADDRESS;
 	struct field a, b;
 
-	for (struct slice rest = was; take_field(&rest, &a);) {
+	for (struct slice rest = was; fields_take(&rest, &a);) {
 		if (is_endpoint(&a)) {
 			continue;
 		}
-		if (!find_field(is, a.name, &b)) {
+		if (!fields_find(is, a.name, &b)) {
 			change = KV_MAX(change, change_of_presence(&a));
 		} else if (!same_field(&a, &b)) {
 			change = KV_MAX(change, change_of_value(&a));
 		}
 	}
-	for (struct slice rest = is; take_field(&rest, &b);) {
-		if (!is_endpoint(&b) && !find_field(was, b.name, &a)) {
+	for (struct slice rest = is; fields_take(&rest, &b);) {
+		if (!is_endpoint(&b) && !fields_find(was, b.name, &a)) {
 			change = KV_MAX(change, change_of_presence(&b));
 		}
 	}
@@ -358,7 +240,7 @@ static struct slice after_stores(struct slice text)
 	struct slice rest = text;
 	struct field f;
 
-	while (take_field(&rest, &f) && !is_named(&f, "escape")) {
+	while (fields_take(&rest, &f) && !field_is(&f, "escape")) {
 		text = rest;
 	}
 	return text;
@@ -408,7 +290,8 @@ bool fingerprint_one_has_moved(struct slice saved, struct slice now)
 
 char *fingerprint_saved_path(const char *stores, const char *side)
 {
-	struct slice path = value_of(side_of(slice_str(stores), side), "path");
+	struct slice path =
+	    fields_value(side_of(slice_str(stores), side), "path");
 
 	return kv_asprintf("%.*s", (int)path.n, (const char *)path.p);
 }
@@ -430,7 +313,7 @@ bool fingerprint_is_apart(const char *stores, const struct store *tree)
 	struct slice text = slice_str(stores), name = slice_str("prefix");
 	struct field f;
 
-	while (take_field(&text, &f)) {
+	while (fields_take(&text, &f)) {
 		if (slice_eq(f.name, name) &&
 		    !prefixes_part(f.value, store_uri(tree)->prefix)) {
 			return false;
@@ -441,7 +324,7 @@ bool fingerprint_is_apart(const char *stores, const struct store *tree)
 
 bool fingerprint_never_deletes(const char *saved)
 {
-	return slice_eq(value_of(slice_str(saved), "delete"),
+	return slice_eq(fields_value(slice_str(saved), "delete"),
 			slice_str("never"));
 }
 
@@ -451,8 +334,8 @@ bool fingerprint_same_policies(struct slice saved, struct slice now)
 					    "shared"};
 
 	for (size_t i = 0; i < KV_COUNT(names); i++) {
-		if (!slice_eq(value_of(saved, names[i]),
-			      value_of(now, names[i]))) {
+		if (!slice_eq(fields_value(saved, names[i]),
+			      fields_value(now, names[i]))) {
 			return false;
 		}
 	}
@@ -461,8 +344,8 @@ bool fingerprint_same_policies(struct slice saved, struct slice now)
 
 static bool take_filter(struct slice *text, struct field *f)
 {
-	while (take_field(text, f)) {
-		if (is_named(f, "include") || is_named(f, "exclude")) {
+	while (fields_take(text, f)) {
+		if (field_is(f, "include") || field_is(f, "exclude")) {
 			return true;
 		}
 	}
@@ -500,14 +383,13 @@ static void add_glob(char ***globs, size_t *n, struct slice glob)
 	    kv_asprintf("%.*s", (int)glob.n, (const char *)glob.p);
 }
 
-void fingerprint_read_filters(const char *saved, struct conf_route *conf)
+void fingerprint_read_filters(struct slice text, struct conf_route *conf)
 {
-	struct slice text = slice_str(saved);
 	struct field f;
 
 	PRE(conf->n_include + conf->n_exclude == 0);
 	while (take_filter(&text, &f)) {
-		if (is_named(&f, "include")) {
+		if (field_is(&f, "include")) {
 			add_glob(&conf->include, &conf->n_include, f.value);
 		} else {
 			add_glob(&conf->exclude, &conf->n_exclude, f.value);
@@ -547,12 +429,12 @@ char *fingerprint_uri(const char *stores, const char *side)
 	struct field f;
 	char *uri = NULL;
 
-	while (uri == NULL && take_field(&text, &f)) {
+	while (uri == NULL && fields_take(&text, &f)) {
 		if (slice_eq(f.name, slice_str(side))) {
 			uri = kv_asprintf("%.*s:", (int)f.value.n, f.value.p);
 		}
 	}
-	while (uri != NULL && take_field(&text, &f) &&
+	while (uri != NULL && fields_take(&text, &f) &&
 	       !slice_eq(f.name, slice_str("target")) &&
 	       !slice_eq(f.name, slice_str("escape"))) {
 		uri = extend_uri(uri, &f, last);
@@ -563,15 +445,7 @@ char *fingerprint_uri(const char *stores, const char *side)
 
 bool fingerprint_escapes(const char *stores)
 {
-	struct slice text = slice_str(stores);
-	struct field f;
-
-	while (take_field(&text, &f)) {
-		if (is_named(&f, "escape")) {
-			return slice_eq(f.value, slice_str("percent"));
-		}
-	}
-	return false;
+	return fields_have(slice_str(stores), "escape", slice_str("percent"));
 }
 
 char *fingerprint_plain_uri(const struct store_registry *registry,
@@ -591,17 +465,11 @@ char *fingerprint_plain_uri(const struct store_registry *registry,
 	return plain;
 }
 
-static bool is_known(const char *identity)
-{
-	return identity[0] != '\0' &&
-	       identity_history(identity) == HISTORY_SAME;
-}
-
 enum state_stores fingerprint_compare_ledgers(const struct state_summary *a,
 					      const struct state_summary *b)
 {
-	const char *one = a->checkpoint.source_identity;
-	const char *other = b->checkpoint.source_identity;
+	const char *one = identity_present(&a->checkpoint.source);
+	const char *other = identity_present(&b->checkpoint.source);
 	struct slice ours = slice_str(a->stores), theirs = slice_str(b->stores);
 
 	if (!fingerprint_same_trees(ours, theirs)) {
@@ -617,7 +485,7 @@ enum state_stores fingerprint_compare_ledgers(const struct state_summary *a,
 	    FINGERPRINT_SELECTOR) {
 		return STATE_STORES_UNSURE;
 	}
-	if (is_known(one) && is_known(other)) {
+	if (one[0] != '\0' && other[0] != '\0') {
 		return strcmp(one, other) == 0 ? STATE_STORES_SAME
 					       : STATE_STORES_OTHER;
 	}
@@ -628,22 +496,16 @@ enum state_stores fingerprint_compare_ledgers(const struct state_summary *a,
 
 struct slice fingerprint_sharers(const char *filters)
 {
-	struct slice text = slice_str(filters);
-	struct field f;
-
-	while (take_field(&text, &f)) {
-		if (is_named(&f, "shared")) {
-			return f.value;
-		}
-	}
-	return slice_str("");
+	return fields_value(slice_str(filters), "shared");
 }
 
 /* name_others() in route_related.c writes the list. */
 bool fingerprint_next_sharer(struct slice *list, struct slice *name)
 {
-	(void)take_byte(list, '|');
-	return take_counted(list, name);
+	if (slice_starts(*list, slice_str("|"))) {
+		*list = slice_of(list->p + 1, list->n - 1);
+	}
+	return fields_take_counted(list, name);
 }
 
 bool fingerprint_names_sharer(const char *filters, struct slice name)

@@ -96,7 +96,7 @@ bool fingerprint_has_filters_of(const char *saved,
 				const struct conf_route *conf);
 
 /* Adds its `include` and `exclude` to settings that have neither. */
-void fingerprint_read_filters(const char *saved, struct conf_route *conf);
+void fingerprint_read_filters(struct slice text, struct conf_route *conf);
 
 /* Does a saved `filters` text say `delete: never`? */
 bool fingerprint_never_deletes(const char *saved);

@@ -101,19 +101,19 @@ static void note_origin(struct recognize *x, const struct store_origin *origin)
 	const struct state_checkpoint *cp = x->cp;
 	const struct store *st = x->store;
 	bool is_source = x->side == MARK_SOURCE;
-	const char *saved =
-	    is_source ? cp->source_identity : cp->target_identity;
+	const struct state_store *saved = is_source ? &cp->source : &cp->target;
+	bool was_replaced = saved->history == HISTORY_REPLACED;
 	/* A file and a znode get a new identity when they are created. */
 	bool has_own_identity = store_uri(st)->path != NULL ||
 				store_capabilities(st)->identifies_prefix;
 
-	/* The doubt has taken the identity's place, so the keys must decide. */
-	if (identity_history(saved) == HISTORY_DOUBTED) {
-		saved = "";
-	}
+	/* A doubted store has no identity, so its keys must decide. */
 	x->evidence = (struct sameness_evidence){
-	    .identity = identity_judge_across_uris(saved, origin->identity),
-	    .identity_is_unique = has_own_identity && saved[0] != '\0',
+	    .identity = was_replaced ? HISTORY_REPLACED
+				     : identity_judge_across_uris(
+					   saved->identity, origin->identity),
+	    .identity_is_unique = has_own_identity &&
+				  (was_replaced || saved->identity[0] != '\0'),
 	    .went_back = origin->index <
 			 (is_source ? cp->source_index : cp->target_index),
 	    .is_folder = fingerprint_is_known_by_path(st),

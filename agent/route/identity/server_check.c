@@ -153,17 +153,24 @@ static int judge_ends(const struct server_check *c, struct kv_err *err)
 
 /* ---- judging ---- */
 
-static const char *known_identity(const struct route_env *env, int side)
-{
-	return history_known_identity(env, side == SOURCE ? MARK_SOURCE
-							  : MARK_TARGET);
-}
-
 static uint64_t hash_of(const char *identity)
 {
-	return identity[0] == '\0' || identity_history(identity) != HISTORY_SAME
-		   ? 0
-		   : identity_hash(slice_str(identity));
+	return identity[0] == '\0' ? 0 : identity_hash(slice_str(identity));
+}
+
+static uint64_t known_hash(const struct route_env *env, int side)
+{
+	struct state_store known = history_known_store(
+	    env, side == SOURCE ? MARK_SOURCE : MARK_TARGET);
+
+	return hash_of(identity_present(&known));
+}
+
+static bool is_unknown(const struct route_env *env, enum mark_side side)
+{
+	struct state_store known = history_known_store(env, side);
+
+	return identity_is_unknown(&known);
 }
 
 static int judge_agreement(const struct server_check *c, int side,
@@ -195,7 +202,7 @@ static int judge_flapping(struct server_check *c, int side,
 	char wait[DURATION_TEXT_MAX];
 
 	if (uri->n_endpoints == 0 ||
-	    flapping_allows(f, former, hash_of(known_identity(env, side)),
+	    flapping_allows(f, former, known_hash(env, side),
 			    hash_of(found->identity), sched_now(env->sched))) {
 		return KV_OK;
 	}
@@ -212,8 +219,8 @@ int server_check_judge(struct server_check *c,
 		       const struct server_finding found[2], bool has_rows,
 		       struct kv_err *err)
 {
-	bool is_new = !has_rows && known_identity(c->env, SOURCE)[0] == '\0' &&
-		      known_identity(c->env, TARGET)[0] == '\0';
+	bool is_new = !has_rows && is_unknown(c->env, MARK_SOURCE) &&
+		      is_unknown(c->env, MARK_TARGET);
 
 	if (judge_ends(c, err) != KV_OK) {
 		return err->status;

@@ -11,6 +11,7 @@ static void set_cause(struct state_doubt *d, enum state_doubt_cause cause)
 	d->hold = 0;
 	d->overwrites = 0;
 	d->deletes = 0;
+	d->target_lacks = 0;
 }
 
 /* ---- a primary mark ---- */
@@ -83,31 +84,29 @@ void doubt_note_source(struct state_doubt *d, const struct store_origin *source)
 	d->source_index = source->index;
 }
 
-static void judge_rollback(struct state_doubt *d,
-			   const struct store_origin *source)
+static void judge_source(struct state_doubt *d, const struct doubt_facts *f)
 {
-	bool is_new = went_back_again(d, source);
+	enum state_doubt_cause cause =
+	    f->has_run ? STATE_DOUBT_ROLLBACK : STATE_DOUBT_FIRST_COPY;
+	bool is_new = went_back_again(d, f->source);
 
-	doubt_note_source(d, source);
+	doubt_note_source(d, f->source);
 	if (is_new) {
 		d->accepted_source = 0;
 	}
-	if (d->accepted_source == 0 &&
-	    (is_new || d->cause != STATE_DOUBT_ROLLBACK)) {
-		set_cause(d, STATE_DOUBT_ROLLBACK);
+	if (d->accepted_source == 0 && (is_new || !doubt_is_of_source(d))) {
+		set_cause(d, cause);
+	} else if (doubt_is_of_source(d)) {
+		d->cause =
+		    cause; /* it may have got a ledger from another file */
 	}
 }
 
 /* ---- a first copy ---- */
 
-bool doubt_is_of_first_copy(const struct state_checkpoint *cp)
-{
-	return cp->doubt.cause == STATE_DOUBT_ROLLBACK && !state_has_run(cp);
-}
-
 void doubt_accept_first_copy(struct state_doubt *d)
 {
-	if (d->cause == STATE_DOUBT_ROLLBACK) {
+	if (doubt_is_of_source(d)) {
 		set_cause(d, STATE_DOUBT_NONE);
 	}
 	d->accepted_source = 1;
@@ -147,14 +146,14 @@ void doubt_judge(struct state_doubt *d, const struct doubt_facts *f)
 		doubt_release(d);
 	}
 	if (d->cause == STATE_DOUBT_MARK ||
-	    (d->cause == STATE_DOUBT_ROLLBACK && !f->doubts_rollback)) {
+	    (doubt_is_of_source(d) && !f->doubts_rollback)) {
 		set_cause(d, STATE_DOUBT_NONE);
 		/* The source may have changed meanwhile. */
 		d->released =
 		    KV_MAX(d->released, (uint64_t)STATE_RELEASED_DOUBT);
 	}
 	if (f->doubts_rollback) {
-		judge_rollback(d, f->source);
+		judge_source(d, f);
 	}
 }
 
@@ -188,13 +187,13 @@ void doubt_release(struct state_doubt *d)
 
 void doubt_begin_refill(struct state_doubt *d)
 {
-	PRE(d->cause == STATE_DOUBT_ROLLBACK);
+	PRE(doubt_is_of_source(d));
 	d->accepted_source = 1;
 }
 
 bool doubt_awaits_refill(const struct state_doubt *d)
 {
-	return d->cause == STATE_DOUBT_ROLLBACK && d->accepted_source != 0;
+	return doubt_is_of_source(d) && d->accepted_source != 0;
 }
 
 bool doubt_allows_deletes(const struct state_doubt *d, uint64_t n)

@@ -1,11 +1,12 @@
 /* doubt.h: must a route wait for a person before it writes anything?
  *
- *   cause     the route is in doubt when                  it also ends when
- *   MARK      its target has taken over from a store      that mark no longer
- *             that may be its source under another name   counts
- *   ROLLBACK  its source went back or was replaced,       a comparison finds
- *             under `rollback: hold`; or it has no        nothing to lose
- *             ledger to show that, under `strict`
+ *   cause       the route is in doubt when                it also ends when
+ *   MARK        its target has taken over from a store    that mark no longer
+ *               that may be its source under another name counts
+ *   ROLLBACK    its source went back or was replaced,     a comparison finds
+ *               under `rollback: hold`                    nothing to lose
+ *   FIRST_COPY  the same before its first copy, or it has likewise
+ *               no ledger to show that, under `strict`
  *
  *   doubt_judge --> a cause --> doubt_counted --> doubt_release
  *                                                       |
@@ -27,12 +28,21 @@ struct doubt_facts {
 	uint64_t forgotten;	     /* the same */
 	bool doubts_mark; /* otherwise the route releases that cause itself */
 	bool has_run;	  /* it has a checkpoint */
-	bool doubts_rollback; /* see ROLLBACK above */
+	bool doubts_rollback; /* see ROLLBACK and FIRST_COPY above */
 	const struct store_origin *source;
 };
 
-/* Is the cause ROLLBACK, and no ledger says which store is newer? */
-bool doubt_is_of_first_copy(const struct state_checkpoint *cp);
+static inline bool doubt_is_of_source(const struct state_doubt *d)
+{
+	return d->cause == STATE_DOUBT_ROLLBACK ||
+	       d->cause == STATE_DOUBT_FIRST_COPY;
+}
+
+static inline bool doubt_is_of_first_copy(const struct state_checkpoint *cp)
+{
+	return cp->doubt.cause == STATE_DOUBT_FIRST_COPY;
+}
+
 /* Lets the first copy begin. Unlike a release, this allows no deletes, and
  * causes no saves. */
 void doubt_accept_first_copy(struct state_doubt *d);
@@ -55,7 +65,7 @@ void doubt_release(struct state_doubt *d);
  * interrupted, equal keys do not show that its work is done. */
 void doubt_begin_refill(struct state_doubt *d);
 bool doubt_awaits_refill(const struct state_doubt *d);
-/* Notes the history that the cause ROLLBACK, and its release, are about. */
+/* Notes the history that a doubt of the source, and its release, are about. */
 void doubt_note_source(struct state_doubt *d,
 		       const struct store_origin *source);
 /* Has a person agreed to so many deletes, by releasing the route? */

@@ -29,8 +29,8 @@ static bool is_same_store(const char *a, const char *b)
 static bool is_copy_of_predecessor(const struct fill *fill,
 				   const struct fill_reader *reader)
 {
-	const struct former_store *from = &fill->from;
-	const struct former_store *ledger = &reader->ledger;
+	const struct state_store *from = &fill->from;
+	const struct state_store *ledger = &reader->ledger;
 	bool has_same_identity =
 	    is_same_store(from->identity, ledger->identity);
 	bool can_compare_identities = !fill->has_prefix_identity &&

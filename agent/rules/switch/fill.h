@@ -18,7 +18,7 @@ struct fill {
 	bool is_partial;	  /* only a subtree of the source has */
 	bool is_mirror;		  /* the way back keeps it up to date */
 	uint64_t time_ms;	  /* of the switch */
-	struct former_store from; /* the switch's other store */
+	struct state_store from;  /* the switch's other store */
 	bool has_prefix_identity; /* each prefix of that store has its own */
 };
 
@@ -27,10 +27,10 @@ struct fill fill_better(const struct fill *a, const struct fill *b);
 
 /* What the route knows of its own copy. */
 struct fill_reader {
-	uint64_t copied_ms;	    /* the copy is the source of that time */
-	struct former_store ledger; /* the store that it was made from */
-	const char *source;	    /* the present identity of the source */
-	bool is_source_empty;	    /* although the copy has keys */
+	uint64_t copied_ms;	   /* the copy is the source of that time */
+	struct state_store ledger; /* the store that it was made from */
+	const char *source;	   /* the present identity of the source */
+	bool is_source_empty;	   /* although the copy has keys */
 	/* The last count is from an earlier run, which may have read the old
 	 * store, and the route is about to count again. */
 	bool awaits_count;

@@ -27,8 +27,7 @@ static int find_keys(struct room *m, struct slice after)
 		for (size_t i = 0; rv == KV_OK && i < n && m->n < ROOM_KEYS;
 		     i++) {
 			after = rows[i].key;
-			if (env_is_no_room(rows[i].cause) &&
-			    !contested_is_reason(rows[i].reason)) {
+			if (env_is_no_room(rows[i].cause)) {
 				m->keys[m->n++] = slice_dup(&m->arena, after);
 			}
 		}

@@ -14,8 +14,6 @@ static void save_work(void *ctx)
 	struct kv_err err = {0};
 
 	if (state_live_save(st, l->route, &l->status, &err) != KV_OK ||
-	    left_out_save(st, l->u->env->conf->name, l->left_out,
-			  l->left_out_text, &err) != KV_OK ||
 	    state_details(st, l->route, &l->counted, &err) != KV_OK) {
 		/* `status` then shows older values. If the state cannot be
 		 * written at all, the next batch reports it. */
@@ -35,8 +33,7 @@ static void due(void *ctx)
 	upkeep_want(((struct live *)ctx)->u)->save_status = true;
 }
 
-void live_save(struct live *l, const struct state_live *status,
-	       const struct left_out *left_out)
+void live_save(struct live *l, const struct state_live *status)
 {
 	struct upkeep *u = l->u;
 
@@ -54,8 +51,6 @@ void live_save(struct live *l, const struct state_live *status,
 	} else if (u->env->route != 0) {
 		l->route = u->env->route;
 		l->status = *status;
-		l->left_out = left_out->names;
-		memcpy(l->left_out_text, left_out->text, KV_ERR_TEXT_MAX);
 		scope_submit(u->life, &l->job, u->env->worker, save_work,
 			     save_done, l);
 	}

@@ -4,7 +4,6 @@
 #ifndef KV_UPKEEP_LIVE_H
 #define KV_UPKEEP_LIVE_H
 
-#include "agent/upkeep/left_out.h"
 #include "agent/upkeep/upkeep.h"
 #include "state/summary.h"
 
@@ -16,8 +15,6 @@ struct live {
 	struct scope_job job;
 	int64_t route;
 	struct state_live status;
-	uint64_t left_out;
-	char left_out_text[KV_ERR_TEXT_MAX];
 	struct state_details counted;
 };
 
@@ -27,7 +24,6 @@ void live_save_soon(struct live *l);
  * though nothing else changes. */
 void live_note_lag(struct live *l, uint64_t lag_ms);
 /* Saves now, or soon if a save is under way. */
-void live_save(struct live *l, const struct state_live *status,
-	       const struct left_out *left_out);
+void live_save(struct live *l, const struct state_live *status);
 
 #endif /* KV_UPKEEP_LIVE_H */

@@ -58,6 +58,7 @@ static enum state_class class_of(const struct route_env *env,
 		return STATE_CLASS_DENIED;
 	}
 	if (it->cause == STATE_CAUSE_NO_ROOM ||
+	    it->cause == STATE_CAUSE_CONTESTED ||
 	    it->cause == STATE_CAUSE_UNSAVED) {
 		return STATE_CLASS_OTHER;
 	}
@@ -88,7 +89,7 @@ static struct slice logged_as(const struct route_env *env,
  * counted there already. */
 static bool is_news(struct route_env *env, const struct state_quarantined *q)
 {
-	if (contested_is_reason(q->reason)) {
+	if (q->cause == STATE_CAUSE_CONTESTED) {
 		return !contested_has(&env->contested, q->key);
 	}
 	return !env_is_no_room(q->cause) &&
@@ -248,7 +249,7 @@ static bool ends_contest(const struct route_env *env,
 		return false;
 	}
 	if (it->listed == LISTED_QUARANTINED) {
-		return !contested_is_reason(it->refused);
+		return it->cause != STATE_CAUSE_CONTESTED;
 	}
 	return ends_quarantine(it);
 }
@@ -284,7 +285,8 @@ static void gather_item(struct apply *a, struct batch_item *it,
 		    (struct state_deleted){.key = it->key,
 					   .wall_ms = sched_wall(env->sched),
 					   .source_index = it->source_index,
-					   .why = delete_why_text(it->why)};
+					   .why = delete_why_text(it->why),
+					   .kind = delete_why_kind(it->why)};
 	}
 	if (it->conflict && it->report != CONFLICT_SAVED) {
 		gather_conflict(a, it, g, c);

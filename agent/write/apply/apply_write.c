@@ -210,7 +210,7 @@ static bool op_result(struct apply *a, struct batch_item *it,
 			/* The target is not full: contested keys are stored
 			 * with this cause, so that older versions retry them.
 			 */
-			apply_refuse(a, it, STATE_CAUSE_NO_ROOM,
+			apply_refuse(a, it, STATE_CAUSE_CONTESTED,
 				     CONTESTED_REASON);
 		}
 		return true;
@@ -257,7 +257,7 @@ static void set_rivals_aside(struct apply *a)
 			/* The target is not full: contested keys are stored
 			 * with this cause, so that older versions retry them.
 			 */
-			apply_refuse(a, it, STATE_CAUSE_NO_ROOM,
+			apply_refuse(a, it, STATE_CAUSE_CONTESTED,
 				     CONTESTED_REASON);
 		}
 	}

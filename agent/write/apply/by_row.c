@@ -354,9 +354,7 @@ void by_row_quarantine(struct route_env *env KV_UNUSED, struct batch_item *it)
 static void join_contest(struct route_env *env, struct batch_item *it)
 {
 	it->refused = CONTESTED_REASON;
-	/* Contested keys share this cause, so that older versions of kvmirror
-	 * retry them, too. */
-	it->cause = STATE_CAUSE_NO_ROOM;
+	it->cause = STATE_CAUSE_CONTESTED;
 	by_row_quarantine(env, it);
 }
 

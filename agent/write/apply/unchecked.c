@@ -75,22 +75,6 @@ static bool has_only_unsent_deletes(const struct tries *t)
 	return t->n_intents > 0;
 }
 
-/* Version 0.8 kept the intent as it was sent. The refusal shows in the stale
- * row, which has the delete's index. Held and contested deletes get such a row
- * without an intent, so theirs may be that of a retry. */
-static bool was_refused_before_upgrade(const struct route_env *env,
-				       const struct batch_item *it)
-{
-	const struct state_intent *in = it->tries.intents;
-
-	if (env->lists.held > 0 || env->pos.cp.hold.cause != STATE_HOLD_NONE ||
-	    contested_has(&env->contested, it->source_key)) {
-		return false;
-	}
-	return it->tries.n_intents == 1 && in->is_delete &&
-	       in->source_index == it->row.source_index;
-}
-
 bool unchecked_carry_over(const struct route_env *env, struct batch_item *it)
 {
 	bool has_copy = it->row.kind == STATE_ROW_STALE &&
@@ -100,8 +84,7 @@ bool unchecked_carry_over(const struct route_env *env, struct batch_item *it)
 	if (!has_copy || !is_allowed(it->why) || it->tries.open_puts > 0) {
 		return false;
 	}
-	if (!has_only_unsent_deletes(&it->tries) &&
-	    !was_refused_before_upgrade(env, it)) {
+	if (!has_only_unsent_deletes(&it->tries)) {
 		return false;
 	}
 	tries_carry_over(it);
@@ -112,8 +95,8 @@ bool unchecked_carry_over(const struct route_env *env, struct batch_item *it)
 	return true;
 }
 
-/* Version 0.8 did not save an intent for every retry, so one may have been on
- * its way. That matters only if the source has the key again. */
+/* A delete of an earlier run may still be on its way. That matters only if the
+ * source has the key again. */
 static bool may_still_delete(const struct route_env *env,
 			     const struct unchecked_key *entry)
 {

@@ -24,10 +24,9 @@
 	"the state file"
 
 struct file {
-	uint64_t time_ms;  /* in its name; 0: it is not begun */
-	uint64_t began_ms; /* the same by sched_now() */
+	struct saved_name name; /* its time is 0 if it is not begun */
+	uint64_t began_ms;	/* that time by sched_now() */
 	uint64_t values;
-	bool is_lost; /* see saved_files.h */
 };
 
 /* What may happen to routine values so often that the log only counts it. */
@@ -147,12 +146,11 @@ static void log_file(const struct replaced *r)
 	enum bring_back_way way = bring_back_way(&stores);
 	const char *warning;
 	char *command;
-	enum log_level level = saved_file_is_routine(r->open.time_ms)
+	enum log_level level = r->open.name.kind == SAVED_ROUTINE
 				   ? LOG_LEVEL_INFO
 				   : LOG_LEVEL_WARN;
 
-	if (saved_file_is_forgotten(r->open.time_ms, r->open.is_lost,
-				    replaced_forgotten(r->env))) {
+	if (saved_file_is_forgotten(r->open.name, replaced_forgotten(r->env))) {
 		LOG_OUTCOME(
 		    "replaced values are saved", LOG_S("route", conf->name),
 		    LOG_U("values", r->open.values), LOG_S("file", r->path));
@@ -196,15 +194,22 @@ static void close_file(void *ctx)
 	r->logged = (struct env_log_limit){0};
 }
 
-/* The group's file with this time, which an earlier run may have begun. */
-static const struct file *file_at(struct replaced *r, uint64_t time_ms)
+static bool has_name(const struct file *f, struct saved_name name)
+{
+	return f->name.kind == name.kind && f->name.time_ms == name.time_ms;
+}
+
+/* The group's file with this name, which an earlier run may have begun. */
+static const struct file *file_at(struct replaced *r, enum saved_kind kind,
+				  uint64_t time_ms)
 {
 	const struct state_replaced *known = &r->env->pos.cp.replaced;
 	struct file *f = &r->files[r->occasion];
+	struct saved_name name = {kind, time_ms};
 
-	if (f->time_ms != time_ms) {
-		*f = (struct file){.time_ms = time_ms,
-				   .values = known->file_ms == time_ms
+	if (!has_name(f, name)) {
+		*f = (struct file){.name = name,
+				   .values = saved_file_is_last(name, known)
 						 ? known->file_values
 						 : 0};
 	}
@@ -240,13 +245,18 @@ static bool saves_rehearsal(const struct replaced *r)
 	return cp->counters.reconciles > 0;
 }
 
+static enum saved_kind kind_of_new_file(const struct replaced *r)
+{
+	return saves_loss(r) ? SAVED_LOST : SAVED_REPLACED;
+}
+
 static bool needs_new_file(const struct replaced *r, const struct file *f)
 {
-	if (f->time_ms == 0 || f->is_lost != saves_loss(r)) {
+	if (f->name.time_ms == 0 || f->name.kind != kind_of_new_file(r)) {
 		return true;
 	}
 	if (saves_loss(r)) {
-		return f->time_ms < r->env->pos.cp.hold.began_ms;
+		return f->name.time_ms < r->env->pos.cp.hold.began_ms;
 	}
 	return r->occasion == REPLACED_STREAM &&
 	       sched_now(r->env->sched) - f->began_ms >= STREAM_FILE_MS;
@@ -263,22 +273,17 @@ static const struct file *file_of_group(struct replaced *r)
 	    r->env->pos.cp.doubt.forgotten + SAVED_FILE_REHEARSAL_MS;
 
 	if (r->occasion == REPLACED_ROUTINE) {
-		/* Only this time marks the file as a routine one. */
-		return file_at(r, saved_file_day(sched_wall(r->env->sched)));
+		return file_at(r, SAVED_ROUTINE,
+			       saved_file_day(sched_wall(r->env->sched)));
 	}
 	if (wall_ms > rehearsal_ms && saves_rehearsal(r)) {
 		/* The file is dated back for saved_file_is_forgotten(). */
-		return file_at(r, rehearsal_ms);
+		return file_at(r, SAVED_REPLACED, rehearsal_ms);
 	}
 	if (needs_new_file(r, f)) {
 		r->newest_ms = KV_MAX(wall_ms, r->newest_ms + 1);
-		/* Midnight would make it the day's file of routine saves. */
-		if (saved_file_is_routine(r->newest_ms)) {
-			r->newest_ms++;
-		}
-		*f = (struct file){.time_ms = r->newest_ms,
-				   .began_ms = now,
-				   .is_lost = saves_loss(r)};
+		*f = (struct file){.name = {kind_of_new_file(r), r->newest_ms},
+				   .began_ms = now};
 	}
 	return f;
 }
@@ -287,11 +292,11 @@ static int open_file(struct replaced *r, struct kv_err *err)
 {
 	const struct file *f = file_of_group(r);
 
-	if (r->path == NULL || r->open.time_ms != f->time_ms) {
+	if (r->path == NULL || !has_name(&r->open, f->name)) {
 		close_file(r);
 		r->open = *f;
-		r->path = saved_file_name(r->place.state, r->env->conf->name,
-					  f->time_ms, f->is_lost);
+		r->path = saved_file_path(r->place.state, r->env->conf->name,
+					  f->name);
 	}
 	if (r->store != NULL) {
 		return KV_OK;
@@ -389,7 +394,7 @@ static void make_room(struct replaced *r)
 	     i++) {
 		const struct saved_file *f = &files[i];
 
-		if (f->is_routine && f->time_ms < before &&
+		if (f->name.kind == SAVED_ROUTINE && f->name.time_ms < before &&
 		    saved_file_remove(f->path, err) == KV_OK) {
 			LOG_WARN("saved values of missing keys are removed "
 				 "to make room",
@@ -415,9 +420,12 @@ static bool is_today_large(struct replaced *r)
 	r->measure_err.status = saved_files_list(r->place.state, &arena, &files,
 						 &n, &r->measure_err);
 	for (size_t i = 0; i < n; i++) {
-		if (files[i].time_ms == r->today_ms) {
+		if (files[i].name.kind != SAVED_ROUTINE) {
+			continue;
+		}
+		if (files[i].name.time_ms == r->today_ms) {
 			today += files[i].bytes;
-		} else if (files[i].is_routine) {
+		} else {
 			rest += files[i].bytes; /* make_room() would free it */
 		}
 	}
@@ -547,7 +555,8 @@ static bool is_shown(const struct replaced *r)
 	uint64_t other_ms =
 	    r->env->follows ? r->env->pos.cp.replaced.file_ms : r->newest_ms;
 
-	return r->occasion != REPLACED_ROUTINE || other_ms <= r->open.time_ms;
+	return r->occasion != REPLACED_ROUTINE ||
+	       other_ms <= r->open.name.time_ms;
 }
 
 /* The file has `n` more values, and `again` others were saved in place. */
@@ -558,19 +567,20 @@ static void count_values(struct replaced *r, uint64_t n, uint64_t again)
 	struct file *f = &r->files[r->occasion];
 
 	r->open.values += n;
-	if (f->time_ms == r->open.time_ms) {
+	if (has_name(f, r->open.name)) {
 		f->values = r->open.values;
 	}
 	env->counts.saved_values += n + again;
 	known->values += n;
 	if (is_shown(r)) {
-		known->file_ms = r->open.time_ms;
+		known->file_ms = r->open.name.time_ms;
+		known->file_is_routine = r->open.name.kind == SAVED_ROUTINE;
 		known->file_values = r->open.values;
 	}
-	if (r->open.is_lost) {
+	if (r->open.name.kind == SAVED_LOST) {
 		position_edit_hold(env)->saved += n;
 	}
-	if (r->open.is_lost && env_source_went_back(env)) {
+	if (r->open.name.kind == SAVED_LOST && env_source_went_back(env)) {
 		/* So a command that was shown also covers keys that return
 		 * later. */
 		r->files[REPLACED_RETURNED] = r->open;

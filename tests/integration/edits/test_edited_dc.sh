@@ -77,26 +77,15 @@ check "the warning's command" "$KVMIRROR" "${review[@]:1}"
 said /gone
 stop_agent
 
-# 0.6 compares these texts literally with those of its URIs. After a downgrade, it
-# would drop the ledger for another fingerprint, and hold for another identity.
-# expect_saved_texts FIELDS IDENTITY
-expect_saved_texts() {
-	equal "fields for dc" "$1" "$(file_sql one.state 'SELECT stores FROM route' | grep -cx 2:dc=3:dc1)"
-	equal "identities" "$2|$2" "$(file_sql one.state 'SELECT source_identity, target_identity FROM progress')"
-}
-
 note "the agent's own datacenter is spelled out, and left out again"
 check "delete" consul_call near DELETE /v1/kv/app/gone
 check "a dry run" sync_in_consul one "app?dc=dc1" "copy?dc=dc1" --dry-run
 not_said "or was replaced"
-expect_saved_texts 0 consul
 check "added" sync_in_consul one "app?dc=dc1" "copy?dc=dc1"
 equal "the copy" "a b" "$(names_in_dc dc1 copy)"
-expect_saved_texts 2 "consul dc1"
 check "delete" consul_call near DELETE /v1/kv/app/b
 check "removed" sync_in_consul one app copy
 equal "the copy" a "$(names_in_dc dc1 copy)"
-expect_saved_texts 0 consul
 
 note "a datacenter that was made from a snapshot of the target is compared"
 copy_to_dc() { echo "{state: clone.state, routes: [{name: app, source: 'sqlite:a.db', target: '$NEAR/clone$1'}]}" >run.yaml; }

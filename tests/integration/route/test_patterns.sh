@@ -54,12 +54,6 @@ said_once "'/three/**' matches no key"
 check "a new exclude" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude '*.key'
 said_once "stay at the target"
 
-note "such an exclude is saved differently than before, so its route compares once"
-saved_as_name() { sqlite3 state/kvmirror/*.db "SELECT instr(filters, 'exclude_name') > 0 FROM route"; }
-equal "*.key" 1 "$(saved_as_name)"
-copy_afresh --exclude '**.key'
-equal "**.key" 0 "$(saved_as_name)"
-
 note "an include that covers only part of a tree"
 has_no_pattern_warning() {
 	copy_afresh "$@"

@@ -47,7 +47,7 @@ refuse "no FILE" 2 "$KVMIRROR" ctl backup -c run.yaml
 refuse "remote" 2 "$KVMIRROR" ctl backup x.db --admin "unix:$(cat dir/s.db-admin)"
 equal "temporary files" "" "$(find . -name '*-copy-*')"
 
-note "a backup keeps an older schema, for a downgrade"
+note "a backup keeps an older schema, so that the version that made the file can read it"
 cp copy.db old.db
 sqlite3 old.db 'PRAGMA user_version = 8'
 check "backup" "$KVMIRROR" ctl backup old-copy.db --state old.db

@@ -6,7 +6,6 @@
 #include "agent/route/route_int.h"
 #include "agent/rules/content.h"
 #include "duo.h"
-#include "state/ledger/stored_row.h"
 
 #define KEY(k) (int)(k)->name.n, (const char *)(k)->name.p
 #define VALUE(v)                                                             \
@@ -109,12 +108,10 @@ void duo_applied(struct fake_world *w, struct fake_key *key,
 
 static void trace_row(size_t route, const struct state_row *row)
 {
-	struct stored_row r = state_row_encode(row);
-
 	trace("row %zu: %.*s kind %d index %llu version %llu", route,
-	      (int)r.key.n, (const char *)r.key.p, (int)r.kind,
-	      (unsigned long long)r.source_index,
-	      (unsigned long long)r.version_a);
+	      (int)row->key.n, (const char *)row->key.p, (int)row->kind,
+	      (unsigned long long)row->source_index,
+	      (unsigned long long)row->version_a);
 }
 
 void duo_saved(struct duo *d, size_t route, const struct state_commit *c)

@@ -34,8 +34,7 @@ static uint64_t known_index(const struct duo *d, size_t side)
 		    strcmp(routes[i].name, d->conf[side].name) == 0;
 
 		/* Else it has an index of an earlier era. */
-		if (identity_history(is_source ? cp->source_identity
-					       : cp->target_identity) ==
+		if ((is_source ? cp->source : cp->target).history ==
 		    HISTORY_SAME) {
 			known = KV_MAX(known, is_source ? cp->source_index
 							: cp->target_index);

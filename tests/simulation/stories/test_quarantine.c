@@ -325,7 +325,8 @@ static void a_job_does_not_wait(void **state KV_UNUSED)
 	assert_true(has(west, KEY, NULL));
 }
 
-/* Version 0.8 kept the intent of a refused delete with its guard. */
+/* Version 0.8 kept the intent of a refused delete with its guard, so it looks
+ * like a delete that may still be on its way. */
 static void make_state_old(void)
 {
 	struct state_commit c = {
@@ -356,12 +357,13 @@ static void make_state_old(void)
 	state_close(st);
 }
 
-static void nor_after_an_upgrade(void **state KV_UNUSED)
+static void and_only_once_after_an_upgrade(void **state KV_UNUSED)
 {
 	deny_delete(APP);
 	stop_agent(host_a);
 	make_state_old();
-	run_job(1, "quarantine");
+	ends(site_spawn(host_a, "sync -c %s", host_a->conf_path), 1,
+	     "quarantine");
 	run_job(1, "quarantine");
 }
 
@@ -475,7 +477,7 @@ int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	    STORY(a_job_does_not_wait),
-	    STORY(nor_after_an_upgrade),
+	    STORY(and_only_once_after_an_upgrade),
 	    STORY(nor_if_the_key_returns),
 	    STORY(a_pause_does_not_stop_the_reverse_route),
 	    STORY(but_a_delete_that_was_sent_reserves_its_key),

@@ -117,19 +117,6 @@ static void a_key_found_absent_waits_with_the_others(void **state KV_UNUSED)
 			 DELETE_GO);
 }
 
-static void a_hold_of_an_older_version_stays(void **state KV_UNUSED)
-{
-	struct route_env *env = mirrored(100);
-	struct delete_load load = {.ours = 1, .keys = 100};
-	char reason[KV_ERR_TEXT_MAX];
-
-	env->lists.held = 1;
-	assert_false(env->pos.cp.hold.known);
-	delete_loaded(env);
-	assert_int_equal(delete_must_wait(env, &load, reason, sizeof reason),
-			 STATE_HOLD_MANY);
-}
-
 static void only_unattended_deletes_count_for_the_hour(void **state KV_UNUSED)
 {
 	struct route_env *env = mirrored(100);
@@ -139,20 +126,6 @@ static void only_unattended_deletes_count_for_the_hour(void **state KV_UNUSED)
 	env->rejoins = true;
 	delete_count(env, DELETE_ABSENT, true);
 	assert_int_equal(fuse_recent(position_edit_fuse(env), NOW_MS), 1);
-}
-
-static void deletes_of_an_older_version_count_in_full(void **state KV_UNUSED)
-{
-	struct route_env *env = mirrored(100);
-
-	position_edit_fuse(env)->deletes = 49;
-	delete_judge_list(env, 2);
-	assert_int_equal(judge_missing(env), DELETE_HOLD);
-
-	delete_count(env, DELETE_ABSENT, true);
-
-	delete_judge_list(env, 1);
-	assert_int_equal(judge_missing(env), DELETE_HOLD);
 }
 
 static void deletes_count_before_they_are_saved(void **state KV_UNUSED)
@@ -199,10 +172,8 @@ int main(void)
 	    cmocka_unit_test(a_scan_does_not_reset_the_fuse_of_a_list),
 	    cmocka_unit_test(keys_found_absent_one_by_one_trip_the_fuse),
 	    cmocka_unit_test(a_key_found_absent_waits_with_the_others),
-	    cmocka_unit_test(a_hold_of_an_older_version_stays),
 	    cmocka_unit_test(a_release_does_not_excuse_other_deletes),
 	    cmocka_unit_test(deletes_count_before_they_are_saved),
-	    cmocka_unit_test(deletes_of_an_older_version_count_in_full),
 	    cmocka_unit_test(only_unattended_deletes_count_for_the_hour),
 	};
 

@@ -43,7 +43,12 @@ static void version_1_stays_readable(void **state)
 	assert_int_equal(p.tip.covered, 4);
 	assert_int_equal(p.tip.pieces, 7);
 	assert_true(slice_eq(p.bytes, slice_str("rows")));
-	assert_true(slice_eq(piece_value(&p, pair.key, &arena), pair.value));
+	assert_int_equal(p.format, 1);
+	/* Only the contents have changed since. */
+	pair.value = piece_value(&p, pair.key, &arena);
+	assert_int_equal(pair.value.n, sizeof version_1 - 1);
+	assert_int_equal(pair.value.p[0], 2);
+	assert_memory_equal(pair.value.p + 1, version_1 + 1, pair.value.n - 1);
 	arena_free(&arena);
 }
 
@@ -58,7 +63,7 @@ static void damage_and_newer_versions_are_told_apart(void **state)
 		memcpy(value, version_1, sizeof value);
 		pair = pair_of(key, value, i);
 		assert_int_equal(piece_parse(&pair, &p), RECORD_DAMAGED);
-		value[i]++;
+		value[i] += JOURNAL_VERSION;
 		pair = pair_of(key, value, sizeof value);
 		assert_int_equal(piece_parse(&pair, &p),
 				 i == 0 ? RECORD_NEWER : RECORD_DAMAGED);

@@ -201,22 +201,6 @@ static void test_views(void **state)
 	}
 }
 
-/* What an older kvmirror saved: the file as it was typed. */
-static void test_typed_path(void **state)
-{
-	static const char saved[] = "6:source=6:sqlite\n4:path=4:a.db\n"
-				    "6:prefix=0:\n6:target=6:sqlite\n"
-				    "4:path=9:/tmp/b.db\n6:prefix=0:\n"
-				    "6:escape=4:none\n";
-	char *now = stores_text(*state, "sqlite:a.db", "sqlite:b.db");
-	char *other = stores_text(*state, "sqlite:c.db", "sqlite:b.db");
-
-	assert_true(fingerprint_same(slice_str(saved), slice_str(now)));
-	assert_false(fingerprint_same(slice_str(saved), slice_str(other)));
-	kv_free(now);
-	kv_free(other);
-}
-
 static void test_other_addresses(void **state)
 {
 	char *saved = stores_text(*state, "etcd://a:1/x", "etcd://b:1/y");
@@ -320,24 +304,10 @@ static void test_ledger_fit(void **state)
 	kv_free(saved);
 }
 
-/* 0.6 compares field by field, so it needs the scheme and the order as typed.
- */
-static void test_stored_text(void **state)
-{
-	char *text = stores_text(*state, "consuls://a:1/x?namespace=n&dc=d",
-				 "zks://b:1");
-
-	assert_string_equal(text, "6:source=7:consuls\n8:endpoint=3:a:1\n"
-				  "6:prefix=2:/x\n9:namespace=1:n\n2:dc=1:d\n"
-				  "6:target=3:zks\n8:endpoint=3:b:1\n"
-				  "6:prefix=0:\n6:escape=4:none\n");
-	kv_free(text);
-}
-
 /* Two namespaces have one identity, so it must not decide. */
 static void test_ledgers_with_selector(void **state)
 {
-	struct state_summary plain = {.checkpoint.source_identity = "consul"};
+	struct state_summary plain = {.checkpoint.source.identity = "consul"};
 	struct state_summary source = plain, target = plain;
 
 	plain.stores = stores_text(*state, "consul://a:1", "consul://b:1");
@@ -404,13 +374,10 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(test_table, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_places, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_views, set_up, tear_down),
-	    cmocka_unit_test_setup_teardown(test_typed_path, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_other_addresses, set_up,
 					    tear_down),
 	    cmocka_unit_test_setup_teardown(test_edits, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_ledger_fit, set_up, tear_down),
-	    cmocka_unit_test_setup_teardown(test_stored_text, set_up,
-					    tear_down),
 	    cmocka_unit_test_setup_teardown(test_ledgers_with_selector, set_up,
 					    tear_down),
 	    cmocka_unit_test_setup_teardown(test_damaged, set_up, tear_down),

@@ -11,41 +11,39 @@ static void the_table(void **state)
 	assert_int_equal(identity_judge("x", "x"), HISTORY_SAME);
 	assert_int_equal(identity_judge("x", "y"), HISTORY_REPLACED);
 	assert_int_equal(identity_judge("x", ""), HISTORY_DOUBTED);
-	assert_int_equal(identity_judge("?", "x"), HISTORY_REPLACED);
-	assert_int_equal(identity_judge("?", ""), HISTORY_REPLACED);
-	assert_int_equal(identity_judge("??", "x"), HISTORY_DOUBTED);
-	assert_int_equal(identity_judge("??", ""), HISTORY_DOUBTED);
 }
 
-static void a_replaced_identity_is_remembered(void **state)
+static void a_saved_verdict_holds(void **state KV_UNUSED)
 {
-	char saved[STORE_IDENTITY_MAX] = "x";
+	struct state_store saved = identity_store("x");
 
-	(void)state;
-	identity_set_history(saved, HISTORY_REPLACED);
-	identity_set_history(saved, HISTORY_REPLACED);
-	identity_set_history(saved, HISTORY_DOUBTED);
-	assert_string_equal(saved, "?x");
-	assert_int_equal(identity_judge(saved, "x"), HISTORY_REPLACED);
-	assert_string_equal(identity_of_ledger(saved).identity, "x");
-	assert_string_equal(identity_of_ledger("x").identity, "x");
-	assert_string_equal(identity_of_ledger("?").identity, "");
-	assert_string_equal(identity_of_ledger("??").identity, "");
+	assert_int_equal(identity_judge_saved(&saved, "x"), HISTORY_SAME);
+	identity_set_history(&saved, HISTORY_DOUBTED);
+	identity_learn_saved(&saved, "y");
+	identity_update_saved(&saved, "y");
+	assert_string_equal(saved.identity, "");
+	assert_false(identity_is_unknown(&saved));
+	assert_int_equal(identity_judge_saved(&saved, "x"), HISTORY_DOUBTED);
 }
 
-static void so_is_a_former_address(void **state)
+static void a_replaced_identity_is_remembered(void **state KV_UNUSED)
 {
-	struct former_store former = {
-	    "consul", identity_address("consul://localhost:1,b:2/app")};
-	char saved[STORE_IDENTITY_MAX];
+	struct state_store saved = identity_store("x");
 
-	(void)state;
-	identity_set_replaced(saved, &former);
-	assert_int_equal(identity_history(saved), HISTORY_REPLACED);
-	assert_string_equal(identity_of_ledger(saved).identity, "consul");
-	assert_int_equal(identity_of_ledger(saved).address,
+	identity_set_history(&saved, HISTORY_REPLACED);
+	identity_set_history(&saved, HISTORY_DOUBTED);
+	assert_int_equal(identity_judge_saved(&saved, "x"), HISTORY_REPLACED);
+	assert_string_equal(saved.identity, "x");
+	assert_string_equal(identity_present(&saved), "");
+}
+
+static void an_address_is_that_of_the_first_server(void **state KV_UNUSED)
+{
+	uint32_t address = identity_address("consul://localhost:1,b:2/app");
+
+	assert_int_equal(address,
 			 identity_address("consuls://127.0.0.1:1?dc=x"));
-	assert_int_not_equal(former.address, identity_address("consul://b:2"));
+	assert_int_not_equal(address, identity_address("consul://b:2"));
 	assert_int_equal(identity_address("sqlite:file"), 0);
 }
 
@@ -88,8 +86,8 @@ static void both_start_as_nothing(void **state)
 	say(&w->target, "t");
 	put(&w->source, "/a", "2", FAKE_OWNER);
 	settle(w);
-	assert_string_equal(w->route->env.pos.cp.source_identity, "s");
-	assert_string_equal(w->route->env.pos.cp.target_identity, "t");
+	assert_string_equal(w->route->env.pos.cp.source.identity, "s");
+	assert_string_equal(w->route->env.pos.cp.target.identity, "t");
 	/* And when it is asked anew, it is the same. */
 	w->reconciles = 0;
 	fake_cut(&w->source);
@@ -118,8 +116,8 @@ static void known_after_a_cut(void **state)
 	put(&w->source, "/b", "1", FAKE_OWNER);
 	settle(w);
 	assert_int_equal(w->reconciles, 0);
-	assert_string_equal(w->route->env.pos.cp.source_identity, "s");
-	assert_string_equal(w->route->env.pos.cp.target_identity, "t");
+	assert_string_equal(w->route->env.pos.cp.source.identity, "s");
+	assert_string_equal(w->route->env.pos.cp.target.identity, "t");
 	/* From now on another one is another one. */
 	fake_cut(&w->target);
 	say(&w->target, "u");
@@ -221,7 +219,8 @@ int main(void)
 	    cmocka_unit_test(the_table),
 	    cmocka_unit_test(it_is_learned_once),
 	    cmocka_unit_test(a_replaced_identity_is_remembered),
-	    cmocka_unit_test(so_is_a_former_address),
+	    cmocka_unit_test(a_saved_verdict_holds),
+	    cmocka_unit_test(an_address_is_that_of_the_first_server),
 	    cmocka_unit_test(both_start_as_nothing),
 	    cmocka_unit_test(known_after_a_cut),
 	    cmocka_unit_test(told_by_a_hidden_key),

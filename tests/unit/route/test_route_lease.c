@@ -296,7 +296,8 @@ static void an_older_ledger_is_compared_once(void **state)
 	row.version_a = at(&w->target, key)->version.a;
 	row.version_b = at(&w->target, key)->version.b;
 	assert_int_equal(state_checkpoint_load(w->state, 1, &cp, &err), KV_OK);
-	cp.owners = false;
+	cp.complete = false; /* as state/upgrade/convert.c leaves it */
+	cp.is_settings_pass = true;
 	assert_int_equal(state_commit(w->state, &c, &err), KV_OK);
 	del(&w->source, "/l1", FAKE_OWNER);
 	start(w);
@@ -392,31 +393,6 @@ static bool is_skipped(const struct world *w)
 {
 	return has(&w->target, "/l1", NULL) && has(&w->target, "/l2", NULL) &&
 	       has(&w->target, "/p", "3");
-}
-
-/* An older version may have copied keys that this one skips. */
-static void older_skips_are_compared_once(void **state)
-{
-	struct world *w = begin_skip(true);
-	struct state_checkpoint cp;
-	struct state_commit c = {.route = 1, .checkpoint = &cp};
-	struct kv_err err;
-
-	(void)state;
-	start(w);
-	settle(w);
-	stop(w);
-	assert_int_equal(state_checkpoint_load(w->state, 1, &cp, &err), KV_OK);
-	cp.dropped.counted = false;
-	assert_int_equal(state_commit(w->state, &c, &err), KV_OK);
-	start(w);
-	settle(w);
-	assert_int_equal(w->reconciles, 1);
-	stop(w);
-	start(w);
-	settle(w);
-	assert_int_equal(w->reconciles, 0);
-	finish(w);
 }
 
 static void an_end_at_any_step_of_skip(void **state)
@@ -592,7 +568,6 @@ int main(void)
 	    cmocka_unit_test(an_older_ledger_is_compared_once),
 	    cmocka_unit_test(an_end_between_lease_and_reconcile),
 	    cmocka_unit_test(an_end_at_any_step),
-	    cmocka_unit_test(older_skips_are_compared_once),
 	    cmocka_unit_test(an_end_at_any_step_of_skip),
 	    cmocka_unit_test(what_cannot_be_kept_is_refused),
 	    cmocka_unit_test(writes_shrink_as_the_lease_grows),

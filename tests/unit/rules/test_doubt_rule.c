@@ -89,7 +89,7 @@ static void two_causes_need_two_releases(void **state KV_UNUSED)
 	assert_int_equal(d.cause, STATE_DOUBT_MARK);
 	doubt_release(&d);
 	doubt_judge(&d, &f);
-	assert_int_equal(d.cause, STATE_DOUBT_ROLLBACK);
+	assert_int_equal(d.cause, STATE_DOUBT_FIRST_COPY);
 	doubt_release(&d);
 	doubt_judge(&d, &f);
 	assert_int_equal(d.cause, STATE_DOUBT_NONE);
@@ -100,10 +100,10 @@ static void a_release_accepts_one_history(void **state KV_UNUSED)
 	static const struct {
 		struct store_origin source;
 		enum state_doubt_cause cause;
-	} steps[] = {{{.index = 3}, STATE_DOUBT_ROLLBACK},
+	} steps[] = {{{.index = 3}, STATE_DOUBT_FIRST_COPY},
 		     {{.index = 4, .identity = "a"}, STATE_DOUBT_NONE},
-		     {{.index = 3, .identity = "a"}, STATE_DOUBT_ROLLBACK},
-		     {{.index = 9, .identity = "b"}, STATE_DOUBT_ROLLBACK},
+		     {{.index = 3, .identity = "a"}, STATE_DOUBT_FIRST_COPY},
+		     {{.index = 9, .identity = "b"}, STATE_DOUBT_FIRST_COPY},
 		     {{.index = 9, .identity = "b"}, STATE_DOUBT_NONE}};
 	struct state_doubt d = {0};
 
@@ -116,6 +116,22 @@ static void a_release_accepts_one_history(void **state KV_UNUSED)
 	}
 }
 
+static void a_ledger_makes_it_a_rollback(void **state KV_UNUSED)
+{
+	struct store_origin source = {.index = 3};
+	struct doubt_facts f = {.stranger = &no_mark,
+				.doubts_rollback = true,
+				.has_run = true,
+				.source = &source};
+	struct state_doubt d = {0};
+
+	assert_int_equal(judge_source(&d, source), STATE_DOUBT_FIRST_COPY);
+	doubt_counted(&d, 1, 0, NOW_MS);
+	doubt_judge(&d, &f);
+	assert_int_equal(d.cause, STATE_DOUBT_ROLLBACK);
+	assert_int_equal(d.hold, NOW_MS);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -124,6 +140,7 @@ int main(void)
 	    cmocka_unit_test(a_mark_holds_for_as_long_as_it_counts),
 	    cmocka_unit_test(two_causes_need_two_releases),
 	    cmocka_unit_test(a_release_accepts_one_history),
+	    cmocka_unit_test(a_ledger_makes_it_a_rollback),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

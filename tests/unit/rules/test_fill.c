@@ -18,27 +18,47 @@ enum { UNKNOWN, OLD, NEW };
 static const struct row {
 	const char *from; /* the identity that the mark names */
 	uint64_t copied_ms;
-	struct former_store ledger;
+	struct state_store ledger;
 	const char *source;
 	enum fill_verdict of_whole, of_subtree;
 } rows[] = {
     /* The time decides, but not for the trees that have not switched. */
-    {"old", BEFORE, {"", UNKNOWN}, "new", FILL_YES, FILL_MAYBE},
-    {"consul", BEFORE, {"consul", UNKNOWN}, "consul", FILL_YES, FILL_MAYBE},
+    {"old", BEFORE, {"", .address = UNKNOWN}, "new", FILL_YES, FILL_MAYBE},
+    {"consul",
+     BEFORE,
+     {"consul", .address = UNKNOWN},
+     "consul",
+     FILL_YES,
+     FILL_MAYBE},
     /* The identity or the address does. */
-    {"old", AFTER, {"old", UNKNOWN}, "new", FILL_YES, FILL_YES},
-    {"alike", AFTER, {"alike", OLD}, "alike", FILL_YES, FILL_YES},
-    {"consul", AFTER, {"consul dc1", OLD}, "consul", FILL_YES, FILL_YES},
+    {"old", AFTER, {"old", .address = UNKNOWN}, "new", FILL_YES, FILL_YES},
+    {"alike", AFTER, {"alike", .address = OLD}, "alike", FILL_YES, FILL_YES},
+    {"consul",
+     AFTER,
+     {"consul dc1", .address = OLD},
+     "consul",
+     FILL_YES,
+     FILL_YES},
     /* The old store's name has led to another one since. */
-    {"old", AFTER, {"other", OLD}, "new", FILL_MAYBE, FILL_MAYBE},
+    {"old", AFTER, {"other", .address = OLD}, "new", FILL_MAYBE, FILL_MAYBE},
     /* The route has read the primary, which was restored later. */
-    {"old", AFTER, {"new", UNKNOWN}, "new", FILL_MAYBE, FILL_MAYBE},
-    {"old", AFTER, {"new", NEW}, "restored", FILL_MAYBE, FILL_MAYBE},
-    {"alike", AFTER, {"alike", UNKNOWN}, "alike", FILL_MAYBE, FILL_MAYBE},
-    {"consul", AFTER, {"consul", NEW}, "consul", FILL_MAYBE, FILL_MAYBE},
+    {"old", AFTER, {"new", .address = UNKNOWN}, "new", FILL_MAYBE, FILL_MAYBE},
+    {"old", AFTER, {"new", .address = NEW}, "restored", FILL_MAYBE, FILL_MAYBE},
+    {"alike",
+     AFTER,
+     {"alike", .address = UNKNOWN},
+     "alike",
+     FILL_MAYBE,
+     FILL_MAYBE},
+    {"consul",
+     AFTER,
+     {"consul", .address = NEW},
+     "consul",
+     FILL_MAYBE,
+     FILL_MAYBE},
     /* Version 1.0 has saved nothing of the ledger's store. */
-    {"old", AFTER, {"", UNKNOWN}, "new", FILL_MAYBE, FILL_MAYBE},
-    {"", AFTER, {"", UNKNOWN}, "new", FILL_MAYBE, FILL_MAYBE}};
+    {"old", AFTER, {"", .address = UNKNOWN}, "new", FILL_MAYBE, FILL_MAYBE},
+    {"", AFTER, {"", .address = UNKNOWN}, "new", FILL_MAYBE, FILL_MAYBE}};
 
 static void check_row(const struct row *row)
 {
@@ -81,10 +101,10 @@ static void a_zookeeper_is_known_by_its_address(void **state KV_UNUSED)
 {
 	struct fill fill = {.there = true,
 			    .has_data = true,
-			    .from = {"of /app", OLD},
+			    .from = {"of /app", .address = OLD},
 			    .has_prefix_identity = true};
 	struct fill_reader reader = {.copied_ms = AFTER,
-				     .ledger = {"of /app/cfg", OLD},
+				     .ledger = {"of /app/cfg", .address = OLD},
 				     .source = "new"};
 
 	assert_int_equal(fill_judge(&fill, &reader), FILL_YES);

@@ -687,9 +687,10 @@ static void test_checkpoint(void **state)
 	cp.index = 1234567890123;
 	cp.complete = true;
 	cp.exact = true;
-	cp.owners = true;
-	(void)snprintf(cp.source_identity, sizeof cp.source_identity, "etcd:1");
-	memset(cp.target_identity, 'x', sizeof cp.target_identity - 1);
+	cp.source.history = HISTORY_REPLACED;
+	cp.source.address = UINT32_MAX;
+	(void)snprintf(cp.source.identity, sizeof cp.source.identity, "etcd:1");
+	memset(cp.target.identity, 'x', sizeof cp.target.identity - 1);
 	cp.source_index = 17;
 	cp.target_index = UINT64_MAX; /* only kept, never compared */
 	cp.fuse.since_ms = 1700000000000;

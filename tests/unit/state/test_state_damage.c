@@ -92,8 +92,8 @@ static void fill(struct world *w)
 				   .decision = "target wins"};
 	struct state_checkpoint cp = {.index = 6,
 				      .complete = true,
-				      .source_identity = "etcd:1",
-				      .target_identity = "etcd:2",
+				      .source.identity = "etcd:1",
+				      .target.identity = "etcd:2",
 				      .fuse.deletes = 3};
 	struct state_commit c = {.rows = rows,
 				 .n_rows = ROWS,

@@ -81,9 +81,12 @@ static void test_deletes(void **state)
 {
 	static struct state_deleted many[STATE_DELETED_MAX - 1];
 	struct state_deleted d[] = {
-	    {slice_str("/a"), 5, 9, "reported by the source"},
-	    {slice_str("/b"), 6, 10, "absent at the source"},
-	    {slice_str("/a"), 7, 11, "absent at the source"},
+	    {slice_str("/a"), 5, 9, "reported by the source",
+	     STATE_DELETION_REPORTED},
+	    {slice_str("/b"), 6, 10, "absent at the source",
+	     STATE_DELETION_INFERRED},
+	    {slice_str("/a"), 7, 11, "absent at the source",
+	     STATE_DELETION_INFERRED},
 	};
 	struct state_commit c = {.deleted = d, .n_deleted = KV_COUNT(d)};
 	struct state_deleted found;
@@ -101,7 +104,8 @@ static void test_deletes(void **state)
 	assert_false(why_of(&w, "/c", &found));
 	/* The newest ones stay. */
 	for (size_t i = 0; i < KV_COUNT(many); i++) {
-		many[i] = (struct state_deleted){slice_str("/c"), 1, 1, "x"};
+		many[i] =
+		    (struct state_deleted){slice_str("/c"), 1, 1, .why = "x"};
 	}
 	c.deleted = many;
 	c.n_deleted = KV_COUNT(many);
@@ -117,14 +121,15 @@ static void test_deletes(void **state)
 static void test_sample_of_deletes(void **state)
 {
 	struct state_deleted d[] = {
-	    {slice_str("/eighth"), 1, 11, STATE_DELETE_REPORTED},
-	    {slice_str("/seventh"), 1, 12, STATE_DELETE_REPORTED},
-	    {slice_str("/sixth"), 1, 13, STATE_DELETE_REPORTED},
-	    {slice_str("/fifth"), 1, 14, STATE_DELETE_REPORTED},
-	    {slice_str("/inferred"), 1, 15, "absent at the source"},
-	    {slice_str("/third"), 1, 16, STATE_DELETE_REPORTED},
-	    {slice_str("/back"), 1, 17, STATE_DELETE_REPORTED},
-	    {slice_str("/newest"), 1, 18, STATE_DELETE_REPORTED},
+	    {slice_str("/eighth"), 1, 11, "", STATE_DELETION_REPORTED},
+	    {slice_str("/seventh"), 1, 12, "", STATE_DELETION_REPORTED},
+	    {slice_str("/sixth"), 1, 13, "", STATE_DELETION_REPORTED},
+	    {slice_str("/fifth"), 1, 14, "", STATE_DELETION_REPORTED},
+	    {slice_str("/inferred"), 1, 15, "absent at the source",
+	     STATE_DELETION_INFERRED},
+	    {slice_str("/third"), 1, 16, "", STATE_DELETION_REPORTED},
+	    {slice_str("/back"), 1, 17, "", STATE_DELETION_REPORTED},
+	    {slice_str("/newest"), 1, 18, "", STATE_DELETION_REPORTED},
 	};
 	struct state_row back = {.key = slice_str("/back"),
 				 .kind = STATE_ROW_OWNED,

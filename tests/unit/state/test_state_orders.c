@@ -330,30 +330,6 @@ static void schema_6_is_taken_over(void **state)
 	world_tear_down(&w);
 }
 
-static void schema_11_learns_of_strays(void **state)
-{
-	struct world w;
-	bool is_stray = true;
-
-	(void)state;
-	world_begin(&w);
-	world_close(&w);
-	world_sql(w.path, "ALTER TABLE orders DROP COLUMN serial;"
-			  " ALTER TABLE quarantine DROP COLUMN cause;"
-			  " ALTER TABLE live DROP COLUMN side;"
-			  " ALTER TABLE stamp DROP COLUMN unshared;"
-			  " DROP TABLE stray; DROP INDEX intent_route; PRAGMA "
-			  "user_version = 11");
-	world_open(&w);
-	OK(&w, state_stray_load(w.st, "etcd a:1", &is_stray, &w.err));
-	assert_false(is_stray);
-	OK(&w, state_stray_save(w.st, "etcd a:1", true, &w.err));
-	world_reopen(&w);
-	OK(&w, state_stray_load(w.st, "etcd a:1", &is_stray, &w.err));
-	assert_true(is_stray);
-	world_tear_down(&w);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -363,7 +339,6 @@ int main(void)
 	    cmocka_unit_test(what_is_left_is_kept),
 	    cmocka_unit_test(a_key_that_has_returned_is_not_released),
 	    cmocka_unit_test(schema_6_is_taken_over),
-	    cmocka_unit_test(schema_11_learns_of_strays),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -30,31 +30,35 @@ static int add_row(void *picture, int n, char **values, char **names)
 static char *rows_of(const struct world *w)
 {
 	static const char sql[] =
-	    "SELECT name, stores, filters FROM route;"
-	    "SELECT position, complete, source_identity, target_identity,"
-	    " source_index, target_index, counters, fuse_since_ms,"
-	    " fuse_deletes, hex(fuse_older), owned, gone, yielded, stale,"
-	    " quarantine, foreign_keys, journal, held, hold, too_large,"
+	    "SELECT name, stores, filters, former_filters FROM route;"
+	    "SELECT source_identity, target_identity, checkpoint,"
+	    " owned, gone, yielded, stale, overridden, claims, revived,"
+	    " quarantine, foreign_keys, last_conflict, held, hold, too_large,"
 	    " bad_name, unreadable, denied, left_alone FROM progress;"
 	    "SELECT hex(key), kind, source_index, version_a, version_b,"
 	    " hex(hash), leased FROM ledger;"
 	    "SELECT coalesce(group_concat(hex(rows), ''), '') FROM intent;"
 	    "SELECT seq, hex(key), wall_ms, hex(source_hash), hex(target_hash),"
 	    " source_index, decision FROM conflict;"
-	    "SELECT seq, hex(key), wall_ms, source_index, why FROM deleted;"
-	    "SELECT hex(key), reason, source_index, wall_ms, stale, class"
+	    "SELECT seq, hex(key), wall_ms, source_index, why, kind FROM "
+	    "deleted;"
+	    "SELECT hex(key), reason, source_index, wall_ms, stale, class, "
+	    "cause"
 	    " FROM quarantine;"
 	    "SELECT 'foreign', hex(key) FROM foreign_key;"
 	    "SELECT hex(key), source_index, wall_ms, is_foreign, released"
 	    " FROM held;"
 	    "SELECT 'before', hex(key), released FROM held_before;"
 	    "SELECT name, paused_ms, until_ms, reconcile_ms, release_ms,"
-	    " verify_ms, max(serial, 1) FROM orders"
+	    " verify_ms, serial FROM orders"
 	    " WHERE paused_ms + verify_ms > 0;"
-	    "SELECT began_ms, hex(place), keys, missing, extra, changed"
+	    "SELECT began_ms, hex(place), keys, missing, extra, changed, "
+	    "outdated"
 	    " FROM verify WHERE began_ms > 0;"
 	    "SELECT hex(key), kind, wall_ms FROM difference;"
-	    "SELECT phase, seen, held, lag_ms FROM live WHERE phase <> '';";
+	    "SELECT phase, seen, held, lag_ms, left_out, left_out_text FROM "
+	    "live"
+	    " WHERE phase <> '';";
 	struct picture p = {0};
 	sqlite3 *db;
 
@@ -92,17 +96,19 @@ static void some_commit(struct world *w)
 	struct slice key = some_key(w), other = some_key(w);
 	uint64_t n = pick(1000) + 1;
 	struct kv_hash hash = kv_hash(slice_of(&n, sizeof n));
-	struct state_row rows[] = {{.key = key,
-				    .kind = (enum state_row_kind)pick(6),
-				    .source_index = n,
-				    .version_a = UINT64_MAX,
-				    .version_b = n,
-				    .hash = hash,
-				    .leased = n & 1},
-				   world_row("/z", STATE_ROW_OWNED, n)};
+	struct state_row rows[] = {
+	    {.key = key,
+	     .kind = (enum state_row_kind)pick(STATE_ROW_KINDS),
+	     .source_index = n,
+	     .version_a = UINT64_MAX,
+	     .version_b = n,
+	     .hash = hash,
+	     .leased = n & 1},
+	    world_row("/z", STATE_ROW_OWNED, n)};
 	struct state_conflict conflict = {key,	n,    n & 1, true,
 					  hash, hash, n,     "won"};
-	struct state_deleted deleted = {key, n, n, "reported"};
+	struct state_deleted deleted = {
+	    key, n, n, "reported", (enum state_deletion)(n % STATE_DELETIONS)};
 	struct state_quarantined q = {key,
 				      "why",
 				      (enum state_cause)(n % STATE_CAUSES),
@@ -113,7 +119,7 @@ static void some_commit(struct world *w)
 	struct state_held held = {key, n, n, n & 1, false};
 	struct state_checkpoint cp = {.index = n,
 				      .complete = pick(4) > 0,
-				      .source_identity = "one",
+				      .source.identity = "one",
 				      .fuse.older = {[2] = n},
 				      .hold.cause = n % 3,
 				      .counters.puts = n};
@@ -195,6 +201,7 @@ static void some_verify(struct world *w)
 
 	OK(w, state_verify_load(w->st, w->route, &w->arena, &v, &w->err));
 	v.began_ms = 4;
+	v.is_outdated = pick(2);
 	v.place = d.key;
 	OK(w, state_verify_save(w->st, w->route, pick(4) > 0 ? &part : NULL, &v,
 				&w->err));
@@ -207,15 +214,17 @@ static void some_change(struct world *w)
 	    .key = some_key(w), .is_delete = pick(2), .source_index = 3};
 	struct state_orders o = {
 	    .paused_ms = pick(3), .verify_ms = pick(2), .serial = ++serial};
-	struct state_live live = {
-	    .phase = "HELD", .held = "many", .seen = pick(9)};
+	struct state_live live = {.phase = "HELD",
+				  .held = "many",
+				  .seen = pick(9),
+				  .left_out = pick(3),
+				  .left_out_text = "names"};
 	uint64_t what = pick(40);
 	int64_t id;
 
 	if (what == 0) {
 		(void)world_route(w, pick(4) == 0 ? "c>d" : "a>b",
 				  pick(2) ? "" : "-/x");
-		some_commit(w); /* a new route has no text of counters yet */
 	} else if (what < 3) {
 		failed_group(w);
 	} else if (what < 8) {
@@ -235,8 +244,8 @@ static void some_change(struct world *w)
 
 /* ---- tests */
 
-static struct slice take(struct world *w, struct state_recorder *r,
-			 enum state_take what)
+static struct state_found take(struct world *w, struct state_recorder *r,
+			       enum state_take what)
 {
 	struct state_segment s;
 	struct slice copy;
@@ -244,10 +253,11 @@ static struct slice take(struct world *w, struct state_recorder *r,
 	OK(w, state_record_take(w->st, r, what, 1000, &s, &w->err));
 	copy = slice_dup(&w->arena, slice_of(s.p, s.n));
 	kv_free(s.p);
-	return copy;
+	return (struct state_found){.bytes = copy,
+				    .format = STATE_RECORD_FORMAT};
 }
 
-static int replay(struct world *w, const struct slice *segments, size_t n)
+static int replay(struct world *w, const struct state_found *segments, size_t n)
 {
 	struct state_replay r = {
 	    .name = "main", .segments = segments, .n_segments = n};
@@ -257,7 +267,7 @@ static int replay(struct world *w, const struct slice *segments, size_t n)
 
 static void a_replay_makes_the_same_rows(void **state)
 {
-	struct slice all[SEGMENTS_MAX];
+	struct state_found all[SEGMENTS_MAX];
 	struct world leader, tail, late;
 	struct state_recorder *r;
 	size_t n = 0;
@@ -297,14 +307,14 @@ static void a_moved_position_is_no_news(void **state)
 	world_begin(&w);
 	c.route = w.route;
 	OK(&w, state_record(w.st, "main", false, &r, &w.err));
-	assert_true(take(&w, r, STATE_TAKE_NEWS).n > 0);
-	assert_int_equal(take(&w, r, STATE_TAKE_ALL).n, 0);
+	assert_true(take(&w, r, STATE_TAKE_NEWS).bytes.n > 0);
+	assert_int_equal(take(&w, r, STATE_TAKE_ALL).bytes.n, 0);
 	OK(&w, state_commit(w.st, &c, &w.err));
-	assert_int_equal(take(&w, r, STATE_TAKE_NEWS).n, 0);
-	assert_true(take(&w, r, STATE_TAKE_ALL).n > 0);
+	assert_int_equal(take(&w, r, STATE_TAKE_NEWS).bytes.n, 0);
+	assert_true(take(&w, r, STATE_TAKE_ALL).bytes.n > 0);
 	cp.complete = true;
 	OK(&w, state_commit(w.st, &c, &w.err));
-	assert_true(take(&w, r, STATE_TAKE_NEWS).n > 0);
+	assert_true(take(&w, r, STATE_TAKE_NEWS).bytes.n > 0);
 	state_record_stop(w.st, r);
 	world_tear_down(&w);
 }
@@ -320,9 +330,9 @@ static bool is_news(struct state_commit c)
 	/* The second commit leaves the sizes of the lists as they are. */
 	OK(&w, state_commit(w.st, &c, &w.err));
 	OK(&w, state_record(w.st, "main", false, &r, &w.err));
-	assert_true(take(&w, r, STATE_TAKE_NEWS).n > 0);
+	assert_true(take(&w, r, STATE_TAKE_NEWS).bytes.n > 0);
 	OK(&w, state_commit(w.st, &c, &w.err));
-	is_taken = take(&w, r, STATE_TAKE_NEWS).n > 0;
+	is_taken = take(&w, r, STATE_TAKE_NEWS).bytes.n > 0;
 	state_record_stop(w.st, r);
 	world_tear_down(&w);
 	return is_taken;
@@ -363,11 +373,11 @@ static void the_end_of_a_taken_intent_is_taken(void **state KV_UNUSED)
 	OK(&w, state_record(w.st, "main", false, &r, &w.err));
 	OK(&w, state_begin(w.st, w.route, NULL, 0, NULL, &intent, 1, 1, &id,
 			   &w.err));
-	assert_true(take(&w, r, STATE_TAKE_NEWS).n > 0);
-	assert_int_equal(take(&w, r, STATE_TAKE_NEWS).n, 0);
+	assert_true(take(&w, r, STATE_TAKE_NEWS).bytes.n > 0);
+	assert_int_equal(take(&w, r, STATE_TAKE_NEWS).bytes.n, 0);
 	OK(&w, state_commit(w.st, &c, &w.err));
-	assert_true(take(&w, r, STATE_TAKE_NEWS).n > 0);
-	assert_int_equal(take(&w, r, STATE_TAKE_NEWS).n, 0);
+	assert_true(take(&w, r, STATE_TAKE_NEWS).bytes.n > 0);
+	assert_int_equal(take(&w, r, STATE_TAKE_NEWS).bytes.n, 0);
 	state_record_stop(w.st, r);
 	world_tear_down(&w);
 }
@@ -379,7 +389,7 @@ static struct state_lease lease_after_replay(const struct state_lease *newer)
 	struct state_lease lease = {"first", 5000};
 	struct state_checkpoint cp = {.index = 1, .complete = true};
 	struct state_commit c = {.checkpoint = &cp};
-	struct slice base;
+	struct state_found base;
 	struct state_replay in = {.name = "main",
 				  .segments = &base,
 				  .n_segments = 1,
@@ -419,77 +429,10 @@ static void the_journal_s_lease_replaces_a_newer_one(void **state)
 	assert_string_equal(replaced.id, "first");
 }
 
-/* The journal of an older kvmirror has no serial, and the file has a stamp. */
-static struct slice base_without_pause(struct world *w, bool is_of_old_journal)
-{
-	struct state_stamp stamp = {.journal = is_of_old_journal ? 1 : 0};
-	struct state_recorder *r;
-	struct slice base;
-
-	OK(w, state_stamp_save(w->st, "main", &stamp, &w->err));
-	OK(w, state_record(w->st, "main", false, &r, &w->err));
-	base = take(w, r, STATE_TAKE_BASE);
-	state_record_stop(w->st, r);
-	return base;
-}
-
-struct pause_case {
-	bool is_of_old_journal, is_unshared, is_unrelated;
-	bool stays;
-};
-
-/* The base reaches the paused file by way of a leader that has missed the
- * pause, but knows an earlier resume. */
-static void check_pause(const struct pause_case *c)
-{
-	struct state_orders resumed = {.serial = 300};
-	struct state_orders o = {.paused_ms = 500, .serial = 500};
-	struct state_stamp stamp = {.journal = 1,
-				    .unshared_pause = c->is_unshared};
-	struct world first, next, paused;
-	uint64_t dropped_keys;
-	struct slice base;
-	struct state_replay in = {.name = "main",
-				  .segments = &base,
-				  .n_segments = 1,
-				  .is_unrelated = c->is_unrelated,
-				  .dropped_keys = &dropped_keys};
-
-	world_begin(&first);
-	world_begin(&next);
-	world_begin(&paused);
-	base = base_without_pause(&first, c->is_of_old_journal);
-	OK(&next, state_orders_save(next.st, "main", &resumed, &next.err));
-	OK(&next, replay(&next, &base, 1));
-	base = base_without_pause(&next, true);
-	OK(&paused, state_orders_save(paused.st, "main", &o, &paused.err));
-	OK(&paused, state_stamp_save(paused.st, "main", &stamp, &paused.err));
-	OK(&paused, state_replay(paused.st, &in, &paused.err));
-	OK(&paused, state_orders_load(paused.st, "main", &o, &paused.err));
-	assert_int_equal(o.paused_ms != 0, c->stays);
-	world_tear_down(&first);
-	world_tear_down(&next);
-	world_tear_down(&paused);
-}
-
-static void an_older_version_ends_only_a_pause_that_it_had(void **state)
-{
-	static const struct pause_case cases[] = {
-	    {.is_of_old_journal = false, .stays = true},
-	    {.is_of_old_journal = true, .stays = false},
-	    {.is_of_old_journal = true, .is_unshared = true, .stays = true},
-	    {.is_of_old_journal = true, .is_unrelated = true, .stays = true}};
-
-	(void)state;
-	for (size_t i = 0; i < KV_COUNT(cases); i++) {
-		check_pause(&cases[i]);
-	}
-}
-
 static void damaged_bytes_change_nothing_or_are_understood(void **state)
 {
 	struct state_recorder *r;
-	struct slice base;
+	struct state_found base;
 	struct world w, copy;
 	unsigned refused = 0;
 
@@ -504,9 +447,10 @@ static void damaged_bytes_change_nothing_or_are_understood(void **state)
 	base = take(&w, r, STATE_TAKE_BASE);
 	OK(&copy, replay(&copy, &base, 1));
 	for (int i = 0; i < 400; i++) {
-		size_t n = i % 4 == 0 ? pick(base.n) + 1 : base.n;
-		uint8_t *p = kv_memdup(base.p, n);
-		struct slice damaged = slice_of(p, n);
+		size_t n = i % 4 == 0 ? pick(base.bytes.n) + 1 : base.bytes.n;
+		uint8_t *p = kv_memdup(base.bytes.p, n);
+		struct state_found damaged = {.bytes = slice_of(p, n),
+					      .format = base.format};
 
 		p[pick(n)] ^= (uint8_t)(pick(255) + 1);
 		if (replay(&copy, &damaged, 1) == KV_OK) {
@@ -542,9 +486,10 @@ static void version_1_stays_readable(void **state)
 	    "\060 released=\060 repaired=\060\031\032\033\034\035\343\273\315"
 	    "\007\004HELD\036\0\004many\0\0\037\0";
 	static const char note[] = "\x01\x00\x02/n\x09\x00\x01\x00\x00\x00";
-	struct slice segment = slice_of(base, sizeof base - 1);
-	struct state_found_note notes = {.bytes =
-					     slice_of(note, sizeof note - 1)};
+	struct state_found segment = {.bytes = slice_of(base, sizeof base - 1),
+				      .format = 1};
+	struct state_found notes = {.bytes = slice_of(note, sizeof note - 1),
+				    .format = 1};
 	struct state_replay r = {.name = "main",
 				 .segments = &segment,
 				 .n_segments = 1,
@@ -559,22 +504,24 @@ static void version_1_stays_readable(void **state)
 	OK(&w, state_replay(w.st, &r, &w.err));
 	rows = rows_of(&w);
 	assert_string_equal(
-	    rows, "main|a>b||\n"
-		  "19|2|s|t|20|21|puts=24 deletes=0 adopted=0 conflicts=0 "
-		  "splits=0 torn=0 unknown=0 reconciles=0 released=0 "
-		  "repaired=0|22|23||0|0|0|1|1|1|1|1|15949283|1|0|0|0|0|\n"
-		  "2F612F6B|4|300|7|8|01020300000000000000000000000000|1|\n"
-		  "090000000000000001000000000000000000000000000000000000000200"
-		  "00002F6E|\n"
-		  "1|2F612F6B|11|01020300000000000000000000000000||12|won|\n"
-		  "1|2F612F66|13|14|told|\n"
-		  "2F612F6B|large|15|16|1|1|\n"
-		  "foreign|2F612F66|\n"
-		  "2F612F6B|17|18|0|0|\n"
-		  "main|25|26|27|28|29|1|\n"
-		  "33||0|0|1|0|\n"
-		  "2F612F6B|1|32|\n"
-		  "HELD|30|many|31|\n");
+	    rows,
+	    "main|a>b|||\n"
+	    "s|t|{\"index\":19,\"complete\":true,\"exact\":true,"
+	    "\"source_index\":20,\"target_index\":21,\"puts\":24,"
+	    "\"fuse_since_ms\":22,\"fuse_0\":23,\"peak_0\":24,"
+	    "\"hold_cause\":2}|0|0|0|1|0|0|0|1|1|1|1|15949283|1|0|0|0|0|\n"
+	    "2F612F6B|4|300|7|8|01020300000000000000000000000000|1|\n"
+	    "090000000000000001000000000000000000000000000000000000000200"
+	    "00002F6E|\n"
+	    "1|2F612F6B|11|01020300000000000000000000000000||12|won|\n"
+	    "1|2F612F66|13|14|told|0|\n"
+	    "2F612F6B|large|15|16|1|1|0|\n"
+	    "foreign|2F612F66|\n"
+	    "2F612F6B|17|18|0|0|\n"
+	    "main|25|26|27|28|29|25|\n"
+	    "33||0|0|1|0|0|\n"
+	    "2F612F6B|1|32|\n"
+	    "HELD|30|many|31|0||\n");
 	free(rows);
 	world_tear_down(&w);
 }
@@ -587,7 +534,6 @@ int main(void)
 	    cmocka_unit_test(what_no_note_tells_is_news),
 	    cmocka_unit_test(the_end_of_a_taken_intent_is_taken),
 	    cmocka_unit_test(the_journal_s_lease_replaces_a_newer_one),
-	    cmocka_unit_test(an_older_version_ends_only_a_pause_that_it_had),
 	    cmocka_unit_test(damaged_bytes_change_nothing_or_are_understood),
 	    cmocka_unit_test(version_1_stays_readable),
 	};

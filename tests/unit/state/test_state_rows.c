@@ -1,6 +1,5 @@
 /* test_state_rows.c: the special kinds of ledger rows. The file and the journal
- * store them as released versions do, and a change of a row keeps its kind
- * right. */
+ * keep them, and a change of a row keeps its kind right. */
 #include "state/record/record_code.h"
 #include "tests/unit/state/test_state_world.h"
 
@@ -31,13 +30,10 @@ static void the_file_keeps_its_format(void **state KV_UNUSED)
 {
 	static const char query[] =
 	    "SELECT printf('%d %d %d %d %d', kind, source_index, version_a,"
-	    " version_b, sum) FROM ledger ORDER BY key";
+	    " revived_index, sum) FROM ledger ORDER BY key";
 	static const char *const stored[ROWS] = {
-	    "4 0 0 0 1622617758",
-	    "3 7 0 9223372036854775807 1504608799",
-	    "4 0 9 9223372036854775807 3490774762",
-	    "4 0 3 0 3574351184",
-	    "3 7 0 0 1241729000",
+	    "7 0 0 0 245582104",  "6 7 0 0 2471339007", "8 0 0 9 4288187318",
+	    "4 0 3 0 3574351184", "3 7 0 0 1241729000",
 	};
 	struct state_row *got;
 	struct world w;
@@ -66,18 +62,17 @@ static void the_file_keeps_its_format(void **state KV_UNUSED)
 	world_tear_down(&w);
 }
 
-#define MAX_63 "\xff\xff\xff\xff\xff\xff\xff\xff\x7f"
-
 static void the_journal_keeps_its_format(void **state KV_UNUSED)
 {
-	/* Each row: key, kind, index, both parts of the version, hash, lease.
+	/* Each row: key, kind, index, both parts of the version, hash, lease,
+	 * and the index of a revived key.
 	 */
 	/* clang-format off */
 	static const char stored[] =
 	    "\1\5" /* a commit with five rows */
-	    "\0\2/c" "\4" "\0" "\0"   "\0"   "\0" "\1"
-	    "\1\1o"  "\3" "\7" "\0"   MAX_63 "\0" "\0"
-	    "\1\1r"  "\4" "\0" "\x09" MAX_63 "\0" "\0"
+	    "\0\2/c" "\7" "\0" "\0"   "\0"   "\0" "\1"
+	    "\1\1o"  "\6" "\7" "\0"   "\0"   "\0" "\0"
+	    "\1\1r"  "\10" "\0" "\0"  "\0"   "\0" "\0" "\11"
 	    "\1\1s"  "\4" "\0" "\3"   "\0"   "\0" "\0"
 	    "\1\1y"  "\3" "\7" "\0"   "\0"   "\0" "\0"
 	    "\0\0\0\0\0\0\0\0\0\0\0\0\0"; /* and nothing else */

@@ -206,7 +206,7 @@ KV_UNUSED static void say_checkpoint(struct picture *p,
 				     const struct state_checkpoint *cp)
 {
 	say(p, " checkpoint %" PRIu64 " %d '%s' '%s' %" PRIu64 " %" PRIu64,
-	    cp->index, cp->complete, cp->source_identity, cp->target_identity,
+	    cp->index, cp->complete, cp->source.identity, cp->target.identity,
 	    cp->source_index, cp->target_index);
 	say(p, " fuse %" PRIu64 " %" PRIu64, cp->fuse.since_ms,
 	    cp->fuse.deletes);

@@ -145,6 +145,30 @@ static void other_keys_are_overwritten(void **state KV_UNUSED)
 	assert_true(has(east, "/app/both", "primary"));
 }
 
+/* The former filters are saved, so a change at the primary counts from the
+ * beginning of the first comparison, and not of the one that repeats it. */
+static void a_change_after_an_interruption_is_copied(void **state KV_UNUSED)
+{
+	begin_slow_comparison(APP, APP_WITH(EXCLUDE));
+	kill_agent(host_a);
+	put(west, LIVE, "moved");
+	start_with(host_a, APP);
+	AWAIT(has(east, LIVE, "moved"));
+}
+
+/* The second edit comes before the comparison for the first one has ended. */
+static void the_filters_change_twice(void **state KV_UNUSED)
+{
+	begin_slow_comparison(APP, APP_WITH(EXCLUDE));
+	kill_agent(host_a);
+	assert_true(has(east, "/app/in/deleted", NULL));
+	put(east, "/app/zz", "overlooked");
+	put(west, "/app/zz", "primary");
+	start_with(host_a, APP_WITH("exclude: ['/other']"));
+	expect_kept(host_a);
+	assert_true(has(east, "/app/zz", "primary"));
+}
+
 /* The reverse route has no ledger, so a key without a row was not left out. */
 static void an_unfinished_first_copy_left_nothing_out(void **state KV_UNUSED)
 {
@@ -179,6 +203,8 @@ int main(int argc, char **argv)
 	    STORY(another_agent_ends_the_comparison),
 	    STORY(a_change_during_the_comparison_is_copied),
 	    STORY(other_keys_are_overwritten),
+	    STORY(a_change_after_an_interruption_is_copied),
+	    STORY(the_filters_change_twice),
 	    STORY(an_unfinished_first_copy_left_nothing_out),
 	};
 
