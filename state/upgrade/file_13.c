@@ -208,6 +208,12 @@ static bool next_checkpoint(struct converter *c, struct sql *q, int64_t route,
 	return sum == sum_of_numbers(parts, n);
 }
 
+#define SPECIAL_ROWS                                                         \
+	SELECT_ROWS " WHERE route = ? AND key > ? AND kind IN (3, 4)"        \
+		    " AND (version_b = 0x7fffffffffffffff"                   \
+		    " OR (source_index | version_a | version_b) = 0) ORDER " \
+		    "BY key LIMIT ?"
+
 /* Converts the rows that stood for another kind, a page at a time. Their old
  * checksums are those of today. */
 static int convert_ledger(struct converter *c, int64_t route,
@@ -219,10 +225,7 @@ static int convert_ledger(struct converter *c, int64_t route,
 	int status = KV_OK;
 
 	while (status == KV_OK && n == PAGE_ROWS) {
-		struct sql q =
-		    sql_open_once(c->st, SELECT_ROWS
-				  " WHERE route = ? AND key > ?"
-				  " AND kind IN (3, 4) ORDER BY key LIMIT ?");
+		struct sql q = sql_open_once(c->st, SPECIAL_ROWS);
 		struct state_row *rows = NULL;
 
 		arena_reset(&page);
