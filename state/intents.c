@@ -12,8 +12,6 @@
  * by absence. */
 #define INTENT_VERSIONED 2U
 #define INTENT_LEASED 4U
-/* An older kvmirror takes it for a put that may still arrive, and reads the key
- * again. */
 #define INTENT_REREAD 8U
 #define INTENT_DONE 16U
 #define INTENT_EXCLUDED 32U

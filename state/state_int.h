@@ -241,7 +241,8 @@ int ledger_read(struct state *st, int64_t route, const struct slice *keys,
 		struct kv_err *err) KV_MUSTCHECK;
 
 /* Reads all rows of a statement whose parameters are bound into the arena. The
- * key's column comes after those of the row. */
+ * key's column comes after those of the row. If a row is damaged, it stops the
+ * cursor with KV_BROKEN, and (*rows)[*n] has that row's key. */
 #define LEDGER_KEY_COLUMN 8
 void ledger_rows(struct sql *q, int64_t route, struct arena *arena,
 		 struct state_row **rows, size_t *n);

@@ -52,6 +52,11 @@ enum state_deletion convert_deletion(const char *why)
 
 /* ---- filters */
 
+static bool has_option(struct slice view, const char *name)
+{
+	return memmem(view.p, view.n, name, strlen(name)) != NULL;
+}
+
 /* Early versions copied keys that this `exclude` leaves out today: a pattern
  * for a name, and any pattern for the files of a folder. Later ones said in a
  * field that they did not. */
@@ -60,8 +65,10 @@ static bool was_ignored(struct slice stores, struct slice filters,
 {
 	bool is_name = memchr(exclude.p, '/', exclude.n) == NULL &&
 		       !slice_starts(exclude, slice_str("**"));
-	bool has_files = fields_have(stores, "source", slice_str("dir")) &&
-			 fields_value(filters, "source_view").n > 0;
+	struct slice view = fields_value(filters, "source_view");
+	bool has_files =
+	    fields_have(stores, "source", slice_str("dir")) &&
+	    (has_option(view, "strip=") || has_option(view, "expand="));
 
 	if (is_name && !fields_have(filters, "exclude_name", exclude)) {
 		return true;

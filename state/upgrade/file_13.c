@@ -217,35 +217,40 @@ static bool next_checkpoint(struct converter *c, struct sql *q, int64_t route,
 /* Converts the rows that stood for another kind, a page at a time. Their old
  * checksums are those of today. */
 static int convert_ledger(struct converter *c, int64_t route,
-			  struct row_tally *t, bool *is_intact)
+			  struct row_tally *t)
 {
 	struct arena page = {0};
 	struct slice after = {0};
-	size_t n = PAGE_ROWS;
+	bool has_more = true;
 	int status = KV_OK;
 
-	while (status == KV_OK && n == PAGE_ROWS) {
+	while (status == KV_OK && has_more) {
 		struct sql q = sql_open_once(c->st, SPECIAL_ROWS);
 		struct state_row *rows = NULL;
+		bool is_damaged; /* the row after the `n` intact ones */
+		size_t n = 0;
 
 		arena_reset(&page);
-		n = 0;
 		sql_int(&q, route);
 		sql_blob(&q, after);
 		sql_int(&q, PAGE_ROWS);
 		ledger_rows(&q, route, &page, &rows, &n);
-		*is_intact = *is_intact && q.status != KV_BROKEN;
+		is_damaged = q.status == KV_BROKEN;
 		status = sql_close(&q, c->err);
+		has_more = is_damaged || n == PAGE_ROWS;
+		if (has_more) {
+			after = slice_dup(&c->arena,
+					  rows[is_damaged ? n : n - 1].key);
+		}
 		for (size_t i = 0; i < n; i++) {
 			convert_row(&rows[i]);
 		}
-		if (status == KV_OK && n > 0) {
-			after = slice_dup(&c->arena, rows[n - 1].key);
+		if (status == KV_OK || is_damaged) {
 			status = ledger_put(c->st, route, rows, n, t, c->err);
 		}
 	}
 	arena_free(&page);
-	return *is_intact ? status : KV_OK;
+	return status;
 }
 
 /* The names that a route leaves out were a status row of their own. */
@@ -270,7 +275,6 @@ static int convert_route(struct converter *c, struct sql *q)
 	struct state_checkpoint cp = {0};
 	struct old_checkpoint old;
 	struct row_tally t = {0};
-	bool is_intact = true;
 
 	row.name = next_text(c, q);
 	if (!next_route(c, q, &row)) {
@@ -284,11 +288,11 @@ static int convert_route(struct converter *c, struct sql *q)
 	if (!next_tally(q, row.id, &t)) {
 		return KV_OK;
 	}
-	if (convert_ledger(c, row.id, &t, &is_intact) != KV_OK ||
-	    (is_intact && tally_set(c->st, row.id, &t, c->err) != KV_OK)) {
+	if (convert_ledger(c, row.id, &t) != KV_OK ||
+	    tally_set(c->st, row.id, &t, c->err) != KV_OK) {
 		return c->err->status;
 	}
-	if (!is_intact || !next_checkpoint(c, q, row.id, &old, &cp)) {
+	if (!next_checkpoint(c, q, row.id, &old, &cp)) {
 		return KV_OK;
 	}
 	if (convert_checkpoint(c->st, row.name, &old, &cp, c->err) != KV_OK) {

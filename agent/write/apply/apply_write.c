@@ -207,9 +207,6 @@ static bool op_result(struct apply *a, struct batch_item *it,
 		apply_read_instead(
 		    a, it, "the target's key is not as the write expected");
 		if (tries_note_lost_race(a->env, it)) {
-			/* The target is not full: contested keys are stored
-			 * with this cause, so that older versions retry them.
-			 */
 			apply_refuse(a, it, STATE_CAUSE_CONTESTED,
 				     CONTESTED_REASON);
 		}
@@ -254,9 +251,6 @@ static void set_rivals_aside(struct apply *a)
 
 		if (tries_again && it->tries.lost_races > 0 &&
 		    it->tries.earlier == WRITES_ANSWERED) {
-			/* The target is not full: contested keys are stored
-			 * with this cause, so that older versions retry them.
-			 */
 			apply_refuse(a, it, STATE_CAUSE_CONTESTED,
 				     CONTESTED_REASON);
 		}

@@ -6,7 +6,7 @@
 
 #include "state/ledger/yielded.h"
 #include "state/record/records.h"
-#include "state/state_int.h"
+#include "state/upgrade/convert.h"
 #include "tests/unit/state/test_state_world.h"
 
 #define POLICIES \
@@ -347,7 +347,6 @@ static void damage_is_not_given_a_new_checksum(void **state KV_UNUSED)
 	    "UPDATE progress SET fuse_older = x'' WHERE route = 1",
 	    "UPDATE progress SET saved = 0 WHERE route = 1",
 	    "UPDATE progress SET held = 0 WHERE route = 1",
-	    "UPDATE ledger SET source_index = 1 WHERE kind = 3",
 	    "UPDATE orders SET paused_ms = 0 WHERE name = 'full'"};
 	struct state_cut *cuts;
 	struct world w;
@@ -366,6 +365,24 @@ static void damage_is_not_given_a_new_checksum(void **state KV_UNUSED)
 	world_open(&w);
 	FAILS(&w, KV_BROKEN,
 	      state_cuts_load(w.st, &w.arena, &cuts, &n, &w.err));
+	world_tear_down(&w);
+}
+
+static void a_damaged_ledger_row_stops_only_its_reader(void **state KV_UNUSED)
+{
+	struct slice damaged = slice_str("/o"), next = slice_str("/r");
+	struct state_row row;
+	struct world w;
+
+	make_old_file(&w);
+	world_sql(w.path,
+		  "UPDATE ledger SET source_index = 1 WHERE key = x'2f6f'");
+	world_open(&w);
+	OK(&w, start(&w, "full"));
+	FAILS(&w, KV_BROKEN,
+	      state_ledger_get(w.st, 1, &damaged, 1, &row, &w.err));
+	OK(&w, state_ledger_get(w.st, 1, &next, 1, &row, &w.err));
+	assert_int_equal(row.kind, STATE_ROW_REVIVED);
 	world_tear_down(&w);
 }
 
@@ -404,6 +421,18 @@ static void a_large_ledger_is_converted_whole(void **state KV_UNUSED)
 	kv_free(sql);
 	world_tear_down(&maker);
 	world_tear_down(&w);
+}
+
+static void a_folder_without_such_files_is_not_outdated(void **state KV_UNUSED)
+{
+	struct arena arena = {0};
+
+	assert_string_equal(
+	    convert_filters("6:source=3:dir\n",
+			    "7:exclude=2:/x\n11:source_view=8:trim=yes\n",
+			    &arena),
+	    "7:exclude=2:/x\n11:source_view=8:trim=yes\n");
+	arena_free(&arena);
 }
 
 /* ---- texts of the time before codes */
@@ -585,7 +614,9 @@ int main(void)
 	    cmocka_unit_test(a_file_is_converted_once),
 	    cmocka_unit_test(a_kill_or_a_full_disk_leaves_the_old_file),
 	    cmocka_unit_test(damage_is_not_given_a_new_checksum),
+	    cmocka_unit_test(a_damaged_ledger_row_stops_only_its_reader),
 	    cmocka_unit_test(a_large_ledger_is_converted_whole),
+	    cmocka_unit_test(a_folder_without_such_files_is_not_outdated),
 	    cmocka_unit_test(schema_11_is_classified),
 	    cmocka_unit_test(an_early_journal_is_classified),
 	    cmocka_unit_test(a_journal_is_converted_alike),

@@ -156,17 +156,53 @@ static void a_change_after_an_interruption_is_copied(void **state KV_UNUSED)
 	AWAIT(has(east, LIVE, "moved"));
 }
 
+static void interrupt_comparison(void)
+{
+	size_t copied = count_keys(east, "/app/in/b", "");
+
+	AWAIT(count_keys(east, "/app/in/b", "") > copied);
+	kill_agent(host_a);
+	assert_true(has(east, "/app/in/deleted", NULL));
+}
+
 /* The second edit comes before the comparison for the first one has ended. */
 static void the_filters_change_twice(void **state KV_UNUSED)
 {
 	begin_slow_comparison(APP, APP_WITH(EXCLUDE));
 	kill_agent(host_a);
-	assert_true(has(east, "/app/in/deleted", NULL));
+	put_many(west, "/app/in/b2", 4 * MANY);
 	put(east, "/app/zz", "overlooked");
 	put(west, "/app/zz", "primary");
-	start_with(host_a, APP_WITH("exclude: ['/other']"));
+	machine_write_conf(host_a, APP_WITH("exclude: ['/other']"));
+	start_agent(host_a);
+	interrupt_comparison();
+	start_agent(host_a);
 	expect_kept(host_a);
 	assert_true(has(east, "/app/zz", "primary"));
+}
+
+/* The primary's copy changes while the first edit still excludes it. */
+static void a_second_tree_is_added_later(void **state KV_UNUSED)
+{
+	begin_slow_comparison(APP_WITH("exclude: ['/out/**']"),
+			      APP_WITH("exclude: ['/in/**', '/out/**']"));
+	kill_agent(host_a);
+	put(east, "/app/out/live", "live");
+	put(west, "/app/out/live", "outdated");
+	start_with(host_a, APP);
+	expect_kept(host_a);
+	assert_true(has(east, "/app/out/live", "live"));
+}
+
+/* An index of the new history says nothing about when the key has changed. */
+static void the_primary_is_replaced_meanwhile(void **state KV_UNUSED)
+{
+	begin_slow_comparison(APP, APP_WITH(EXCLUDE));
+	kill_agent(host_a);
+	fake_restore(west, west->index, true);
+	put(west, LIVE, "outdated too");
+	start_with(host_a, APP);
+	expect_kept(host_a);
 }
 
 /* The reverse route has no ledger, so a key without a row was not left out. */
@@ -205,6 +241,8 @@ int main(int argc, char **argv)
 	    STORY(other_keys_are_overwritten),
 	    STORY(a_change_after_an_interruption_is_copied),
 	    STORY(the_filters_change_twice),
+	    STORY(a_second_tree_is_added_later),
+	    STORY(the_primary_is_replaced_meanwhile),
 	    STORY(an_unfinished_first_copy_left_nothing_out),
 	};
 
