@@ -68,8 +68,11 @@ int document_parse(enum document_format format, enum document_lists lists,
 		   enum document_names names, struct slice text,
 		   struct document *out, struct kv_err *err)
 {
-	struct doc_reader r = {
-	    .line = 1, .lists = lists, .names = names, .out = out};
+	struct doc_reader r = {.rest = text,
+			       .line = 1,
+			       .lists = lists,
+			       .names = names,
+			       .out = out};
 	bool is_export = document_is_export(format);
 
 	document_free(out);
@@ -77,7 +80,8 @@ int document_parse(enum document_format format, enum document_lists lists,
 	if (!is_export && text.n > DOCUMENT_TEXT_MAX) {
 		doc_refuse(&r, "the file is too large to expand (over %zu MiB)",
 			   DOCUMENT_TEXT_MAX >> 20);
-	} else if (doc_open(&r, text)) {
+	} else if ((format == DOCUMENT_YAML && doc_is_utf16(text)) ||
+		   doc_open(&r, text)) {
 		read_pairs(&r, format);
 		sort_pairs(&r);
 	}

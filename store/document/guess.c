@@ -444,13 +444,22 @@ static int choose_by_name_and_text(struct doc_reader *r, const char *name)
 	return chosen;
 }
 
+/* Only the name can say so. A text that begins like JSON may be an export. */
+static bool is_yaml_in_utf16(const char *name, struct slice text)
+{
+	return doc_is_utf16(text) && by_extension(name) == DOCUMENT_YAML &&
+	       !doc_at(text, 2, "[{") && !doc_at(text, 3, "[{");
+}
+
 int document_guess(const char *name, struct slice text,
 		   enum document_format *format, struct kv_err *err)
 {
 	struct doc_reader r = {0};
 	int chosen = UNKNOWN;
 
-	if (doc_open(&r, text)) {
+	if (is_yaml_in_utf16(name, text)) {
+		chosen = DOCUMENT_YAML;
+	} else if (doc_open(&r, text)) {
 		chosen = choose_by_name_and_text(&r, name);
 	}
 	r.line = 1;

@@ -191,6 +191,8 @@ void doc_check_lookalike(struct doc_reader *r,
 
 /* ---- the other files ---- */
 
+/* Does it begin with a BOM of UTF-16? libyaml reads such a text by itself. */
+bool doc_is_utf16(struct slice text);
 /* NULL after an error. */
 struct doc_node *doc_read_yaml(struct doc_reader *r);
 /* Does nothing after an error. */

@@ -19,8 +19,8 @@ struct yaml {
 	yaml_parser_t parser;
 	yaml_event_t event;
 	struct slice unread;
-	bool lacks_newline;
-	void *anchors; /* a tree of tsearch */
+	struct slice missing_newline; /* follows it */
+	void *anchors;		      /* a tree of tsearch */
 	size_t alias_bytes;
 };
 
@@ -48,9 +48,8 @@ static int feed(void *ctx, unsigned char *to, size_t cap, size_t *n)
 {
 	struct yaml *y = ctx;
 
-	if (y->unread.n == 0 && y->lacks_newline) {
-		y->unread = slice_str("\n");
-		y->lacks_newline = false;
+	if (y->unread.n == 0) {
+		y->unread = doc_take(&y->missing_newline, y->missing_newline.n);
 	}
 	*n = KV_MIN(cap, y->unread.n);
 	memcpy(to, doc_take(&y->unread, *n).p, *n);
@@ -359,16 +358,36 @@ static struct doc_node *read_documents(struct yaml *y)
 /* libyaml compares each %TAG with all earlier ones before it reports any. */
 static void limit_directives(struct doc_reader *r)
 {
+	struct slice wide = slice_of("%\0T\0A\0G", 7); /* in UTF-16 */
 	unsigned count = 0;
 
 	for (struct slice s = r->rest; s.n > 0; doc_take(&s, 1)) {
 		count += s.p[0] == '%' && slice_starts(s, slice_str("%TAG")) &&
 			 doc_at(s, 4, " \t");
+		count += s.p[0] == '%' && slice_starts(s, wide);
 	}
 	if (count > TAG_DIRECTIVES_MAX) {
 		doc_refuse(r, "more than %d %%TAG directives",
 			   TAG_DIRECTIVES_MAX);
 	}
+}
+
+bool doc_is_utf16(struct slice text)
+{
+	return slice_starts(text, slice_str("\xff\xfe")) ||
+	       slice_starts(text, slice_str("\xfe\xff"));
+}
+
+/* In the text's encoding; empty if the text ends with it. */
+static struct slice missing_newline(struct slice text)
+{
+	struct slice newline = slice_str("\n");
+
+	if (doc_is_utf16(text)) {
+		newline = slice_of(text.p[0] == 0xff ? "\n\0" : "\0\n", 2);
+	}
+	doc_take(&text, text.n - newline.n);
+	return slice_eq(text, newline) ? slice_str("") : newline;
 }
 
 struct doc_node *doc_read_yaml(struct doc_reader *r)
@@ -381,7 +400,7 @@ struct doc_node *doc_read_yaml(struct doc_reader *r)
 		return NULL;
 	}
 	limit_directives(r);
-	y.lacks_newline = !doc_at(r->rest, r->rest.n - 1, "\r\n");
+	y.missing_newline = missing_newline(r->rest);
 	yaml_parser_set_input(&y.parser, feed, &y);
 	root = read_documents(&y);
 	yaml_event_delete(&y.event);

@@ -311,10 +311,30 @@ static void test_keys(void **state KV_UNUSED)
 
 			assert_string_equal(r.text, want);
 		}
-		for (enum saved how = UTF16_LE; how <= UTF16_BE; how++) {
-			refused(good[i].name, save(good[i].text, how, text),
-				"line 1: invalid UTF-8");
+	}
+}
+
+static void test_utf16(void **state KV_UNUSED)
+{
+	static const char *const yaml[] = {"a: 1\nb:\n  c: x\n", "a: |\n  x",
+					   "a: |\r\n  x\r\n"};
+	char text[TEXT_MAX], plain[TEXT_MAX];
+
+	for (enum saved how = UTF16_LE; how <= UTF16_BE; how++) {
+		for (size_t i = 0; i < KV_COUNT(yaml); i++) {
+			struct result r = load(Y, save(yaml[i], how, text));
+			struct result want =
+			    load(Y, save(yaml[i], PLAIN, plain));
+
+			assert_int_equal(r.status, KV_OK);
+			assert_string_equal(r.text, want.text);
 		}
+		refused(Y, save("a: 1\nb: [\n", how, text), "not YAML");
+		refused(Y, save("", how, text), "is empty");
+		refused(Y, save(CONSUL, how, text), "line 1: invalid UTF-8");
+		refused(NULL, save("a: 1", how, text), "line 1: invalid UTF-8");
+		refused(J, save("{`a`:1}", how, text), "line 1: invalid UTF-8");
+		refused(P, save("a=1", how, text), "line 1: invalid UTF-8");
 	}
 }
 
@@ -501,6 +521,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_keys),
+	    cmocka_unit_test(test_utf16),
 	    cmocka_unit_test(test_numbered_lists),
 	    cmocka_unit_test(test_errors),
 	    cmocka_unit_test(test_no_memory),
