@@ -9,4 +9,8 @@
  * the store must have reported already. store_watch_reached() then shows it. */
 void store_watch_confirm(struct store_watch *w, uint64_t index);
 
+/* For a backend that had to wait before it could begin to confirm `w`. The time
+ * so far does not count as the cost of confirming it. */
+void store_watch_confirm_begins(struct store_watch *w);
+
 #endif /* KV_STORE_CONFIRM_H */

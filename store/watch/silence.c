@@ -154,6 +154,12 @@ void store_watch_confirm(struct store_watch *w, uint64_t index)
 	maybe_confirm(f, index);
 }
 
+void store_watch_confirm_begins(struct store_watch *w)
+{
+	kv_container_of(w, struct feed, w)->confirm_ms =
+	    sched_now(w->store->sched);
+}
+
 static void notify(const struct subscriber *sub)
 {
 	if (wants_answers(&sub->w) && store_watch_reached(&sub->w) > 0) {

@@ -159,14 +159,14 @@ continue_journaled() {
 	refuse "no full comparison" 1 logged_a_comparison
 }
 
-# Without the note, the route would write the key again, and find a conflict.
+# Only the note shows that the copy is the route's own. The key was created and deleted
+# after the checkpoint.
 continue_noted() {
 	rm noted.db
-	start_situation noted app
-	await 30 released_shows noted app '.keys == 2 and .foreign == 0 and .conflicts == 0 and .intents == 0'
-	check "it is not written again" server_has new /noted/landed edited
 	check "delete" ectl old del /noted/landed
-	await 30 server_has new /noted/landed ''
+	start_situation noted app
+	check "the copy is deleted" server_has new /noted/landed ''
+	await 30 released_shows noted app '.keys == 1 and .foreign == 0 and .intents == 0'
 }
 
 continue_widened() {

@@ -27,22 +27,28 @@
  * compacted: the keys are counted before the first proof, and each later event
  * says whether it created or deleted a key. (They are not counted when the
  * watch is opened: the server looks at each of them, and most watches need no
- * proof.) If P is compacted before that, the history is lost. The proof does
- * not notice a key that was created and deleted again between P and R. Its
- * events come later. They are skipped, as they are at or below the position,
- * and this does no harm to a mirror.
+ * proof.) If P is compacted before that, the history is lost.
  *
- * A listing of the history needs those events too, so it sends *barriers*
- * first. A barrier creates another watch, which filters out all events. The
- * server collects missed events every 100 ms, and creates no watch while it
- * does so. The answer also comes after all events that the stream has ready. If
- * several barriers pass without an event, the watch has caught up.
+ * The proof does not notice a key that was created and deleted again between P
+ * and R. The user needs that delete if it knows the key from elsewhere: it has
+ * copied it before a crash, or has read or written it beside the watch. So:
+ *
+ *   - While the server may still be replaying its history to the watch,
+ *     *barriers* come before the proof.
+ *   - After that, the server sends each event as it commits it. If one is so
+ *     late that a proof has passed it, the history is lost.
+ *
+ * A barrier creates another watch, which filters out all events. The server
+ * collects missed events every 100 ms, and creates no watch while it does so.
+ * The answer also comes after all events that the stream has ready. If several
+ * barriers pass without an event, the watch has caught up.
  *
  * etcd 3.4.25 to 3.4.30 and 3.5.8 to 3.5.12 may never answer a progress request
  * that comes before the watch has caught up. `etcd grpc-proxy` answers none.
  */
 #include "store/base/log.h"
 #include "store/etcd/watch/etcd_watch.h"
+#include "store/internal/confirm.h"
 
 #define QUIET_MS 20
 #define QUIET_MAX_MS 2000
@@ -51,7 +57,10 @@
  * used. */
 #define UNANSWERED_MAX 4
 #define BARRIERS 3
-#define BARRIER_PAUSE_MS 200
+#define BARRIER_PAUSE_MS 100
+/* A listing of the history closes its watch at once, and so would not notice a
+ * late event. */
+#define LISTING_PAUSE_MS 200
 
 static void start_timer(struct etcd_watch *ew)
 {
@@ -201,6 +210,8 @@ static void take_page(struct etcd_watch *ew,
 		   KV_OK) {
 		wait_longer(ew);
 		return;
+	} else {
+		ew->proven = ew->proof_revision;
 	}
 	etcd_watch_step(ew);
 }
@@ -352,14 +363,25 @@ void etcd_want_take_barrier(struct etcd_watch *ew)
 	ew->barrier = NULL;
 	ew->barriers++;
 	ew->unanswered = UNANSWERED_MAX; /* progress requests have been tried */
-	ew->quiet_ms = BARRIER_PAUSE_MS;
+	if (ew->e->history != NULL) {
+		ew->quiet_ms = LISTING_PAUSE_MS;
+	} else if (ew->barriers < BARRIERS) {
+		ew->quiet_ms = BARRIER_PAUSE_MS;
+	}
+	store_watch_confirm_begins(ew->w);
 	etcd_want_maybe_start(ew);
+}
+
+static bool has_caught_up(const struct etcd_watch *ew)
+{
+	return ew->events.position >= ew->replays_to ||
+	       ew->barriers >= BARRIERS;
 }
 
 /* For a server that does not report its progress in order. */
 static void find_out_by_reads(struct etcd_watch *ew)
 {
-	if (ew->e->history == NULL || ew->barriers >= BARRIERS) {
+	if (has_caught_up(ew)) {
 		begin_proof(ew);
 	} else if (ew->barrier == NULL) {
 		send_barrier(ew);

@@ -259,6 +259,9 @@ static void checked_cb(struct etcd_call *c)
 	struct arena arena = {0};
 
 	m = take_range(ew, &arena);
+	if (m != NULL) {
+		ew->replays_to = (uint64_t)m->header->revision;
+	}
 	if (m != NULL && ew->lived) {
 		ew->phase = WATCH_LIVE; /* again, with a new token */
 		etcd_watch_step(ew);

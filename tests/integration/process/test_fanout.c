@@ -126,7 +126,8 @@ static long number_after(const char *text, const char *word)
 	return at == NULL ? -1 : strtol(at + strlen(word), NULL, 10);
 }
 
-/* -1: this server does not tell. */
+/* -1: this server does not tell. Each watch of etcd has a stream of its own,
+ * where its barriers count as further watchers. */
 static long count_watches(const struct fan *f)
 {
 	char *text;
@@ -134,7 +135,8 @@ static long count_watches(const struct fan *f)
 
 	if (f->kind == PLACE_ETCD) {
 		text = ask(source_port(f), "GET /metrics HTTP/1.0\r\n\r\n");
-		n = number_after(text, "etcd_debugging_mvcc_watcher_total ");
+		n = number_after(text,
+				 "etcd_debugging_mvcc_watch_stream_total ");
 		free(text);
 	} else if (f->kind == PLACE_ZK) {
 		text = ask(source_port(f), "wchs");

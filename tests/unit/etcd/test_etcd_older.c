@@ -42,11 +42,13 @@ struct world {
 	unsigned values;     /* that were sent */
 	bool reads_leases;   /* the last transaction would get them */
 	unsigned txns;
-	unsigned reads;	   /* at the present revision */
-	unsigned counts;   /* reads that only count keys */
-	struct conn *conn; /* the watch's */
+	unsigned reads;	      /* at the present revision */
+	unsigned counts;      /* reads that only count keys */
+	unsigned barriers;    /* further watches on the watch's stream */
+	bool refuses_barrier; /* the next one: the stream's token has expired */
+	struct conn *conn;    /* the watch's */
 	int32_t stream;
-	struct reply *queue[8]; /* for it */
+	struct reply *queue[16]; /* for it */
 	size_t queued, sent;
 	struct store_watch *watch;
 	struct store_next next;
@@ -137,10 +139,40 @@ static void tell_watch(Etcdserverpb__WatchResponse *m)
 	m->header = NULL;
 }
 
+static void send_on_stream(Etcdserverpb__WatchResponse *m)
+{
+	tell_watch(m);
+	assert_int_equal(
+	    nghttp2_session_resume_data(world->conn->session, world->stream),
+	    0);
+}
+
+static void answer_barrier(void)
+{
+	Etcdserverpb__WatchResponse m = ETCDSERVERPB__WATCH_RESPONSE__INIT;
+
+	m.created = 1;
+	m.watch_id = ETCD_WATCH_ID + ++world->barriers;
+	if (world->refuses_barrier) {
+		world->refuses_barrier = false;
+		m.canceled = 1;
+		m.cancel_reason =
+		    (char *)(uintptr_t) "etcdserver: permission denied";
+	}
+	send_on_stream(&m);
+	if (m.canceled) {
+		world->conn = NULL;
+	}
+}
+
 static void answer_watch(struct conn *c, int32_t id)
 {
 	Etcdserverpb__WatchResponse m = ETCDSERVERPB__WATCH_RESPONSE__INIT;
 
+	if (c == world->conn && id == world->stream) {
+		answer_barrier();
+		return;
+	}
 	if (world->compacts_to != 0) {
 		world->compacted = world->compacts_to;
 	}
@@ -297,10 +329,7 @@ static void send_event(const struct key *k)
 	e.kv = &kv;
 	m.events = events;
 	m.n_events = 1;
-	tell_watch(&m);
-	assert_int_equal(
-	    nghttp2_session_resume_data(world->conn->session, world->stream),
-	    0);
+	send_on_stream(&m);
 	conn_flush(world->conn);
 }
 
@@ -442,6 +471,86 @@ static void a_progress_report_comes_where_nothing_moved(void **state)
 	assert_non_null(b);
 	assert_int_equal(b->n, 0);
 	assert_int_equal(b->index, 15);
+	store_batch_free(b);
+	world_close(&w);
+}
+
+/* A key that reads at revision 5 and at 10 do not show. */
+static const struct key brief_key = {"/c", 6, 6, 7};
+
+static void send_brief_key(void)
+{
+	struct key created = brief_key;
+
+	created.gone = 0;
+	send_event(&created);
+	send_event(&brief_key);
+}
+
+/* The user may have copied the key before it saved its position. */
+static void a_progress_report_waits_for_the_replay(void **state)
+{
+	struct store_batch *b;
+	struct world w;
+
+	(void)state;
+	world_open(&w, 5);
+	w.keys[2] = brief_key;
+	store_batch_free(pull(&w, 0));
+	start_pull(&w, 10);
+	while (w.barriers < 2 && !w.done) {
+		(void)uv_run(&w.s.loop.uv, UV_RUN_ONCE);
+	}
+	assert_false(w.done);
+	send_brief_key();
+	test_loop_until(&w.s.loop, &w.done);
+	b = w.next.batch;
+	if (b->index < 7) {
+		store_batch_free(b);
+		b = pull(&w, 10);
+	}
+	assert_int_equal(b->changes[b->n - 1].action, STORE_DELETE);
+	store_batch_free(b);
+	b = pull(&w, 10);
+	assert_int_equal(b->index, 10);
+	store_batch_free(b);
+	world_close(&w);
+}
+
+/* The user may have read the key while the stream was late. */
+static void events_that_a_proof_has_passed_end_the_watch(void **state)
+{
+	struct world w;
+
+	(void)state;
+	world_open(&w, 5);
+	w.revision = 5;
+	store_batch_free(pull(&w, 0));
+	w.keys[2] = brief_key;
+	w.revision = 10;
+	store_batch_free(pull(&w, 10));
+	assert_int_equal(w.barriers, 0); /* there was nothing to replay */
+	send_brief_key();
+	w.keys[0].modified = w.revision = 11;
+	send_event(&w.keys[0]);
+	assert_null(pull(&w, 0));
+	assert_int_equal(w.next.err.status, KV_HISTORY_LOST);
+	world_close(&w);
+}
+
+static void a_refused_barrier_does_not_end_the_watch(void **state)
+{
+	struct store_batch *b;
+	struct world w;
+
+	(void)state;
+	world_open(&w, 5);
+	store_batch_free(pull(&w, 0));
+	w.refuses_barrier = true;
+	b = pull(&w, 10);
+	assert_false(w.refuses_barrier);
+	assert_non_null(b);
+	assert_int_equal(b->index, 10);
 	store_batch_free(b);
 	world_close(&w);
 }
@@ -795,6 +904,9 @@ int main(void)
 	    cmocka_unit_test(a_progress_report_waits_for_a_put),
 	    cmocka_unit_test(a_progress_report_waits_for_an_exchange),
 	    cmocka_unit_test(a_progress_report_comes_where_nothing_moved),
+	    cmocka_unit_test(a_progress_report_waits_for_the_replay),
+	    cmocka_unit_test(events_that_a_proof_has_passed_end_the_watch),
+	    cmocka_unit_test(a_refused_barrier_does_not_end_the_watch),
 	    cmocka_unit_test(a_compaction_as_the_watch_opens_is_noticed),
 	    cmocka_unit_test(keys_are_counted_when_it_matters),
 	    cmocka_unit_test(a_server_may_refuse_nested_transactions),
