@@ -474,6 +474,16 @@ void uri_free(struct uri *u)
 	kv_free(u);
 }
 
+const char *uri_option(const struct uri *u, const char *name)
+{
+	for (size_t i = 0; i < u->n_options; i++) {
+		if (strcmp(u->options[i].name, name) == 0) {
+			return u->options[i].value;
+		}
+	}
+	return NULL;
+}
+
 /* ---- libkv's helpers ----------------------------------------------------- */
 
 char **store_create_endpoints(const char *const *hosts, size_t n,

@@ -41,6 +41,9 @@ int uri_parse(const char *text, struct uri **out,
 	      struct kv_err *err) KV_MUSTCHECK;
 void uri_free(struct uri *u);
 
+/* The value of an option, as it is written. NULL: the URI does not have it. */
+const char *uri_option(const struct uri *u, const char *name);
+
 /* Puts "SCHEME://" before each of `hosts`. (libkv's create_endpoints.) Returns
  * a new array of n new strings: free each string and the array with kv_free.
  * NULL: memory is out. */

@@ -63,15 +63,14 @@ static void free_page(struct cutover_look *look)
 static const char *login_of(const struct store *st, char *text, size_t cap)
 {
 	static const char *const names[] = {"token", "digest", "user"};
-	const struct uri *u = store_uri(st);
 
 	text[0] = '\0';
 	for (size_t k = 0; k < KV_COUNT(names) && text[0] == '\0'; k++) {
-		for (size_t i = 0; i < u->n_options; i++) {
-			if (strcmp(u->options[i].name, names[k]) == 0) {
-				(void)snprintf(text, cap, " with %s=%s",
-					       names[k], u->options[i].value);
-			}
+		const char *value = uri_option(store_uri(st), names[k]);
+
+		if (value != NULL) {
+			(void)snprintf(text, cap, " with %s=%s", names[k],
+				       value);
 		}
 	}
 	return text;

@@ -212,7 +212,7 @@ static const char *counter_advice(const struct forecast *f)
 
 static bool leaves_out_znodes(const struct store *st)
 {
-	const char *data = command_option_value(store_uri(st), "data");
+	const char *data = uri_option(store_uri(st), "data");
 
 	return data != NULL && strcmp(data, "all") != 0;
 }

@@ -8,14 +8,12 @@
 bool copy_back_is_from_backup(const struct conf_route *conf)
 {
 	struct uri *u = NULL;
-	bool has_history = false;
+	bool has_history;
 
 	if (uri_parse(conf->target, &u, NULL) != KV_OK) {
 		return false;
 	}
-	for (size_t i = 0; i < u->n_options; i++) {
-		has_history |= strcmp(u->options[i].name, "history") == 0;
-	}
+	has_history = uri_option(u, "history") != NULL;
 	uri_free(u);
 	return has_history;
 }

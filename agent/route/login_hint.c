@@ -44,10 +44,8 @@ static bool is_unused(const struct row *row, const struct uri *u)
 {
 	const char *value = getenv(row->variable);
 
-	for (size_t i = 0; i < u->n_options; i++) {
-		if (strcmp(u->options[i].name, row->option) == 0) {
-			return false;
-		}
+	if (uri_option(u, row->option) != NULL) {
+		return false;
 	}
 	return is_backend(u, row->backend) && value != NULL && value[0] != '\0';
 }

@@ -28,13 +28,9 @@ static void add_setting(struct bytes *b, const char *name, const char *value)
 
 const char *coverage_data_option(const struct uri *u)
 {
-	for (size_t i = 0; i < u->n_options; i++) {
-		if (strcmp(u->options[i].name, "data") == 0 &&
-		    strcmp(u->options[i].value, "all") != 0) {
-			return u->options[i].value;
-		}
-	}
-	return "";
+	const char *data = uri_option(u, "data");
+
+	return data == NULL || strcmp(data, "all") == 0 ? "" : data;
 }
 
 struct slice coverage_settings(const struct conf_route *conf,

@@ -62,25 +62,16 @@ static void add_patterns(struct pattern_use *u, char **globs, size_t n,
 	}
 }
 
-static const char *option_of(const struct uri *u, const char *name)
-{
-	for (size_t i = 0; i < u->n_options; i++) {
-		if (strcmp(u->options[i].name, name) == 0) {
-			return u->options[i].value;
-		}
-	}
-	return NULL;
-}
-
 /* Then an exclude may name a file by its whole path, prefix included. */
 static bool excludes_files(const struct uri *u)
 {
-	return option_of(u, "expand") != NULL || option_of(u, "strip") != NULL;
+	return uri_option(u, "expand") != NULL ||
+	       uri_option(u, "strip") != NULL;
 }
 
 struct slice pattern_base(const struct uri *u)
 {
-	const char *raw = option_of(u, "raw_prefix");
+	const char *raw = uri_option(u, "raw_prefix");
 	const char *prefix = raw != NULL ? raw : u->prefix;
 	struct slice base = slice_str(prefix + strspn(prefix, "/"));
 

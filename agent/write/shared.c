@@ -26,12 +26,7 @@ static bool tree_of(const struct store *st, struct slice *tree)
 	const struct uri *u = store_uri(st);
 
 	*tree = slice_of(u->prefix, u->prefix_n);
-	for (size_t i = 0; i < u->n_options; i++) {
-		if (strcmp(u->options[i].name, "raw_prefix") == 0) {
-			return false;
-		}
-	}
-	return true;
+	return uri_option(u, "raw_prefix") == NULL;
 }
 
 bool shared_relate(struct route_tree target, struct route_tree other,

@@ -3,12 +3,7 @@
 
 bool store_is_past(const struct store *st)
 {
-	for (size_t i = 0; i < st->uri->n_options; i++) {
-		if (strcmp(st->uri->options[i].name, "at") == 0) {
-			return true;
-		}
-	}
-	return st->is_snapshot;
+	return uri_option(st->uri, "at") != NULL || st->is_snapshot;
 }
 
 struct store_moment store_past(const struct store *st)

@@ -6,21 +6,14 @@
 /* Does the URI name the option with this value, even if that is the default? */
 static bool says(const struct store *st, const char *name, const char *value)
 {
-	const struct uri *u = st->uri;
+	const char *given = uri_option(st->uri, name);
+	char *text = NULL;
+	bool is_equal = given != NULL &&
+			option_resolve(name, given, &text, NULL) == KV_OK &&
+			strcmp(text, value) == 0;
 
-	for (size_t i = 0; i < u->n_options; i++) {
-		if (strcmp(u->options[i].name, name) == 0) {
-			char *text = NULL;
-			bool is_equal =
-			    option_resolve(name, u->options[i].value, &text,
-					   NULL) == KV_OK &&
-			    strcmp(text, value) == 0;
-
-			kv_free(text);
-			return is_equal;
-		}
-	}
-	return false;
+	kv_free(text);
+	return is_equal;
 }
 
 static enum store_kept kept_by_default(const struct store *st)

@@ -13,12 +13,9 @@ struct roster *store_roster(const struct store *st)
 
 const char *store_roster_area(const struct uri *u)
 {
-	for (size_t i = 0; i < u->n_options; i++) {
-		if (strcmp(u->options[i].name, "dc") == 0) {
-			return u->options[i].value;
-		}
-	}
-	return "";
+	const char *dc = uri_option(u, "dc");
+
+	return dc == NULL ? "" : dc;
 }
 
 struct roster *store_roster_of(const struct store_registry *r, struct sched *s,

@@ -160,21 +160,11 @@ static bool is_digest(const char *text)
 	return strchr(text, ':') != NULL;
 }
 
-static bool is_given(const struct uri *u, const char *name)
-{
-	for (size_t i = 0; i < u->n_options; i++) {
-		if (strcmp(u->options[i].name, name) == 0) {
-			return true;
-		}
-	}
-	return false;
-}
-
 /* The option max_session_bytes; see store/internal/session_limit.h. */
 static uint32_t read_session_limit(struct opener *o)
 {
 	const struct uri *u = o->st->uri;
-	bool is_set = is_given(u, "max_session_bytes");
+	bool is_set = uri_option(u, "max_session_bytes") != NULL;
 	uint64_t v = 0;
 
 	if (o->rv == KV_OK) {
@@ -203,7 +193,7 @@ static void read_attr_options(struct opener *o)
 	enum store_kept kept = store_kept(o->st);
 	bool way_back = (o->st->flags & STORE_WAY_BACK) != 0;
 	bool copy = read_choice(o, "acls") == 0;
-	bool is_open = !copy && is_given(o->st->uri, "acls");
+	bool is_open = !copy && uri_option(o->st->uri, "acls") != NULL;
 	bool protects = (way_back && !is_open) || store_leaves_attrs(o->st);
 	bool peer_is_zk;
 

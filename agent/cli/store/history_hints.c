@@ -142,7 +142,7 @@ void print_unslashed_hint(const struct uri *u, const char *key, bool exist)
 {
 	char *tree;
 
-	if (command_option_value(u, "raw_prefix") != NULL) {
+	if (uri_option(u, "raw_prefix") != NULL) {
 		return;
 	}
 	tree = kv_asprintf("%s/", u->prefix);
@@ -155,7 +155,7 @@ void print_unslashed_hint(const struct uri *u, const char *key, bool exist)
 
 void print_folder_hint(const struct uri *u, const char *key)
 {
-	const char *raw = command_option_value(u, "raw_prefix");
+	const char *raw = uri_option(u, "raw_prefix");
 	const char *slash = key[strlen(key) - 1] == '/' ? "" : "/";
 	char *tree = raw != NULL ? kv_asprintf("%s%s%s", raw, key + 1, slash)
 				 : kv_asprintf("%s%s%s", u->prefix, key, slash);
@@ -169,7 +169,7 @@ void print_folder_hint(const struct uri *u, const char *key)
 
 void print_prefix_key_hint(const struct uri *u, bool exists)
 {
-	const char *raw = command_option_value(u, "raw_prefix");
+	const char *raw = uri_option(u, "raw_prefix");
 	struct slice name = slice_str(raw != NULL ? raw : u->prefix);
 	size_t parent;
 	char *key;

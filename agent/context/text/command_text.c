@@ -66,26 +66,16 @@ char *command_without_option(const char *uri, const char *name)
 	return text;
 }
 
-const char *command_option_value(const struct uri *u, const char *name)
-{
-	for (size_t i = 0; i < u->n_options; i++) {
-		if (strcmp(u->options[i].name, name) == 0) {
-			return u->options[i].value;
-		}
-	}
-	return NULL;
-}
-
 bool command_option_is(const struct uri *u, const char *name, const char *value)
 {
-	const char *given = command_option_value(u, name);
+	const char *given = uri_option(u, name);
 
 	return given != NULL && strcmp(given, value) == 0;
 }
 
 char *command_prefix_option(const struct uri *u)
 {
-	const char *raw = command_option_value(u, "raw_prefix");
+	const char *raw = uri_option(u, "raw_prefix");
 
 	if (raw != NULL) {
 		return option_of("raw_prefix", slice_str(raw));
@@ -97,7 +87,7 @@ char *command_prefix_option(const struct uri *u)
 
 static bool has_option(const struct uri *u, const char *name)
 {
-	return command_option_value(u, name) != NULL;
+	return uri_option(u, name) != NULL;
 }
 
 bool command_has_zookeeper_login(const struct uri *u)

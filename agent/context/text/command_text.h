@@ -11,8 +11,6 @@ char *command_word(const char *text) KV_MUSTCHECK;
 char *command_uri(const char *text) KV_MUSTCHECK;
 char *command_without_option(const char *uri, const char *name) KV_MUSTCHECK;
 
-/* Points into the URI. NULL: it does not have the option. */
-const char *command_option_value(const struct uri *u, const char *name);
 /* Does the URI spell out this value for the option? */
 bool command_option_is(const struct uri *u, const char *name,
 		       const char *value);

@@ -14,12 +14,8 @@ static bool is_sqlite(const struct store *store)
 /* A server's clients cannot move to a file, with or without a history. */
 bool named_route_is_backup(const struct named_route *r)
 {
-	const struct uri *target = store_uri(r->target);
-
-	for (size_t i = 0; i < target->n_options; i++) {
-		if (strcmp(target->options[i].name, "history") == 0) {
-			return true;
-		}
+	if (uri_option(store_uri(r->target), "history") != NULL) {
+		return true;
 	}
 	return is_sqlite(r->target) && !is_sqlite(r->source);
 }

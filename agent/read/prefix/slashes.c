@@ -3,16 +3,11 @@
 
 #include <stdio.h>
 
+#include "agent/rules/pattern_use.h"
+
 static const char *raw_prefix(const struct store *st)
 {
-	const struct uri *u = store_uri(st);
-
-	for (size_t i = 0; i < u->n_options; i++) {
-		if (strcmp(u->options[i].name, "raw_prefix") == 0) {
-			return u->options[i].value;
-		}
-	}
-	return NULL;
+	return uri_option(store_uri(st), "raw_prefix");
 }
 
 char *slashes_name_start(const struct store *st)
@@ -21,16 +16,6 @@ char *slashes_name_start(const struct store *st)
 
 	return raw != NULL ? kv_strdup(raw)
 			   : kv_asprintf("%s/", store_uri(st)->prefix);
-}
-
-static struct slice without_outer_slashes(const char *prefix)
-{
-	struct slice s = slice_str(prefix + strspn(prefix, "/"));
-
-	while (s.n > 0 && s.p[s.n - 1] == '/') {
-		s.n--;
-	}
-	return s;
 }
 
 static bool is_etcd(const struct store *st)
@@ -53,9 +38,10 @@ bool slashes_differ(const struct store *source, const struct store *target,
 	const char *rest = ends_with_slash(source) ? "x" : "/x";
 	char *from = slashes_name_start(source),
 	     *to = slashes_name_start(target);
-	bool differ =
-	    has_etcd_names && is_etcd(target) && strcmp(from, to) != 0 &&
-	    slice_eq(without_outer_slashes(from), without_outer_slashes(to));
+	bool differ = has_etcd_names && is_etcd(target) &&
+		      strcmp(from, to) != 0 &&
+		      slice_eq(pattern_base(store_uri(source)),
+			       pattern_base(store_uri(target)));
 
 	if (differ) {
 		(void)snprintf(
