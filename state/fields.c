@@ -14,21 +14,13 @@ void fields_append(char **text, const char *name, const char *value)
 	*text = longer;
 }
 
-static bool take_byte(struct slice *text, char c)
-{
-	if (text->n == 0 || text->p[0] != (uint8_t)c) {
-		return false;
-	}
-	*text = slice_of(text->p + 1, text->n - 1);
-	return true;
-}
-
 bool fields_take_counted(struct slice *text, struct slice *out)
 {
 	struct slice rest = *text;
 	uint64_t n;
 
-	if (!decimal_take(&rest, &n) || !take_byte(&rest, ':') || n > rest.n) {
+	if (!decimal_take(&rest, &n) || !slice_take_byte(&rest, ':') ||
+	    n > rest.n) {
 		return false;
 	}
 	*out = slice_of(rest.p, n);
@@ -38,8 +30,10 @@ bool fields_take_counted(struct slice *text, struct slice *out)
 
 bool fields_take(struct slice *text, struct field *f)
 {
-	return fields_take_counted(text, &f->name) && take_byte(text, '=') &&
-	       fields_take_counted(text, &f->value) && take_byte(text, '\n');
+	return fields_take_counted(text, &f->name) &&
+	       slice_take_byte(text, '=') &&
+	       fields_take_counted(text, &f->value) &&
+	       slice_take_byte(text, '\n');
 }
 
 bool fields_find(struct slice text, struct slice name, struct field *f)

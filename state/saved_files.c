@@ -29,17 +29,10 @@
 
 /* ---- names ---- */
 
-static const char *base_name(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-
-	return slash == NULL ? path : slash + 1;
-}
-
 char *saved_file_route(const char *state, const char *route)
 {
 	/* SQLite keeps files with longer names beside a database. */
-	size_t longest = strlen(base_name(state)) + strlen(MIDDLE) +
+	size_t longest = strlen(path_name(state)) + strlen(MIDDLE) +
 			 strlen(route) + TAIL_CHARS + strlen(LOST "-journal");
 	struct kv_hash hash = kv_hash(slice_str(route));
 	char hex[KV_HASH_HEX_MAX];
@@ -54,10 +47,10 @@ char *saved_file_route(const char *state, const char *route)
 static char *directory_of(const char *state)
 {
 	char *beside =
-	    kv_asprintf("%.*s" MIDDLE, (int)(base_name(state) - state), state);
+	    kv_asprintf("%.*s" MIDDLE, (int)(path_name(state) - state), state);
 	char *whole = path_absolute(beside);
 
-	whole[base_name(whole) - whole] = '\0';
+	whole[path_name(whole) - whole] = '\0';
 	kv_free(beside);
 	return whole;
 }
@@ -75,7 +68,7 @@ char *saved_file_path(const char *state, const char *route,
 		when[DATE_CHARS] = '\0';
 	}
 	path = kv_asprintf("%s%s" MIDDLE "%s-%s%s" ENDING, directory,
-			   base_name(state), word, when,
+			   path_name(state), word, when,
 			   name.kind == SAVED_LOST ? LOST : "");
 	kv_free(directory);
 	kv_free(word);
@@ -87,7 +80,7 @@ char *saved_file_pattern(const char *state, const char *route)
 	char *directory = directory_of(state);
 	char *word = saved_file_route(state, route);
 	char *pattern = kv_asprintf("%s%s" MIDDLE "%s-*" ENDING, directory,
-				    base_name(state), word);
+				    path_name(state), word);
 
 	kv_free(directory);
 	kv_free(word);
@@ -96,7 +89,7 @@ char *saved_file_pattern(const char *state, const char *route)
 
 bool saved_file_has_name(const char *path)
 {
-	const char *middle = strstr(base_name(path), MIDDLE);
+	const char *middle = strstr(path_name(path), MIDDLE);
 	const char *extension = middle == NULL ? NULL : strrchr(middle, '.');
 
 	return extension != NULL && strcmp(extension, ".sqlite") == 0;
@@ -135,13 +128,13 @@ static bool parse_routine_tail(const char *tail, uint64_t *time_ms)
 static bool parse_name(const char *state, const char *name, struct arena *arena,
 		       struct saved_file *f)
 {
-	size_t own = strlen(base_name(state));
+	size_t own = strlen(path_name(state));
 	size_t head = own + strlen(MIDDLE);
 	size_t n = strlen(name);
 	size_t tail = ROUTINE_TAIL_CHARS;
 	char *route;
 
-	if (n <= head + tail || strncmp(name, base_name(state), own) != 0 ||
+	if (n <= head + tail || strncmp(name, path_name(state), own) != 0 ||
 	    strncmp(name + own, MIDDLE, strlen(MIDDLE)) != 0) {
 		return false;
 	}

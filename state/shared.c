@@ -24,16 +24,11 @@ struct slice state_other_key(const struct state_other *o, struct slice key,
 	return slice_of(p, o->add.n + key.n);
 }
 
-static int by_key(const void *x, const void *y)
-{
-	return slice_cmp(*(const struct slice *)x, *(const struct slice *)y);
-}
-
 /* ---- reading stakes */
 
 /* A key as one route names it. */
 struct asked_key {
-	struct slice key; /* comes first, for by_key() */
+	struct slice key; /* comes first, for slice_order() */
 	struct state_stakes *stakes;
 };
 
@@ -118,8 +113,8 @@ static int read_intents(struct stake_reader *r, struct kv_err *err)
 
 	for (size_t i = 0; i < n; i++) {
 		const struct state_intent *in = &intents[i];
-		const struct asked_key *asked =
-		    bsearch(&in->key, r->keys, r->n, sizeof *asked, by_key);
+		const struct asked_key *asked = bsearch(
+		    &in->key, r->keys, r->n, sizeof *asked, slice_order);
 		struct state_stake stake = {.kind = kind_of_intent(in),
 					    .hash = in->hash,
 					    .is_excluded = in->is_excluded,
@@ -153,7 +148,7 @@ static int read_route(struct stake_reader *r, const struct state_other *route,
 	if (r->n == 0) {
 		return KV_OK;
 	}
-	qsort(r->keys, r->n, sizeof *r->keys, by_key);
+	qsort(r->keys, r->n, sizeof *r->keys, slice_order);
 	status = read_rows(r, err);
 	return status == KV_OK ? read_intents(r, err) : status;
 }
@@ -209,7 +204,7 @@ static struct sorted_keys keys_for(const struct state_commit *c,
 			keys.at[keys.n++] = key;
 		}
 	}
-	qsort(keys.at, keys.n, sizeof *keys.at, by_key);
+	qsort(keys.at, keys.n, sizeof *keys.at, slice_order);
 	return keys;
 }
 
@@ -219,7 +214,7 @@ static bool is_hand_over_of(const struct state_intent *in, int64_t id KV_UNUSED,
 	const struct sorted_keys *keys = sorted_keys;
 
 	return in->to_reread && bsearch(&in->key, keys->at, keys->n,
-					sizeof *keys->at, by_key) != NULL;
+					sizeof *keys->at, slice_order) != NULL;
 }
 
 /* An earlier route overrides these keys. The route can no longer delete

@@ -13,6 +13,7 @@
 #include "agent/admin/api.h"
 #include "agent/cutover/cutover.h"
 #include "agent/report/no_route.h"
+#include "store/base/text/json_members.h"
 
 #define TIME_MAX_MS 86400000
 #define MARKS_MS 1000 /* see await_marks */
@@ -80,11 +81,6 @@ static void finish_done(struct cutover_finish *f)
 	kv_free(x);
 }
 
-static bool is_set(const json_t *body, const char *name)
-{
-	return json_is_true(json_object_get(body, name));
-}
-
 static void finish(struct api_call *c, struct agent_route *r,
 		   const json_t *body)
 {
@@ -94,8 +90,8 @@ static void finish(struct api_call *c, struct agent_route *r,
 	x->api = c->api;
 	x->q = c->q;
 	x->finish.done = finish_done;
-	x->finish.accept = is_set(body, "accept");
-	x->finish.dry_run = is_set(body, "dry_run");
+	x->finish.accept = json_flag_of(body, "accept");
+	x->finish.dry_run = json_flag_of(body, "dry_run");
 	x->finish.waited_ms = api_waited_ms(c);
 	x->route = c->route; /* ours from here on */
 	c->route = NULL;
@@ -136,13 +132,14 @@ static int take_others(struct agent *a, const json_t *with,
 
 static enum cutover_kind kind_of(const json_t *body)
 {
-	if (is_set(body, "forget")) {
+	if (json_flag_of(body, "forget")) {
 		return CUTOVER_FORGET;
 	}
-	if (is_set(body, "rejoin")) {
+	if (json_flag_of(body, "rejoin")) {
 		return CUTOVER_REJOIN;
 	}
-	return is_set(body, "failover") ? CUTOVER_FAILOVER : CUTOVER_PLANNED;
+	return json_flag_of(body, "failover") ? CUTOVER_FAILOVER
+					      : CUTOVER_PLANNED;
 }
 
 /* With `ha`, another agent may just have made the rejoin that a route seems to
@@ -171,10 +168,10 @@ static int begin(const struct api_call *c, struct agent_route *r,
 	struct agent_route *routes[CUTOVER_GROUP_MAX] = {r};
 	size_t n = 1;
 	static const struct duration_bounds bounds = {.max_ms = TIME_MAX_MS};
-	struct cutover_order o = {.back = is_set(body, "back"),
-				  .dry_run = is_set(body, "dry_run"),
-				  .freezes = is_set(body, "freezes"),
-				  .accept = is_set(body, "accept"),
+	struct cutover_order o = {.back = json_flag_of(body, "back"),
+				  .dry_run = json_flag_of(body, "dry_run"),
+				  .freezes = json_flag_of(body, "freezes"),
+				  .accept = json_flag_of(body, "accept"),
 				  .quiet_ms = API_QUIET_MS,
 				  .timeout_ms = API_SWITCH_MS};
 	const json_t *save = json_object_get(body, "save");
@@ -182,10 +179,10 @@ static int begin(const struct api_call *c, struct agent_route *r,
 
 	o.kind = kind_of(body);
 	o.is_named_failover =
-	    o.kind == CUTOVER_FORGET && is_set(body, "failover");
-	o.force = is_set(body, "force");
+	    o.kind == CUTOVER_FORGET && json_flag_of(body, "failover");
+	o.force = json_flag_of(body, "force");
 	o.save = json_string_value(save);
-	o.checks_file = is_set(body, "checks_file");
+	o.checks_file = json_flag_of(body, "checks_file");
 	if (save != NULL && !json_is_null(save) &&
 	    (o.save == NULL || o.save[0] != '/')) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
@@ -221,12 +218,12 @@ void api_cutover(struct api_call *c)
 	if (body == NULL) {
 		return;
 	}
-	if (is_set(body, "finish") &&
+	if (json_flag_of(body, "finish") &&
 	    json_array_size(json_object_get(body, "with")) > 0) {
 		api_error(c->q, 400, "with: finish one route at a time");
-	} else if (is_set(body, "finish")) {
+	} else if (json_flag_of(body, "finish")) {
 		finish(c, r, body);
-	} else if (is_set(body, "frozen")) {
+	} else if (json_flag_of(body, "frozen")) {
 		cutover_frozen(c->api->agent, c->route);
 		answer_status(c->api, c->q, c->route);
 	} else if (json_object_get(body, "file_seen") != NULL) {

@@ -6,17 +6,13 @@
  */
 #include "agent/admin/api.h"
 #include "agent/report/failovers.h"
+#include "store/base/text/json_members.h"
 
 struct request {
 	struct cutover_order order;
 	const char *names[CUTOVER_GROUP_MAX];
 	size_t n;
 };
-
-static bool has_flag(const json_t *body, const char *name)
-{
-	return json_is_true(json_object_get(body, name));
-}
 
 static bool take_names(const json_t *routes, struct request *r)
 {
@@ -42,16 +38,16 @@ static int take_request(const json_t *body, struct request *r,
 			struct kv_err *err)
 {
 	const json_t *routes = json_object_get(body, "routes");
-	bool rejoins = has_flag(body, "rejoin");
+	bool rejoins = json_flag_of(body, "rejoin");
 
-	r->order = (struct cutover_order){.kind = rejoins ? CUTOVER_REJOIN
-							  : CUTOVER_FAILOVER,
-					  .is_for_all = has_flag(body, "all"),
-					  .back = has_flag(body, "back"),
-					  .dry_run = has_flag(body, "dry_run"),
-					  .force = has_flag(body, "force"),
-					  .quiet_ms = API_QUIET_MS,
-					  .timeout_ms = API_SWITCH_MS};
+	r->order = (struct cutover_order){
+	    .kind = rejoins ? CUTOVER_REJOIN : CUTOVER_FAILOVER,
+	    .is_for_all = json_flag_of(body, "all"),
+	    .back = json_flag_of(body, "back"),
+	    .dry_run = json_flag_of(body, "dry_run"),
+	    .force = json_flag_of(body, "force"),
+	    .quiet_ms = API_QUIET_MS,
+	    .timeout_ms = API_SWITCH_MS};
 	if (r->order.is_for_all &&
 	    (routes != NULL || rejoins || r->order.force)) {
 		return kv_fail(

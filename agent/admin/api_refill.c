@@ -24,9 +24,9 @@ void api_refill(struct api_call *c)
 	static const char *const members[] = {"dry_run?", "delete_all?", NULL};
 	struct agent_route *r = api_route(c);
 	json_t *body = r == NULL ? NULL : api_body(c->q, members);
-	struct refill_order order = {
-	    .dry_run = json_is_true(json_object_get(body, "dry_run")),
-	    .deletes_all = json_is_true(json_object_get(body, "delete_all"))};
+	struct refill_order order = {.dry_run = json_flag_of(body, "dry_run"),
+				     .deletes_all =
+					 json_flag_of(body, "delete_all")};
 	struct kv_err err = {0};
 
 	if (body == NULL) {

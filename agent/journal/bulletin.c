@@ -117,8 +117,7 @@ static void take_members(const json_t *object, struct bulletin *b)
 	take_text(object, "left_out_reason", b->left_out_text,
 		  sizeof b->left_out_text);
 	b->lost_ms = json_number_of(object, "lost_ms");
-	b->target_may_lack =
-	    json_is_true(json_object_get(object, "target_may_lack"));
+	b->target_may_lack = json_flag_of(object, "target_may_lack");
 	b->client_changes = json_number_of(object, "stray");
 	b->ttl_ms = json_number_of(object, "ttl_ms");
 }

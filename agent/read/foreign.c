@@ -18,7 +18,7 @@
 
 /* A key of this part that the target had, and that was not the route's copy. */
 struct seen_key {
-	struct slice key; /* comes first, for by_key() */
+	struct slice key; /* comes first, for slice_order() */
 	struct store_version version;
 	size_t size;
 	bool is_new;	  /* it is to be listed, as far as is known yet */
@@ -54,17 +54,12 @@ struct foreign {
 	struct kv_err err;
 };
 
-static int by_key(const void *a, const void *b)
-{
-	return slice_cmp(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 static struct seen_key *find_seen(const struct foreign *f, struct slice key)
 {
 	if (f->n == 0) {
 		return NULL;
 	}
-	return bsearch(&key, f->seen, f->n, sizeof *f->seen, by_key);
+	return bsearch(&key, f->seen, f->n, sizeof *f->seen, slice_order);
 }
 
 /* The first new key at or after this position, or f->n. */

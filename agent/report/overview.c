@@ -66,7 +66,7 @@ static bool is_in_outage(const json_t *r)
 
 static bool is_first_copy(const json_t *r)
 {
-	return !json_is_true(json_object_get(r, "seeded")) &&
+	return !json_flag_of(r, "seeded") &&
 	       json_number_of(json_object_get(r, "counters"), "reconciles") ==
 		   0;
 }
@@ -127,7 +127,7 @@ static enum shown_state state_of(const json_t *r)
 	if (has_phase(r, "CUT")) {
 		return SWITCHED;
 	}
-	if (json_is_true(json_object_get(r, "done"))) {
+	if (json_flag_of(r, "done")) {
 		return DONE;
 	}
 	if (is_paused(r) || is_stopping(r)) {

@@ -158,7 +158,7 @@ static void add_files(json_t *object, const struct files *f)
 			continue;
 		}
 		(void)json_array_insert_new(list, n_lost, file);
-		if (json_is_true(json_object_get(file, "of_loss"))) {
+		if (json_flag_of(file, "of_loss")) {
 			n_lost++;
 		}
 	}
@@ -258,7 +258,7 @@ json_t *report_files_of_loss(const json_t *replaced)
 
 	json_array_foreach(json_object_get(replaced, "bring_back"), i, file)
 	{
-		if (json_is_true(json_object_get(file, "of_loss"))) {
+		if (json_flag_of(file, "of_loss")) {
 			(void)json_array_append(found, file);
 		}
 	}

@@ -125,15 +125,6 @@ static bool take_number(struct slice *text, uint64_t *number)
 	return n > 0;
 }
 
-static bool take_byte(struct slice *text, char byte)
-{
-	if (text->n == 0 || text->p[0] != (uint8_t)byte) {
-		return false;
-	}
-	*text = slice_of(text->p + 1, text->n - 1);
-	return true;
-}
-
 void card_print_id(uint64_t id, char text[CARD_ID_MAX])
 {
 	(void)snprintf(text, CARD_ID_MAX, "%016" PRIx64, id);
@@ -195,7 +186,7 @@ static bool take_entry(struct slice *text, struct card_entry *e)
 
 	for (size_t i = 0; i < FIELDS; i++) {
 		if (!take_number(text, fields[i]) ||
-		    !take_byte(text, i + 1 < FIELDS ? ' ' : '\n')) {
+		    !slice_take_byte(text, i + 1 < FIELDS ? ' ' : '\n')) {
 			return false;
 		}
 	}
@@ -212,7 +203,7 @@ bool card_parse_list(struct card *c, struct slice text, uint64_t index)
 	size_t cap = 0;
 
 	PRE(c->entries == NULL && c->n == 0);
-	if (!take_number(&text, &c->edition) || !take_byte(&text, '\n')) {
+	if (!take_number(&text, &c->edition) || !slice_take_byte(&text, '\n')) {
 		card_clear(c);
 		return false;
 	}

@@ -30,12 +30,33 @@ bool slice_starts(struct slice s, struct slice prefix)
 	       (prefix.n == 0 || memcmp(s.p, prefix.p, prefix.n) == 0);
 }
 
+bool slice_ends(struct slice s, const char *tail)
+{
+	size_t n = strlen(tail);
+
+	return s.n >= n && memcmp(s.p + s.n - n, tail, n) == 0;
+}
+
+bool slice_take_byte(struct slice *text, char byte)
+{
+	if (text->n == 0 || text->p[0] != (uint8_t)byte) {
+		return false;
+	}
+	*text = slice_of(text->p + 1, text->n - 1);
+	return true;
+}
+
 bool slice_below(struct slice key, struct slice dir)
 {
 	if (dir.n == 0) {
 		return true;
 	}
 	return key.n > dir.n && slice_starts(key, dir) && key.p[dir.n] == '/';
+}
+
+bool slice_within(struct slice key, struct slice dir)
+{
+	return slice_eq(key, dir) || slice_below(key, dir);
 }
 
 struct slice slice_dup(struct arena *a, struct slice s)

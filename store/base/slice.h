@@ -32,10 +32,15 @@ int slice_cmp(struct slice a, struct slice b);
 int slice_order(const void *a, const void *b);
 bool slice_eq(struct slice a, struct slice b);
 bool slice_starts(struct slice s, struct slice prefix);
+bool slice_ends(struct slice s, const char *tail);
+/* If the text begins with this byte, removes it and returns true. */
+bool slice_take_byte(struct slice *text, char byte);
 
 /* Is `key` below the directory `dir`: does it begin with dir and a '/'? `/a/bc`
  * is not below `/a/b`. Every key is below the empty dir. */
 bool slice_below(struct slice key, struct slice dir);
+/* Is `key` equal to `dir`, or below it? */
+bool slice_within(struct slice key, struct slice dir);
 
 /* A copy in the arena. p is NULL only if memory is out, never for an empty
  * slice. */

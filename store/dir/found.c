@@ -45,7 +45,7 @@ static bool add_pair(struct found *found, struct found_file *file,
 	if (pair->key.n > 0) {
 		memcpy(bytes + file->top.n, pair->key.p, pair->key.n);
 	}
-	return !name_is_within(key.key, scope) || add_key(found, key);
+	return !slice_within(key.key, scope) || add_key(found, key);
 }
 
 /* Warns once for each content of the file. */

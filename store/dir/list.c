@@ -26,7 +26,7 @@ static void add_part(struct listing *l, struct slice key)
 	const struct uri *u = l->walk.st->uri;
 	struct slice prefix = slice_of(u->prefix, u->prefix_n);
 
-	if (!name_is_within(key, prefix) && !slice_below(prefix, key)) {
+	if (!slice_within(key, prefix) && !slice_below(prefix, key)) {
 		return;
 	}
 	/* An expanded file above the key is unusable while it has a key in

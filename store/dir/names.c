@@ -1,13 +1,6 @@
 /* names.c: escapes and unescapes file names. */
 #include "store/dir/names.h"
 
-static bool ends_with(struct slice s, const char *tail)
-{
-	size_t n = strlen(tail);
-
-	return s.n >= n && memcmp(s.p + s.n - n, tail, n) == 0;
-}
-
 /* Folders that were written earlier depend on these rules: a new one would hide
  * their files. PRE: the name is not empty. */
 static bool is_left_out(struct slice name)
@@ -20,7 +13,7 @@ static bool is_left_out(struct slice name)
 	static const char *const tails[] = {
 	    "~",	 ".swp",	 ".swo",	".swx",
 	    ".kate-swp", "___jb_tmp___", "___jb_old___"};
-	bool out = name.n > 2 && name.p[0] == '#' && ends_with(name, "#");
+	bool out = name.n > 2 && name.p[0] == '#' && slice_ends(name, "#");
 
 	for (size_t i = 0; name.p[0] == '.' && i < KV_COUNT(whole); i++) {
 		out = out || slice_eq(name, slice_str(whole[i]));
@@ -29,7 +22,7 @@ static bool is_left_out(struct slice name)
 		out = out || slice_starts(name, slice_str(heads[i]));
 	}
 	for (size_t i = 0; i < KV_COUNT(tails); i++) {
-		out = out || ends_with(name, tails[i]);
+		out = out || slice_ends(name, tails[i]);
 	}
 	return out;
 }
@@ -66,7 +59,7 @@ static bool needs_escape(struct slice s)
 	size_t n = 0;
 
 	while (s.n > 0 && memchr(s.p, '\0', s.n) == NULL && !is_left_out(s) &&
-	       !ends_with(s, NAME_BESIDE)) {
+	       !slice_ends(s, NAME_BESIDE)) {
 		if (!unwrap(s, inner, &n)) {
 			return false;
 		}
@@ -110,7 +103,7 @@ enum name_kind name_to_segment(const char *name, uint8_t segment[NAME_MAX],
 			       size_t *n)
 {
 	struct slice s = slice_str(name);
-	bool beside = ends_with(s, NAME_BESIDE);
+	bool beside = slice_ends(s, NAME_BESIDE);
 
 	if (s.n == 0 || s.n > NAME_MAX) {
 		return NAME_IS_INVALID;
@@ -120,7 +113,7 @@ enum name_kind name_to_segment(const char *name, uint8_t segment[NAME_MAX],
 	}
 	s.n -= beside ? strlen(NAME_BESIDE) : 0;
 	if (beside &&
-	    (s.n == 0 || is_left_out(s) || ends_with(s, NAME_BESIDE))) {
+	    (s.n == 0 || is_left_out(s) || slice_ends(s, NAME_BESIDE))) {
 		return NAME_IS_INVALID;
 	}
 	if (!unwrap(s, segment, n) || !needs_escape(slice_of(segment, *n))) {

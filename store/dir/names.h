@@ -54,10 +54,4 @@ size_t name_to_key(const char *path, uint8_t key[PATH_MAX]);
 /* The segment that follows the '/' at key.p[slash]. */
 struct slice name_segment_after(struct slice key, size_t slash);
 
-/* Is `key` equal to `top`, or below it? */
-static inline bool name_is_within(struct slice key, struct slice top)
-{
-	return slice_eq(key, top) || slice_below(key, top);
-}
-
 #endif /* KV_DIR_NAMES_H */

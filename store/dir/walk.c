@@ -88,7 +88,7 @@ static int no_memory(const struct dir_walk *w)
 /* Is the stored key wanted, or on the way to the wanted ones? */
 static bool is_relevant(const struct dir_walk *w, struct slice key)
 {
-	return name_is_within(key, w->scope) || slice_below(w->scope, key);
+	return slice_within(key, w->scope) || slice_below(w->scope, key);
 }
 
 /* Does the walk try the names that could be in this folder, instead of listing
@@ -189,7 +189,7 @@ static int list_file(struct dir_walk *w, const struct level *in,
 	struct dir_entry *e = &w->e;
 
 	if (expands ? !is_relevant(w, file.top)
-		    : !name_is_within(file.top, w->scope)) {
+		    : !slice_within(file.top, w->scope)) {
 		return KV_OK;
 	}
 	if (e->is_link && w->events != NULL) {

@@ -13,11 +13,6 @@ struct peeking {
 	uint64_t earliest; /* the same, or the MOMENT of at=MOMENT.. */
 };
 
-static bool is_within(struct slice key, struct slice tree)
-{
-	return slice_eq(key, tree) || slice_below(key, tree);
-}
-
 static struct store_manifest copy_manifest(struct query *q, struct arena *arena)
 {
 	return (struct store_manifest){.tree = query_copy(q, 0, arena),
@@ -34,9 +29,9 @@ static void add_manifest(const struct peeking *p, struct query *q)
 {
 	struct store_peek *peek = p->peek;
 	struct slice tree = stmt_column(q->s, 0);
-	bool is_above = is_within(p->prefix, tree);
+	bool is_above = slice_within(p->prefix, tree);
 
-	if (!is_above && !is_within(tree, p->prefix)) {
+	if (!is_above && !slice_within(tree, p->prefix)) {
 		return;
 	}
 	if (is_above && peek->n_manifests > 0 &&
@@ -135,7 +130,7 @@ static void add_parent(const struct peeking *p, struct query *q)
 	struct store_parent *first;
 	bool has_memory = true;
 
-	if (!is_within(stored, p->prefix)) {
+	if (!slice_within(stored, p->prefix)) {
 		return;
 	}
 	parent.key = slice_str("/");

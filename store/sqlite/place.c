@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "store/base/files/path.h"
 #include "store/base/mem.h"
 
 static int check_folder(const char *path, struct kv_err *err)
@@ -59,17 +60,9 @@ int place_check(const char *path, bool create, struct kv_err *err)
 	return KV_OK;
 }
 
-/* The part after the last slash, or the whole path. */
-static const char *name_in(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-
-	return slash == NULL ? path : slash + 1;
-}
-
 static bool stat_folder(const char *path, struct stat *sb)
 {
-	int n = (int)(name_in(path) - path);
+	int n = (int)(path_name(path) - path);
 	char folder[PATH_MAX];
 
 	return snprintf(folder, sizeof folder, "%.*s", n == 0 ? 1 : n,
@@ -82,7 +75,7 @@ static bool same_missing(const char *a, const char *b)
 {
 	struct stat x, y;
 
-	return strcmp(name_in(a), name_in(b)) == 0 && stat_folder(a, &x) &&
+	return strcmp(path_name(a), path_name(b)) == 0 && stat_folder(a, &x) &&
 	       stat_folder(b, &y) && x.st_dev == y.st_dev &&
 	       x.st_ino == y.st_ino;
 }

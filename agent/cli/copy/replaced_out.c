@@ -129,8 +129,7 @@ void replaced_out(const char *command, const json_t *replaced, uint64_t deleted,
 				   "(overwrites the target):",
 				   command);
 	} else {
-		bool runs_again =
-		    json_is_true(json_object_get(replaced, "needs_pause"));
+		bool runs_again = json_flag_of(replaced, "needs_pause");
 
 		(void)cli_complain(
 		    CLI_OK,

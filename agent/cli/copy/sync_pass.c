@@ -499,8 +499,7 @@ static bool is_routine_of_quiet_job(const struct sync_pass *s, int code)
 			     json_number_of(replaced, "values");
 	}
 	for (size_t i = 0; i < json_array_size(files); i++) {
-		is_routine &= json_is_true(
-		    json_object_get(json_array_get(files, i), "routine"));
+		is_routine &= json_flag_of(json_array_get(files, i), "routine");
 	}
 	json_decref(replaced);
 	return is_routine;

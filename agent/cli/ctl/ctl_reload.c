@@ -21,8 +21,7 @@ static bool has_side(const json_t *change, const char *word)
 
 static bool drops_ledger(const json_t *change)
 {
-	return has_side(change, "new") &&
-	       !json_is_true(json_object_get(change, "rebuilt"));
+	return has_side(change, "new") && !json_flag_of(change, "rebuilt");
 }
 
 /* Is the route about to find out more? One that is paused, stands by or cannot
@@ -154,8 +153,7 @@ void reload_show(struct out *o, const json_t *answer)
 {
 	json_t *routes = json_object_get(answer, "routes"), *names, *name,
 	       *change;
-	bool has_changed =
-	    json_is_true(json_object_get(answer, "file_changed"));
+	bool has_changed = json_flag_of(answer, "file_changed");
 	const char *what, *route;
 	size_t i;
 

@@ -13,8 +13,8 @@ static bool is_paused(const json_t *route)
 
 static bool has_open_write(const json_t *route)
 {
-	return json_is_true(json_object_get(json_object_get(route, "paused"),
-					    "outcome_unknown"));
+	return json_flag_of(json_object_get(route, "paused"),
+			    "outcome_unknown");
 }
 
 static void say_verify(struct out *o, const json_t *route)

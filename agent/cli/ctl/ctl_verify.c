@@ -77,7 +77,7 @@ static const json_t *running_of(const json_t *route)
 
 static bool awaits_turn(const json_t *route)
 {
-	return json_is_true(json_object_get(running_of(route), "awaits_turn"));
+	return json_flag_of(running_of(route), "awaits_turn");
 }
 
 /* ---- requests ---- */

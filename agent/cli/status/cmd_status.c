@@ -172,8 +172,7 @@ static bool is_known(const json_t *known)
 
 	return row == NULL || strcmp(row, "none") != 0 ||
 	       json_is_string(json_object_get(known, "quarantine")) ||
-	       json_is_true(json_object_get(known, "foreign")) ||
-	       json_is_true(json_object_get(known, "held")) ||
+	       json_flag_of(known, "foreign") || json_flag_of(known, "held") ||
 	       json_object_get(known, "deleted") != NULL;
 }
 

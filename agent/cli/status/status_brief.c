@@ -85,7 +85,7 @@ static void print_keys_and_lag(struct out *o, const struct status_brief *b)
 	out_text(o, ", %s behind",
 		 duration_about(lag, sizeof lag, number(r, "lag_ms")));
 	if (is_verified(r) && number(r, "foreign") == 0 &&
-	    !is_true(json_object_get(r, "verify"), "outdated")) {
+	    !json_flag_of(json_object_get(r, "verify"), "outdated")) {
 		print_time(o, b, ", verified equal at ",
 			   number(json_object_get(r, "verify"), "ended_ms"));
 	}
@@ -271,7 +271,7 @@ static void print_target(struct out *o, const struct status_brief *b)
 	}
 	out_text(o, "  The target %s ", is_held ? "still has" : "has");
 	print_keys(o, number(r, "keys"));
-	if (!is_held && !is_true(r, "seeded")) {
+	if (!is_held && !json_flag_of(r, "seeded")) {
 		out_text(o, ", but the full copy has not finished");
 	} else if (lag_ms > 0 && (!is_held || is_in_doubt)) {
 		print_time(o, b, ", as of ",

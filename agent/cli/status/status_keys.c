@@ -29,14 +29,14 @@ void status_print_entry(struct out *o, const char *list, const json_t *entry)
 			 hash_text(entry, "target_hash"));
 	} else if (strcmp(list, "quarantine") == 0) {
 		out_text(o, "\t%s%s", word(entry, "reason"),
-			 is_true(entry, "stale")
+			 json_flag_of(entry, "stale")
 			     ? "\tthe target holds an older value"
 			     : "");
 	} else if (strcmp(list, "differences") == 0) {
 		out_text(o, "\t%s", word(entry, "kind"));
 	} else if (strcmp(list, "replaced") == 0) {
 		out_text(o, "\t%s", word(entry, "file"));
-	} else if (is_true(entry, "foreign")) {
+	} else if (json_flag_of(entry, "foreign")) {
 		out_text(o, "\tforeign");
 	}
 	out_text(o, "\n");
@@ -59,7 +59,7 @@ void status_print_key(struct out *o, const json_t *k)
 			 ", target version %" PRIu64 ", hash %s%s\n",
 			 word(k, "ledger"), number(row, "source_index"),
 			 number(row, "version"), word(row, "hash"),
-			 is_true(row, "leased") ? ", leased" : "");
+			 json_flag_of(row, "leased") ? ", leased" : "");
 	}
 	if (deleted != NULL) {
 		out_text(o, "  deleted %s, source index %" PRIu64 ": %s\n",
@@ -69,6 +69,6 @@ void status_print_key(struct out *o, const json_t *k)
 	print_line(o, "  ", "quarantine", k, "quarantine");
 	if (json_object_get(k, "included") != NULL) {
 		out_text(o, "  filters: %s\n",
-			 is_true(k, "included") ? "in" : "out");
+			 json_flag_of(k, "included") ? "in" : "out");
 	}
 }

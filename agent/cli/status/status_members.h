@@ -19,11 +19,6 @@ static inline const char *text(const json_t *object, const char *name)
 	return json_string_value(json_object_get(object, name));
 }
 
-static inline bool is_true(const json_t *object, const char *name)
-{
-	return json_is_true(json_object_get(object, name));
-}
-
 /* The text of a member that every agent has. */
 static inline const char *word(const json_t *object, const char *name)
 {

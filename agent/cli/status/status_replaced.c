@@ -39,7 +39,7 @@ const char *status_saved_time(const json_t *file, const char *member,
 			      char *when)
 {
 	(void)time_text(number(file, member), when);
-	if (json_is_true(json_object_get(file, "routine"))) {
+	if (json_flag_of(file, "routine")) {
 		when[strcspn(when, "T")] = '\0';
 	}
 	return when;
@@ -164,7 +164,7 @@ static void print_commands(struct out *o, const json_t *route)
 	warn_of_not_saved(o, route);
 	warn_of_rehearsal(o, route);
 	print_line(o, "  ", "warning", first, warning);
-	if (n > 0 && json_is_true(json_object_get(replaced, "needs_pause"))) {
+	if (n > 0 && json_flag_of(replaced, "needs_pause")) {
 		print_pause(o, route);
 	}
 	for (size_t i = 0; i < n; i++) {
@@ -282,7 +282,7 @@ void status_print_rollback(struct out *o, const json_t *route)
 	if (ms == 0 || number(route, "updated_ms") >= ms + RECENT_MS) {
 		return;
 	}
-	if (is_true(route, "holds_rollback")) {
+	if (json_flag_of(route, "holds_rollback")) {
 		return; /* a person has chosen to discard these values */
 	}
 	if (number(route, "hold_saved") > 0 && has_agent(route)) {

@@ -174,8 +174,7 @@ static void print_primary(struct out *o, const json_t *r)
 
 const char *status_shown_phase(const json_t *r)
 {
-	return json_is_true(json_object_get(r, "done")) ? "DONE"
-							: word(r, "phase");
+	return json_flag_of(r, "done") ? "DONE" : word(r, "phase");
 }
 
 void status_print_phase(struct out *o, const json_t *r)
@@ -222,8 +221,8 @@ static void print_verify_progress(struct out *o, const json_t *running)
 	char keys[SUMMARY_MAX];
 
 	out_text(o, "%s, ",
-		 is_true(running, "awaits_turn") ? "waiting for its turn"
-						 : "running");
+		 json_flag_of(running, "awaits_turn") ? "waiting for its turn"
+						      : "running");
 	if (compared == 0) {
 		out_text(o, "no result yet");
 		return;
@@ -268,8 +267,9 @@ void status_print_verify(struct out *o, const json_t *r)
 			 summary_count(keys, sizeof keys, number(v, "keys"),
 				       "key", "keys"),
 			 time_text(number(v, "ended_ms"), when),
-			 differ == 0 && is_true(v, "outdated") ? " (outdated)"
-							       : "");
+			 differ == 0 && json_flag_of(v, "outdated")
+			     ? " (outdated)"
+			     : "");
 	}
 	if (left_out > 0) {
 		out_text(o, "%" PRIu64 " left out by the source's URI, ",
@@ -450,7 +450,7 @@ static bool has_full_copy(const json_t *r)
 	if (json_object_get(doubt, "target_lacks") != NULL) {
 		return false; /* the first copy is in doubt */
 	}
-	return is_true(r, "seeded") ||
+	return json_flag_of(r, "seeded") ||
 	       strcmp(word(doubt, "cause"), "rollback") == 0;
 }
 

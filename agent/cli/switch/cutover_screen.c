@@ -24,7 +24,7 @@ void screen_print_looking(struct cutover_screen *s, struct out *o,
 	if (now_ms - s->look_ms < SILENT_MS) {
 		return;
 	}
-	if (result_is(c, "awaits_route")) {
+	if (json_flag_of(c, "awaits_route")) {
 		if (!s->has_explained_route) {
 			out_text(o, "Waiting for route %s to catch up.\n",
 				 json_text_of(c, "from"));
@@ -55,7 +55,7 @@ static void print_equal(struct out *o, const struct cli_args *args,
 void screen_print_looked(struct out *o, const struct cli_args *args,
 			 const json_t *c)
 {
-	if (result_is(c, "compared")) {
+	if (json_flag_of(c, "compared")) {
 		out_text(o, "Comparing %s with %s", result_old_store(c),
 			 result_new_store(c));
 		print_equal(o, args, c);
@@ -88,7 +88,7 @@ void screen_print_changing(struct cutover_screen *s, struct out *o,
 	char key[SLICE_PRINT_MAX];
 	struct arena arena = {0};
 
-	if (latest == NULL || !result_is(c, "frozen") ||
+	if (latest == NULL || !json_flag_of(c, "frozen") ||
 	    !result_has(c, "step", "freeze")) {
 		return;
 	}
@@ -115,7 +115,7 @@ void screen_print_switched(struct out *o, const struct cli_args *args,
 	/* The agent explains why nothing is mirrored, now or after a restart.
 	 */
 	if (json_is_null(json_object_get(c, "primary")) ||
-	    result_is(c, "still_cut")) {
+	    json_flag_of(c, "still_cut")) {
 		result_print_sentence(o, "", json_text_of(c, "next"));
 	} else {
 		out_text(o, "Start the applications on %s\n",

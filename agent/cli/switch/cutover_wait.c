@@ -65,7 +65,7 @@ static void freeze(struct cutover_watch *w)
 	    watch_step(w) == CUTOVER_LOOK) {
 		return;
 	}
-	if (json_is_true(json_object_get(watch_cutover(w, 0), "frozen"))) {
+	if (json_flag_of(watch_cutover(w, 0), "frozen")) {
 		w->told =
 		    true; /* perhaps by an earlier command that was killed */
 		return;
@@ -407,7 +407,7 @@ void watch_report_saved_values(struct cutover_watch *w)
 	       watch_has(w, "done")) {
 		json_decref(answer);
 		answer = json_incref(w->answers[0]);
-		if (!result_is(answer, "starting") || is_interrupted() ||
+		if (!json_flag_of(answer, "starting") || is_interrupted() ||
 		    cli_now_ms() >= end_ms) {
 			break;
 		}

@@ -42,8 +42,7 @@ static size_t count_true(const struct cutover_watch *w, const char *member)
 	size_t n = 0;
 
 	for (size_t i = 0; i < w->args->n_args; i++) {
-		n += json_is_true(json_object_get(w->answers[i], member)) ? 1
-									  : 0;
+		n += json_flag_of(w->answers[i], member) ? 1 : 0;
 	}
 	return n;
 }
@@ -62,8 +61,7 @@ bool watch_all(const struct cutover_watch *w, const char *member)
 static bool any_cutover(const struct cutover_watch *w, const char *member)
 {
 	for (size_t i = 0; i < w->args->n_args; i++) {
-		if (json_is_true(
-			json_object_get(watch_cutover(w, i), member))) {
+		if (json_flag_of(watch_cutover(w, i), member)) {
 			return true;
 		}
 	}
@@ -383,7 +381,7 @@ static void show_failure(struct cutover_watch *w)
 		const char *result = json_text_of(c, "result");
 		const char *reason = json_text_of(c, "reason");
 
-		if (json_is_true(json_object_get(c, "by_other_route"))) {
+		if (json_flag_of(c, "by_other_route")) {
 			continue;
 		}
 		if (!w->args->json &&

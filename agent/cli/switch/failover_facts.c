@@ -23,7 +23,7 @@ bool failover_has_facts(const json_t *c)
 		return false;
 	}
 	return result_has(c, "reason", "") || failover_is_counted(c) ||
-	       result_is(c, "state_known");
+	       json_flag_of(c, "state_known");
 }
 
 bool failover_is_counted(const json_t *c)
@@ -66,13 +66,13 @@ const char *failover_why_unknown(const json_t *c)
 	if (json_text_of(c, "read_error")[0] != '\0') {
 		return "it cannot be read";
 	}
-	if (result_is(c, "was_primary")) {
+	if (json_flag_of(c, "was_primary")) {
 		return "it seems to have been primary already";
 	}
 	if (json_is_false(json_object_get(c, "was_mirror"))) {
 		return "nothing was being mirrored to it";
 	}
-	if (!json_is_true(json_object_get(c, "state_known"))) {
+	if (!json_flag_of(c, "state_known")) {
 		return "no state file knows the route";
 	}
 	if (result_count(c, "changed") > 0) {
@@ -81,7 +81,7 @@ const char *failover_why_unknown(const json_t *c)
 	if (json_object_get(c, "target_lacks") != NULL) {
 		return "the route has no ledger, and may never have filled it";
 	}
-	if (json_is_true(json_object_get(c, "source_went_back"))) {
+	if (json_flag_of(c, "source_went_back")) {
 		return "the old store was wiped or rolled back";
 	}
 	if (failover_is_counted(c) && json_number_of(c, "found_keys") == 0) {
@@ -123,7 +123,7 @@ void failover_print_flaws(struct out *o, const json_t *c, const char *lead)
 			 "what they write\n",
 			 warning, json_text_of(c, "stray_servers"));
 	}
-	if (result_is(c, "hold_has_saved")) {
+	if (json_flag_of(c, "hold_has_saved")) {
 		out_text(o,
 			 "%sthe route has replaced values that the old store "
 			 "had lost. To see how to bring them back: kvmirror "

@@ -33,7 +33,7 @@ static void print_ways_out(struct out *o, const struct cli_args *args,
 		result_print_sentence(o, "", json_text_of(c, "next"));
 		return;
 	}
-	if (args->force && result_is(c, "source_answers")) {
+	if (args->force && json_flag_of(c, "source_answers")) {
 		out_text(o,
 			 "%s still answers. Unless this is a rehearsal, move "
 			 "the applications to %s\n",

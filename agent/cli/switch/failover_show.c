@@ -63,7 +63,7 @@ static int complain(const struct cli_args *args, const json_t *c, int code)
 	const char *reason = json_text_of(c, "reason");
 	const char *verb = code == CLI_DIFFERENT ? "refused" : "failed";
 
-	if (json_is_true(json_object_get(c, "outcome_unknown"))) {
+	if (json_flag_of(c, "outcome_unknown")) {
 		return cli_complain(
 		    code,
 		    "the result of the %s is unknown: %s; the primary mark may "

@@ -28,7 +28,7 @@ size_t many_count(const json_t *routes, const char *result)
 /* A dry run of a named route succeeds even then. */
 static bool lacks_force(const struct cli_args *args, const json_t *c)
 {
-	return result_is(c, "needs_force") && !args->force;
+	return json_flag_of(c, "needs_force") && !args->force;
 }
 
 static const char *verb_of(const struct cli_args *args)
@@ -60,7 +60,7 @@ static void print_success(struct out *o, const struct cli_args *args,
 		out_text(o, "; it is incomplete");
 	}
 	/* Such a route may have nothing to do with the lost site. */
-	if (result_is(c, "source_answers") && !args->force &&
+	if (json_flag_of(c, "source_answers") && !args->force &&
 	    !was_done_before) {
 		out_text(o, "; it was held, and %s still answers",
 			 result_old_store(c));
@@ -82,7 +82,7 @@ static void print_need_of_force(struct out *o, const struct cli_args *args,
 
 static const char *failure_of(const json_t *c)
 {
-	if (result_is(c, "outcome_unknown")) {
+	if (json_flag_of(c, "outcome_unknown")) {
 		return "result unknown";
 	}
 	if (result_has(c, "result", "skipped")) {
@@ -188,7 +188,8 @@ static const char *common_text(const json_t *routes, const char *member,
 static bool may_be_rehearsal(const struct cli_args *args, const json_t *routes)
 {
 	for (size_t i = 0; i < json_array_size(routes); i++) {
-		if (!result_is(json_array_get(routes, i), "source_answers")) {
+		if (!json_flag_of(json_array_get(routes, i),
+				  "source_answers")) {
 			return false;
 		}
 	}

@@ -49,7 +49,7 @@ static void print_of_route(struct out *o, const struct cli_args *args,
 		    result_count(c, "clients") > 0) {
 			failover_print_rejoin(o, c, "the old store", "  ");
 		}
-		if (result_is(c, "still_cut") &&
+		if (json_flag_of(c, "still_cut") &&
 		    result_has(c, "to", json_text_of(c, "route"))) {
 			out_text(
 			    o, "  Remove `cut: yes` from the configuration.\n");

@@ -57,7 +57,8 @@ void refill_progress_text(const json_t *refill, char *buf, size_t cap)
 	if (is(refill, "step", "follow")) {
 		doing = "Comparing the result";
 		done = compared;
-	} else if (!is(refill, "step", "write") || is_true(refill, "dry_run")) {
+	} else if (!is(refill, "step", "write") ||
+		   json_flag_of(refill, "dry_run")) {
 		doing = "Comparing";
 		done = compared;
 	}
@@ -180,7 +181,7 @@ static void show_routes(struct out *o, const json_t *refill)
 	const char *name = word(refill, "route");
 	bool warns = json_array_size(json_object_get(refill, "warnings")) > 0;
 
-	if (is_true(refill, "paused")) {
+	if (json_flag_of(refill, "paused")) {
 		out_text(o, "%s is still paused: kvmirror ctl resume %s%s\n",
 			 name, LONG_ROUTE_WORD(name), suggest_options());
 	} else if (is(refill, "reason", "source_went_back") &&
@@ -202,7 +203,7 @@ void refill_show(struct out *o, const json_t *refill)
 {
 	if (is(refill, "result", "looked")) {
 		show_plan(o, refill);
-	} else if (!is_true(refill, "dry_run")) {
+	} else if (!json_flag_of(refill, "dry_run")) {
 		show_work(o, refill);
 	}
 	if (is(refill, "result", "done")) {

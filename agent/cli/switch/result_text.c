@@ -15,11 +15,6 @@ bool result_is_brief(const struct out *o, const struct cli_args *args)
 
 /* ---- members ---- */
 
-bool result_is(const json_t *c, const char *member)
-{
-	return json_is_true(json_object_get(c, member));
-}
-
 bool result_has(const json_t *c, const char *member, const char *text)
 {
 	return strcmp(json_text_of(c, member), text) == 0;

@@ -9,7 +9,6 @@
 /* Does a person get the short screen, instead of the lines for scripts? */
 bool result_is_brief(const struct out *o, const struct cli_args *args);
 
-bool result_is(const json_t *c, const char *member);
 bool result_has(const json_t *c, const char *member, const char *text);
 uint64_t result_count(const json_t *c, const char *list);
 /* Short names of the store that is primary afterwards, and of the other. */

@@ -7,6 +7,7 @@
 #include <limits.h>
 
 #include "agent/write/replaced/saving.h"
+#include "store/base/files/path.h"
 #include "store/base/hash.h"
 
 #define BATCH_KEYS 512
@@ -127,10 +128,7 @@ static char *path_with(const char *state, const char *route, uint64_t seconds)
 /* SQLite keeps files with longer names beside a database. */
 static bool is_too_long(const char *path)
 {
-	const char *slash = strrchr(path, '/');
-	const char *name = slash == NULL ? path : slash + 1;
-
-	return strlen(name) + strlen("-journal") > NAME_MAX;
+	return strlen(path_name(path)) + strlen("-journal") > NAME_MAX;
 }
 
 char *rescue_path(const char *state, const char *route, uint64_t seconds)

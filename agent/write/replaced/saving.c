@@ -107,11 +107,6 @@ static bool has_value(const struct saved_pair *pairs, size_t n,
 	return false;
 }
 
-static int by_bytes(const void *x, const void *y)
-{
-	return slice_cmp(*(const struct slice *)x, *(const struct slice *)y);
-}
-
 static void put_copy(struct saving *s, struct slice key, struct slice value)
 {
 	s->ops[s->n_ops++] =
@@ -154,7 +149,7 @@ static void plan_newest(struct saving *s, const struct saved_pair *pairs,
 	struct slice slot = aside_key(s, newest->key, LAST_SLOT);
 	bool is_equal = slice_eq(has->value, newest->value);
 	bool is_slot_taken = bsearch(&slot, s->taken_slots, s->n_taken_slots,
-				     sizeof slot, by_bytes) != NULL;
+				     sizeof slot, slice_order) != NULL;
 	uint64_t bytes = is_equal || is_slot_taken
 			     ? growth(has->value, newest->value)
 			     : saving_bytes(newest, 1);
@@ -302,7 +297,8 @@ static void read_file(struct saving *s, bool reads_slots,
 			    reads_slots ? aside_key(s, key, LAST_SLOT) : key;
 		}
 	}
-	qsort(keys, n, sizeof *keys, by_bytes); /* a suffix changes the order */
+	/* A suffix changes the order. */
+	qsort(keys, n, sizeof *keys, slice_order);
 	s->scan =
 	    (struct store_scan){.keys = keys, .n_keys = n, .cb = cb, .data = s};
 	if (store_scan(s->file, &s->scan) != KV_OK) {

@@ -36,6 +36,13 @@ char *path_absolute(const char *path)
 	return out;
 }
 
+const char *path_name(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+
+	return slash == NULL ? path : slash + 1;
+}
+
 const char *path_file_id(const char *path, char id[PATH_FILE_ID_MAX])
 {
 	struct stat file;

@@ -9,6 +9,8 @@
 char *path_absolute(const char *path) KV_MUSTCHECK;
 /* Likewise, but the links in `path` are not resolved. */
 char *path_as_written(const char *path) KV_MUSTCHECK;
+/* The part after the last slash, or the whole path. */
+const char *path_name(const char *path);
 
 #define PATH_FILE_ID_MAX 48
 

@@ -55,13 +55,6 @@ void txn_end(struct consul_buf *b)
 
 /* ---- errors -------------------------------------------------------------- */
 
-static bool ends_with(struct slice s, const char *tail)
-{
-	size_t n = strlen(tail);
-
-	return s.n >= n && memcmp(s.p + s.n - n, tail, n) == 0;
-}
-
 /* Returns where `what` occurs last in s, or s.n. Names in the text may contain
  * anything, but they come before it. */
 static size_t last_of(struct slice s, const char *what)
@@ -97,22 +90,22 @@ enum txn_trouble txn_trouble(struct slice s, uint64_t *index)
 	/* This comes first: some versions end the text with the key's name,
 	 * which may be anything. */
 	if (slice_starts(s, slice_str("Permission denied")) ||
-	    ends_with(s, "Permission denied") ||
+	    slice_ends(s, "Permission denied") ||
 	    slice_starts(s, slice_str("ACL not found"))) {
 		return TXN_DENIED;
 	}
-	if (ends_with(s, " doesn't exist")) {
+	if (slice_ends(s, " doesn't exist")) {
 		return TXN_MISSING;
 	}
 	if (slice_starts(s, slice_str("failed index check")) ||
-	    ends_with(s, "index is stale")) {
+	    slice_ends(s, "index is stale")) {
 		return TXN_OTHER;
 	}
-	if (ends_with(s, "lock is already held") ||
-	    ends_with(s, "or is held by another session")) {
+	if (slice_ends(s, "lock is already held") ||
+	    slice_ends(s, "or is held by another session")) {
 		return TXN_HELD;
 	}
-	if (ends_with(s, "due to lock delay")) {
+	if (slice_ends(s, "due to lock delay")) {
 		return TXN_DELAYED;
 	}
 	if (slice_starts(s, slice_str("invalid session"))) {

@@ -216,7 +216,7 @@ bool zk_is_system(struct slice path)
 {
 	struct slice system = slice_str("/zookeeper");
 
-	return slice_eq(path, system) || slice_below(path, system);
+	return slice_within(path, system);
 }
 
 int zk_check_key(const struct store *st, struct slice key, struct kv_err *err)

@@ -184,7 +184,7 @@ static bool push_dirs(struct zk_resume *r, struct zk_chunk *c,
 		if (path.p[n] != '/') {
 			continue;
 		}
-		if (slice_below(prev, dir) || slice_eq(prev, dir)) {
+		if (slice_within(prev, dir)) {
 			break;
 		}
 		if (!push(r, c, dir, ZK_FOUND_PARENT, NULL)) {
