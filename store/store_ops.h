@@ -397,6 +397,11 @@ void store_closed(struct store *st);
  * No effect if w->confirm is 0 or later. */
 void store_watch_confirmed(struct store_watch *w, uint64_t index);
 
+/* ---- helpers for writes -------------------------------------------------- */
+
+/* Sets the status of all operations. */
+void store_set_statuses(struct store_write *req, int status);
+
 /* ---- helpers for writes behind others ------------------------------------ */
 
 enum store_turn {

@@ -175,3 +175,10 @@ int store_write(struct store *st, struct store_write *req)
 	}
 	return req_submitted(&req->req, rv, &req->err);
 }
+
+void store_set_statuses(struct store_write *req, int status)
+{
+	for (size_t i = 0; i < req->n_ops; i++) {
+		req->ops[i].status = status;
+	}
+}

@@ -97,9 +97,7 @@ void store_turn_sent(struct store_write *req)
 void store_turn_missed(struct store_write *req)
 {
 	req->out_of_turn = true;
-	for (size_t i = 0; i < req->n_ops; i++) {
-		req->ops[i].status = KV_CANCELED;
-	}
+	store_set_statuses(req, KV_CANCELED);
 	(void)kv_fail(&req->err, KV_CANCELED,
 		      "%s: nothing was written, as this write could not follow "
 		      "the one before it",

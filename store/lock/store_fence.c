@@ -50,9 +50,7 @@ void store_lock_missed(struct store_write *req)
 {
 	char key[SLICE_PRINT_MAX];
 
-	for (size_t i = 0; i < req->n_ops; i++) {
-		req->ops[i].status = KV_CANCELED;
-	}
+	store_set_statuses(req, KV_CANCELED);
 	(void)kv_fail_tagged(
 	    &req->err, KV_CANNOT_LOCK, KV_TAG_NAMES_KEY,
 	    "lock %s is not held with token %llu (any more): nothing "
@@ -69,9 +67,7 @@ void store_note_refused(struct store_write *req, int status, const char *why)
 	struct slice dir = req->note_key;
 	struct kv_err err; /* `why` may be the text of req->err */
 
-	for (size_t i = 0; i < req->n_ops; i++) {
-		req->ops[i].status = KV_CANCELED;
-	}
+	store_set_statuses(req, KV_CANCELED);
 	while (dir.n > 0 && dir.p[dir.n - 1] != '/') {
 		dir.n--;
 	}

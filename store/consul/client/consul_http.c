@@ -392,3 +392,9 @@ void http_failed(struct http_call *call)
 	end_call(call);
 	call->done(call);
 }
+
+int http_drop_body(struct http_call *call KV_UNUSED, const uint8_t *p KV_UNUSED,
+		   size_t n KV_UNUSED)
+{
+	return KV_OK;
+}

@@ -267,6 +267,8 @@ bool http_going(const struct http_call *call);
 /* Frees the reply. Call it before the struct is used again, and at its end.
  * PRE: the call is not under way. */
 void http_call_reset(struct http_call *call);
+/* The `data` of a call that needs only the headers. */
+int http_drop_body(struct http_call *call, const uint8_t *p, size_t n);
 
 /* Did the server refuse the request in a way that a name in it may explain?
  * Then nothing was done. Call it before http_check. */

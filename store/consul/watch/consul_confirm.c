@@ -88,12 +88,6 @@ static void on_tree_index(struct http_call *call)
 	}
 }
 
-static int skip_body(struct http_call *call KV_UNUSED,
-		     const uint8_t *p KV_UNUSED, size_t n KV_UNUSED)
-{
-	return KV_OK;
-}
-
 bool consul_confirm(struct store_watch *w)
 {
 	struct consul_watch *cw = *(struct consul_watch **)w->impl;
@@ -121,7 +115,7 @@ bool consul_confirm(struct store_watch *w)
 	}
 	cw->confirm_to = w->confirm;
 	call->gzip = true;
-	call->data = skip_body;
+	call->data = http_drop_body;
 	call->done = on_tree_index;
 	call->ctx = cw;
 	http_start(cw->c->http, call);

@@ -140,12 +140,6 @@ static bool use_lanes(struct consul_watch *cw)
 	}
 }
 
-static int drop_body(struct http_call *call KV_UNUSED,
-		     const uint8_t *p KV_UNUSED, size_t n KV_UNUSED)
-{
-	return KV_OK;
-}
-
 /* Asks for the index of the list below the range's prefix. Folders are listed
  * as one name, to keep the answer short. */
 static void start_probe(struct probe_lane *lane)
@@ -159,7 +153,7 @@ static void start_probe(struct probe_lane *lane)
 			     .how = CONSUL_CONSISTENT,
 			     .folded = true});
 	lane->call.gzip = true;
-	lane->call.data = drop_body;
+	lane->call.data = http_drop_body;
 	lane->call.done = on_probe;
 	lane->call.ctx = lane;
 	cw->probing++;

@@ -39,21 +39,15 @@ void consul_write_end(struct consul_writing *w)
 	store_done(&req->req);
 }
 
-static void set_statuses(struct store_write *req, int status)
-{
-	for (size_t i = 0; i < req->n_ops; i++) {
-		req->ops[i].status = status;
-	}
-}
-
 void consul_write_fail(struct consul_writing *w, const struct kv_err *why)
 {
 	struct store_write *req = w->req;
 	int status = why->status;
 
 	req->err = *why;
-	set_statuses(req, status == KV_UNKNOWN_OUTCOME ? KV_UNKNOWN_OUTCOME
-						       : KV_CANCELED);
+	store_set_statuses(req, status == KV_UNKNOWN_OUTCOME
+				    ? KV_UNKNOWN_OUTCOME
+				    : KV_CANCELED);
 	if (req->n_ops == 1 && kv_status_class(status) == KV_CLASS_KEY) {
 		req->ops[0].status = status;
 	}
@@ -156,7 +150,7 @@ static void fail_lease_gone(struct consul_writing *w)
 	(void)kv_fail(&err, KV_CANNOT_LOCK,
 		      "consul: the session of the leased keys has ended");
 	w->req->err = err;
-	set_statuses(w->req, KV_CANCELED);
+	store_set_statuses(w->req, KV_CANCELED);
 	consul_write_end(w);
 	h = store_hold_by_id(st, id);
 	if (h != NULL) {
@@ -170,7 +164,7 @@ static void fail_delayed(struct consul_writing *w, const struct txn_error *e)
 {
 	char text[SLICE_PRINT_MAX];
 
-	set_statuses(w->req, KV_CANCELED);
+	store_set_statuses(w->req, KV_CANCELED);
 	(void)kv_fail(&w->req->err, KV_TIMED_OUT, "consul: %s",
 		      slice_print(e->text, text, sizeof text));
 	consul_write_end(w);
@@ -182,7 +176,7 @@ static void take_errors(struct consul_writing *w, const struct txn_answer *in)
 	char text[SLICE_PRINT_MAX];
 	int status = KV_BROKEN;
 
-	set_statuses(req, KV_CANCELED);
+	store_set_statuses(req, KV_CANCELED);
 	for (size_t i = 0; i < in->n_errors; i++) {
 		const struct txn_error *e = &in->errors[i];
 		struct store_op *op;
@@ -595,7 +589,7 @@ void consul_write_cancel(struct store_write *req)
 	(void)kv_fail(&req->err, sent ? KV_UNKNOWN_OUTCOME : KV_CANCELED,
 		      "consul: the write was canceled%s",
 		      sent ? " after it was sent" : "");
-	set_statuses(req, req->err.status);
+	store_set_statuses(req, req->err.status);
 	free_write(w);
 	store_done(&req->req);
 }

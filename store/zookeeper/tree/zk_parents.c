@@ -163,11 +163,6 @@ static void reader_start(struct zk_reader *r, struct zk_read *read)
 	zk_read_start(l->zk->session, read);
 }
 
-static void reader_cancel(struct zk_reader *r KV_UNUSED, struct zk_read *read)
-{
-	zk_read_cancel(read);
-}
-
 static void moved_cb(struct zk_walk *w);
 
 static void begin_walk(struct listing *l, struct zk_walk_params p)
@@ -281,7 +276,7 @@ int zk_parents_list(struct store *st, struct store_backup *req)
 	l->zk = zk;
 	l->root = slice_str(zk->root);
 	l->reader = (struct zk_reader){.start = reader_start,
-				       .cancel = reader_cancel,
+				       .cancel = zk_reader_cancel,
 				       .fast = zk->session->fast,
 				       .values = zk_session_values(zk->session),
 				       .node_size = zk->node_size};

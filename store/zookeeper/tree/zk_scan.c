@@ -80,11 +80,6 @@ static void reader_start(struct zk_reader *r, struct zk_read *read)
 	zk_read_start(c->zk->session, read);
 }
 
-static void reader_cancel(struct zk_reader *r KV_UNUSED, struct zk_read *read)
-{
-	zk_read_cancel(read);
-}
-
 static void cursor_free(struct cursor *c)
 {
 	if (c == NULL) {
@@ -107,7 +102,7 @@ static struct cursor *cursor_new(struct zk *zk, struct slice dir)
 	c->zk = zk;
 	c->epoch = zk->session->epoch;
 	c->reader.start = reader_start;
-	c->reader.cancel = reader_cancel;
+	c->reader.cancel = zk_reader_cancel;
 	c->reader.fast = zk->session->fast;
 	zk->st->caps.watch_reads_all = !c->reader.fast;
 	c->reader.values = zk_session_values(zk->session);

@@ -32,6 +32,13 @@ struct zk_reader {
 	size_t node_size; /* bytes per znode in recent replies; 0: none yet */
 };
 
+/* The `cancel` of a reader that sends to a session. */
+static inline void zk_reader_cancel(struct zk_reader *r KV_UNUSED,
+				    struct zk_read *read)
+{
+	zk_read_cancel(read);
+}
+
 struct zk_walk_params {
 	struct sched *sched;
 	struct zk_reader *reader; /* must outlive the walk */

@@ -91,12 +91,6 @@ static void reader_start(struct zk_reader *reader, struct zk_read *read)
 	zk_read_start(r->zw->zk->session, read);
 }
 
-static void reader_cancel(struct zk_reader *reader KV_UNUSED,
-			  struct zk_read *read)
-{
-	zk_read_cancel(read);
-}
-
 static void moved_cb(struct zk_walk *w)
 {
 	struct zk_resume *r = zk_walk_data(w);
@@ -116,7 +110,7 @@ static bool begin_walk(struct zk_resume *r)
 	};
 
 	r->reader.start = reader_start;
-	r->reader.cancel = reader_cancel;
+	r->reader.cancel = zk_reader_cancel;
 	r->reader.fast = r->zw->zk->session->fast;
 	r->reader.values = zk_session_values(r->zw->zk->session);
 	r->walk = zk_walk_open(&p);

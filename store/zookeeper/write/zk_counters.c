@@ -637,11 +637,6 @@ static void reader_start(struct zk_reader *r, struct zk_read *read)
 	zk_read_start(c->from->session, read);
 }
 
-static void reader_cancel(struct zk_reader *r KV_UNUSED, struct zk_read *read)
-{
-	zk_read_cancel(read);
-}
-
 static void root_cb(struct zk_read *r, size_t i, const struct zk_reply *res)
 {
 	struct counters *c = kv_container_of(r, struct counters, read);
@@ -671,7 +666,7 @@ static void synced_cb(struct zk_read *r)
 	}
 	c->epoch = r->epoch;
 	c->reader.start = reader_start;
-	c->reader.cancel = reader_cancel;
+	c->reader.cancel = zk_reader_cancel;
 	c->reader.fast = s->fast;
 	c->reader.values = zk_session_values(s);
 	c->walk = zk_walk_open(&p);

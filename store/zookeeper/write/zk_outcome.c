@@ -89,7 +89,7 @@ static int fail_path(const struct zk_writing *x, struct kv_err *err,
 
 void zk_writing_end_all(struct zk_writing *x, int op_status)
 {
-	zk_set_ops(x->req, op_status);
+	store_set_statuses(x->req, op_status);
 	zk_writing_end(x);
 }
 
@@ -207,7 +207,7 @@ void zk_writing_end_outdated(struct zk_writing *x)
 {
 	struct zk_plan *p = &x->plan;
 
-	zk_set_ops(x->req, KV_CANCELED);
+	store_set_statuses(x->req, KV_CANCELED);
 	for (size_t i = 0; i < p->n_nodes; i++) {
 		if (p->nodes[i].is_gone_at_original) {
 			fail_puts_from(p, &p->nodes[i], KV_KEY_MODIFIED);
@@ -285,7 +285,7 @@ void zk_writing_end_failed(struct zk_writing *x)
 		zk_writing_end(x);
 		return;
 	}
-	zk_set_ops(x->req, KV_CANCELED);
+	store_set_statuses(x->req, KV_CANCELED);
 	if (refuses_copied_acl(x)) {
 		deny_parent(x, x->plan.steps[x->failed].node);
 		zk_writing_end(x);
