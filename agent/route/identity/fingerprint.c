@@ -15,6 +15,7 @@
 #include "state/fields.h"
 #include "store/base/files/input.h"
 #include "store/base/files/path.h"
+#include "store/base/text/host.h"
 #include "store/internal/folder.h"
 
 static bool is_document(const struct uri *u)
@@ -36,28 +37,17 @@ char *fingerprint_path(const struct uri *u, bool is_folder)
 					   : path_absolute(u->path);
 }
 
-/* Writes "localhost" as 127.0.0.1, so that both are the same. */
-static void append_endpoint(char **text, const char *endpoint)
-{
-	static const char name[] = "localhost:";
-	char *numeric;
-
-	if (strncmp(endpoint, name, sizeof name - 1) != 0) {
-		fields_append(text, "endpoint", endpoint);
-		return;
-	}
-	numeric = kv_asprintf("127.0.0.1:%s", endpoint + sizeof name - 1);
-	fields_append(text, "endpoint", numeric);
-	kv_free(numeric);
-}
-
 static void append_store(char **text, const char *name, const struct store *st)
 {
 	const struct uri *u = store_uri(st);
 
 	fields_append(text, name, u->scheme);
 	for (size_t i = 0; u->path == NULL && i < u->n_endpoints; i++) {
-		append_endpoint(text, u->endpoints[i]);
+		char buf[sizeof "127.0.0.1:65535"];
+
+		fields_append(
+		    text, "endpoint",
+		    host_as_numeric(u->endpoints[i], buf, sizeof buf));
 	}
 	if (u->path != NULL) {
 		char *absolute = fingerprint_path(u, store_is_folder(st));

@@ -2,6 +2,7 @@
 #include "store/base/text/host.h"
 
 #include <arpa/inet.h>
+#include <stdio.h>
 #include <strings.h>
 
 struct host_port host_split(struct slice text)
@@ -49,4 +50,15 @@ bool host_is_loopback(struct slice host)
 		return IN6_IS_ADDR_LOOPBACK(&v6);
 	}
 	return host_eq(host, slice_str("localhost"));
+}
+
+const char *host_as_numeric(const char *text, char *buf, size_t cap)
+{
+	static const char name[] = "localhost:";
+
+	if (strncmp(text, name, strlen(name)) != 0) {
+		return text;
+	}
+	(void)snprintf(buf, cap, "127.0.0.1:%s", text + strlen(name));
+	return buf;
 }
