@@ -86,7 +86,8 @@ void print_watch_start(struct out *out, bool json, const struct store_batch *b)
 bool explain_unreadable(const char *command, const struct store *st,
 			struct slice key)
 {
-	const char *why = store_why_unreadable(st, key);
+	const char *why =
+	    key.n > 0 ? store_why_unreadable(st, key) : store_why_hiding(st);
 	char name[SLICE_PRINT_MAX];
 
 	if (why == NULL) {

@@ -12,7 +12,7 @@ void print_watch_start(struct out *out, bool json, const struct store_batch *b);
 void print_watch_change(struct out *out, bool json,
 			const struct store_change *ch);
 /* If the store knows why the key is unreadable, prints that on stderr and
- * returns true. */
+ * returns true. An empty key stands for keys that a listing does not name. */
 bool explain_unreadable(const char *command, const struct store *st,
 			struct slice key);
 
