@@ -141,6 +141,8 @@ single_deletes_are_joined_on_a_busy_store() {
 	equal "keys" 15 "$(count_at_etcd e /busy/k)"
 }
 
+has_lost_many() { ectl e get --prefix /many/ --limit 1 -w json | jq -e '.header and (.kvs | not)' >/dev/null; }
+
 # etcd would need minutes to cut this replay into fragments.
 many_small_changes_are_listed() {
 	local uri
@@ -148,7 +150,9 @@ many_small_changes_are_listed() {
 	uri=$(etcd_uri e /many)
 	seq -f "item/k%06g=$(printf '%0100d' 0)" 70000 >many.properties
 	check "fill" "$KVMIRROR_RELEASE" sync file:many.properties "$uri" --stateless
-	check "the mistake" ectl e del --prefix /many/
+	# A busy etcd reports a timeout for so large a delete, and finishes it all the same.
+	ectl e del --prefix /many/ >/dev/null 2>&1 || :
+	await 120 has_lost_many
 	(ulimit -d $((96 * 1024)) && timeout 60 "$KVMIRROR_RELEASE" store history "$uri" >out) ||
 		fail "the history needs too much time or memory"
 	out_has "the delete" "delete	/item/k0**	70000 keys"
