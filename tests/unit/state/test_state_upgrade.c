@@ -9,6 +9,10 @@
 #include "state/upgrade/convert.h"
 #include "tests/unit/state/test_state_world.h"
 
+#ifndef KVTEST_SCHEMA_13
+#define KVTEST_SCHEMA_13 "tests/unit/state/schema_13.sql"
+#endif
+
 #define POLICIES \
 	"8:conflict=11:source-wins\n6:delete=5:owned\n5:drift=6:repair\n"
 #define DEFAULTS POLICIES "6:leases=4:drop\n12:prefix_value=4:skip\n"
