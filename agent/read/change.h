@@ -36,7 +36,7 @@ static inline struct content change_content(const struct conf_route *conf,
 }
 
 /* The index at which the key of a put was created; 0: not known. If the put is
- * marked as `recreated`, its own index stands in: both are later than the key's
+ * marked as `recreated`, its own index is used: both are later than the key's
  * previous change. */
 static inline uint64_t change_put_created(const struct store_change *put)
 {
