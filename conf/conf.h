@@ -54,6 +54,8 @@ enum conf_prefix_value { CONF_PREFIX_VALUE_SKIP, CONF_PREFIX_VALUE_COPY };
 /* Which writes max_writes and max_bytes bound: those of first copies and other
  * reconciles, or those of the changes that follow, too. */
 enum conf_limit { CONF_LIMIT_RECONCILE, CONF_LIMIT_ALL };
+/* Does a single pass accept a source that has never had a key? */
+enum conf_allow_empty { CONF_ALLOW_EMPTY_NO, CONF_ALLOW_EMPTY_YES };
 /* verify: repair */
 enum conf_repair { CONF_REPAIR_NO, CONF_REPAIR_YES };
 #define CONF_VERIFY_RATE 2000
@@ -103,6 +105,7 @@ struct conf_route {
 	enum conf_conflict conflict;
 	enum conf_delete delete_policy;
 	struct conf_max_delete max_delete;
+	enum conf_allow_empty allow_empty;
 	char **include; /* globs; without any, all keys are copied */
 	size_t n_include;
 	char **exclude;

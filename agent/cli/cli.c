@@ -311,7 +311,7 @@ bool cli_show_option(unsigned bit, size_t i, struct cli_shown_option *out)
 						 .letter = o->letter,
 						 .arg = o->arg,
 						 .help = o->help};
-		if (s != NULL && s->kind == CONF_CHOICE) {
+		if (s != NULL && s->kind == CONF_CHOICE && s->arg != NULL) {
 			out->words = s->words;
 		}
 		return true;
@@ -436,7 +436,8 @@ static int take_option(struct cli_args *a, const struct cli_option *o,
 		break;
 	}
 	a->route_given = true;
-	status = conf_route_set(&a->route, o->name, text, err);
+	status = conf_route_set(&a->route, o->name,
+				o->arg == NULL ? "yes" : text, err);
 	if (status != KV_OK) {
 		/* The text begins with the name, without the dashes. */
 		struct kv_err inner = *err;
