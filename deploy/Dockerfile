@@ -8,7 +8,7 @@ RUN apt-get update && \
       libxxhash-dev libnghttp2-dev libssl-dev libzookeeper-mt-dev \
       libprotobuf-c-dev protobuf-c-compiler protobuf-compiler libjansson-dev \
       libcurl4-openssl-dev libyaml-dev libmicrohttpd-dev libgnutls28-dev \
-      libsasl2-dev
+      libsasl2-dev libgit2-dev
 COPY . /src
 ARG REVISION=""
 RUN cmake -S /src -B /build -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -19,7 +19,7 @@ RUN cmake -S /src -B /build -G Ninja -DCMAKE_BUILD_TYPE=Release \
 FROM debian:bookworm-slim
 RUN apt-get update && \
     DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-      ca-certificates libcurl4 libgnutls30 libjansson4 libmicrohttpd12 \
+      ca-certificates libcurl4 libgit2-1.5 libgnutls30 libjansson4 libmicrohttpd12 \
       libnghttp2-14 libprotobuf-c1 libsasl2-2 libsasl2-modules \
       libsasl2-modules-gssapi-mit libsqlite3-0 libssl3 libuv1 libxxhash0 \
       libyaml-0-2 libzookeeper-mt2 && \

@@ -3,7 +3,7 @@
 TOOL_PACKAGES='gcc libc6-dev cmake ninja-build pkg-config protobuf-c-compiler protobuf-compiler'
 LIBRARY_PACKAGES='libuv1-dev libsqlite3-dev libxxhash-dev libnghttp2-dev libssl-dev
 libzookeeper-mt-dev libprotobuf-c-dev libjansson-dev libcurl4-openssl-dev libyaml-dev
-libmicrohttpd-dev libgnutls28-dev libsasl2-dev'
+libmicrohttpd-dev libgnutls28-dev libsasl2-dev libgit2-dev'
 # The build asks git which commit it is building.
 [ ! -e "$ROOT/.git" ] || command -v git >/dev/null || TOOL_PACKAGES+=' git'
 

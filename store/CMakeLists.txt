@@ -17,7 +17,7 @@ target_link_libraries(kv_sqlite PUBLIC kv_store PkgConfig::SQLITE)
 kv_library(kv_document document/*.c)
 target_link_libraries(kv_document PUBLIC kv_base PkgConfig::YAML)
 kv_library(kv_dir dir/*.c)
-target_link_libraries(kv_dir PUBLIC kv_store kv_document)
+target_link_libraries(kv_dir PUBLIC kv_store kv_document PkgConfig::GIT2)
 kv_library(kv_file file/*.c file/*/*.c)
 target_link_libraries(kv_file PUBLIC kv_store kv_document)
 
@@ -62,7 +62,8 @@ foreach(part kv_client kv_sqlite kv_dir kv_file kv_etcd kv_etcd_proto kv_zookeep
 endforeach()
 target_link_libraries(kvstore PRIVATE PkgConfig::UV PkgConfig::XXHASH Threads::Threads
   PkgConfig::OPENSSL PkgConfig::SQLITE PkgConfig::PROTOBUFC PkgConfig::NGHTTP2
-  ${ZOOKEEPER_MT} PkgConfig::SASL PkgConfig::CURL PkgConfig::JANSSON PkgConfig::YAML)
+  ${ZOOKEEPER_MT} PkgConfig::SASL PkgConfig::CURL PkgConfig::JANSSON PkgConfig::YAML
+  PkgConfig::GIT2)
 set_target_properties(kvstore PROPERTIES LINKER_LANGUAGE C)
 target_link_options(kvstore PRIVATE -Wl,--version-script=${KVSTORE_MAP} -Wl,-Bsymbolic-functions)
 # The thread of a name lookup may still run after dlclose().

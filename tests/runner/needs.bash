@@ -9,7 +9,8 @@
 BUILD_PACKAGES='gcc libc6-dev cmake ninja-build pkg-config libuv1-dev libsqlite3-dev
 libxxhash-dev libnghttp2-dev libssl-dev libzookeeper-mt-dev libprotobuf-c-dev
 protobuf-c-compiler protobuf-compiler libjansson-dev libcurl4-openssl-dev
-libmicrohttpd-dev libgnutls28-dev libsasl2-dev libyaml-dev libcmocka-dev python3'
+libmicrohttpd-dev libgnutls28-dev libsasl2-dev libyaml-dev libgit2-dev
+libcmocka-dev python3'
 
 apt() { printf 'apt:%s\n' "$@"; }
 
