@@ -28,10 +28,10 @@ enum conf_conflict { CONF_SOURCE_WINS, CONF_TARGET_WINS, CONF_STOP };
 enum conf_delete { CONF_DELETE_OWNED, CONF_DELETE_NEVER, CONF_DELETE_ALL };
 enum conf_escape { CONF_ESCAPE_NONE, CONF_ESCAPE_PERCENT };
 enum conf_drift { CONF_DRIFT_REPAIR, CONF_DRIFT_KEEP };
-/* A source that went back or was replaced: copied, or left to a person. */
+/* A source that went back or was replaced: left to a person, or copied. */
 enum conf_rollback {
-	CONF_ROLLBACK_FOLLOW,
 	CONF_ROLLBACK_HOLD,
+	CONF_ROLLBACK_FOLLOW,
 	CONF_ROLLBACK_STRICT /* holds, and also doubts a first copy */
 };
 /* A key with a lease or session at the source: copied as a plain key, copied
@@ -139,8 +139,6 @@ struct conf_route {
 	unsigned line;	  /* where it begins in the file; 0: command line */
 	bool has_mistake; /* see conf_check */
 	bool way_back;	  /* not a setting: made by conf_route_reverse */
-	/* Not a setting: the file gives `rollback` a value. */
-	bool sets_rollback;
 	/* Not a setting: the route is from a file, which does not set `leases`.
 	 */
 	bool omits_leases;
@@ -162,8 +160,7 @@ static inline bool conf_is_from_file(const struct conf_route *r)
 /* Does the route wait for a person if its source goes back? */
 static inline bool conf_holds_rollback(const struct conf_route *r)
 {
-	return r->rollback == CONF_ROLLBACK_HOLD ||
-	       r->rollback == CONF_ROLLBACK_STRICT;
+	return r->rollback != CONF_ROLLBACK_FOLLOW;
 }
 
 /* How long the route keeps the values that it has replaced; 0: it saves none.

@@ -8,7 +8,7 @@ static const char *const conflicts[] = {"source-wins", "target-wins", "stop",
 static const char *const deletes[] = {"owned", "never", "all", NULL};
 static const char *const escapes[] = {"none", "percent", NULL};
 static const char *const drifts[] = {"repair", "keep", NULL};
-static const char *const rollbacks[] = {"follow", "hold", "strict", NULL};
+static const char *const rollbacks[] = {"hold", "follow", "strict", NULL};
 static const char *const leases[] = {"drop", "keep", "skip", NULL};
 static const char *const prefix_values[] = {"skip", "copy", NULL};
 static const char *const counters[] = {"drop", "keep", "names", NULL};
@@ -71,8 +71,8 @@ const struct conf_setting conf_settings[] = {
 		 " repair (treat it as a conflict; default) or keep"},
 	{"rollback", "rollback", CONF_CHOICE, AT(rollback), .words = rollbacks,
 	 .arg = "HOW",
-	 .help = "what to do if the source went back or was replaced: follow "
-		 "(copy it; default), hold (write nothing until you decide) or "
+	 .help = "what to do if the source went back or was replaced: hold "
+		 "(write nothing until you decide; default), follow (copy it) or "
 		 "strict (also hold a first copy over other data)"},
 	{"keep_replaced", "keep-replaced", CONF_KEEP_TIME, AT(keep_replaced),
 	 .flags = CONF_LIVE, .arg = "TIME",

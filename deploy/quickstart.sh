@@ -145,9 +145,9 @@ is_following() {
 follow() {
 	local tries=100
 
-	kvmirror sync "$SOURCE" "$TARGET" --rollback hold --follow >follow.log 2>&1 &
+	kvmirror sync "$SOURCE" "$TARGET" --follow >follow.log 2>&1 &
 	FOLLOWER=$!
-	printf '$ kvmirror sync %s %s --rollback hold --follow &\n' "$SOURCE" "$TARGET"
+	printf '$ kvmirror sync %s %s --follow &\n' "$SOURCE" "$TARGET"
 	until is_following; do
 		[ "$tries" -gt 0 ] || die "sync did not start following: $(cat follow.log)"
 		tries=$((tries - 1))

@@ -3,6 +3,7 @@
  *
  *   {"back":false,"dry_run":false,"accept":false,"quiet":"5s","timeout":"60s"}
  *   {"with":["B","C"]} these routes switch together with NAME
+ *   {"without_mark":true} even if the primary mark is denied
  *   {"freezes":true}   ... and {"frozen":true} when the writers are stopped
  *   {"finish":true,"dry_run":false} ends the way back
  *   {"failover":true,"force":false}
@@ -180,6 +181,7 @@ static int begin(const struct api_call *c, struct agent_route *r,
 	o.kind = kind_of(body);
 	o.is_named_failover =
 	    o.kind == CUTOVER_FORGET && json_flag_of(body, "failover");
+	o.without_mark = json_flag_of(body, "without_mark");
 	o.force = json_flag_of(body, "force");
 	o.save = json_string_value(save);
 	o.checks_file = json_flag_of(body, "checks_file");
@@ -207,10 +209,11 @@ static int begin(const struct api_call *c, struct agent_route *r,
 void api_cutover(struct api_call *c)
 {
 	static const char *const members[] = {
-	    "back?",	 "dry_run?", "freezes?", "accept?",   "quiet",
-	    "timeout",	 "frozen?",  "finish?",	 "failover?", "force?",
-	    "rejoin?",	 "save",     "forget?",	 "with",      "checks_file?",
-	    "file_seen", NULL};
+	    "back?",	     "dry_run?", "freezes?",	 "accept?",
+	    "quiet",	     "timeout",	 "frozen?",	 "finish?",
+	    "failover?",     "force?",	 "rejoin?",	 "save",
+	    "forget?",	     "with",	 "checks_file?", "file_seen",
+	    "without_mark?", NULL};
 	struct agent_route *r = api_route(c);
 	json_t *body = r == NULL ? NULL : api_body(c->q, members);
 	struct kv_err err = {0};

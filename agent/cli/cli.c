@@ -53,6 +53,9 @@ static const struct cli_option own_options[] = {
 	 "keep running and copy each change, until Ctrl-C or SIGTERM"},
 	{"stateless", 0, NULL, SYNC, KIND_FLAG, AT(is_stateless),
 	 "use no state file: compare all keys, as in a first copy"},
+	{"not-old-store", 0, NULL, SYNC | DIFF, KIND_FLAG, AT(is_not_old_store),
+	 "write although the target has taken over from a store that resembles "
+	 "the source"},
 	{"watch", 0, NULL, RUN, KIND_FLAG, AT(watch),
 	 "reload the configuration file when it changes"},
 	{"continue-sync", 0, NULL, RUN, KIND_FLAG, AT(continue_sync),
@@ -94,6 +97,9 @@ static const struct cli_option own_options[] = {
 	 "continue even if some keys are quarantined or keep the target's "
 	 "value; with --finish, even if the old store has changed or does not "
 	 "answer, or the primary lacks keys"},
+	{"without-mark", 0, NULL, CUTOVER, KIND_FLAG, AT(without_mark),
+	 "switch even if kvmirror may not write the primary mark; only the "
+	 "state file then protects the new primary"},
 	{"delete", 0, "all", REFILL, KIND_TEXT, AT(deletes),
 	 "also delete the keys that only the source has, after saving them"},
 	{"depth", 'd', "N", INSPECT, KIND_COUNT, AT(depth),
@@ -582,6 +588,8 @@ int cli_parse_words(int argc, char **argv, struct cli_args *out,
 	int status;
 
 	fill_options();
+	out->words = argv + 2;
+	out->n_words = (size_t)argc - 2;
 	argc = 1 + cut_tail(argc - 1, argv + 1, out);
 	status = parse_options(argc - 1, argv + 1, out, err);
 	out->timeout_given = out->timeout_ms != 0;

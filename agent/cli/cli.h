@@ -28,6 +28,8 @@ struct cli_args {
 	const struct cli_command *command;
 	const char *args[CLI_ARGS_MAX]; /* the words that are no options */
 	size_t n_args;
+	char **words; /* all that follow the command */
+	size_t n_words;
 	char **tail; /* `store lock`: the words behind `--`, then NULL */
 	size_t n_tail;
 	struct conf_route route; /* --conflict, --include ... */
@@ -78,6 +80,8 @@ struct cli_args {
 	const char *save;
 	const char *deletes; /* `refill --delete` */
 	bool accept;
+	bool without_mark;
+	bool is_not_old_store;
 	const char *freeze; /* a command for the shell */
 	uint64_t quiet_ms;
 	uint64_t for_ms; /* 0: not given */

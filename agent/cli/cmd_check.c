@@ -202,24 +202,6 @@ static int check_paths(const struct store_registry *registry,
 	return status;
 }
 
-static int warn_of_rollback(const struct store_registry *registry,
-			    const struct conf *conf,
-			    struct conf_mistakes *warnings, struct kv_err *err)
-{
-	int status = KV_OK;
-
-	for (size_t i = 0; i < conf->n_routes && status == KV_OK; i++) {
-		const struct conf_route *r = &conf->routes[i];
-
-		if (check_rollback_is_set(registry, r, err) != KV_OK) {
-			status = kv_wrap(err, "%s:%u: warning: route '%s'",
-					 warnings->path, r->line, r->name);
-			status = conf_mistake(warnings, status, err);
-		}
-	}
-	return status;
-}
-
 /* Checks the whole file. *shared is for a file without a mistake. */
 static int check_file(const struct cli *cli, const struct cli_args *args,
 		      struct conf_mistakes *all, struct conf **conf,
@@ -236,10 +218,6 @@ static int check_file(const struct cli *cli, const struct cli_args *args,
 	}
 	if (status == KV_OK) {
 		status = check_paths(cli->registry, *conf, all, err);
-	}
-	if (status == KV_OK) {
-		status =
-		    warn_of_rollback(cli->registry, *conf, all->warnings, err);
 	}
 	if (status == KV_OK && (*conf)->n_routes > 0) {
 		status = check_routes(cli->registry, *conf, all, shared, err);

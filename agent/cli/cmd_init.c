@@ -28,11 +28,11 @@ static const char head[] =
 
 static const char tail[] =
     "\n"
-    "    # What to do if the source goes back to a backup or is replaced:\n"
-    "    # hold (write nothing until you decide) or follow. For a standby,\n"
-    "    # use strict: it also holds a first copy if the target has other\n"
-    "    # data, so it protects the target even if the state file is lost.\n"
-    "    rollback: hold\n"
+    "    # The route waits for you if the source is wiped or restored. For a\n"
+    "    # standby, use strict: it also holds a first copy if the target has\n"
+    "    # other data, so it protects the target even if the state file is "
+    "lost.\n"
+    "    # rollback: strict\n"
     "\n"
     "    # Compare both sides once a day, and report the keys that differ.\n"
     "    verify: {every: 24h}\n"

@@ -143,7 +143,6 @@ static int prepare(struct run *run, struct kv_err *err)
 		status = cli_apply_log(run->args, run->conf, err);
 	}
 	if (status == KV_OK) {
-		run_warn_of_rollback(run->cli->registry, run->conf);
 		status = cli_state_path(run->cli, run->args, run->conf,
 					&run->state_path, err);
 	}

@@ -20,7 +20,7 @@ static const struct cli_command commands[] = {
 	 .common = "follow config dry-run include exclude conflict delete rollback json quiet",
 	 .example =
 	 "  kvmirror sync zk://zk1:2181/app etcd://etcd1:2379/app\n"
-	 "  kvmirror sync etcd://etcd1:2379/app sqlite:app.db --follow --rollback hold\n"
+	 "  kvmirror sync etcd://etcd1:2379/app sqlite:app.db --follow\n"
 	 "  kvmirror sync -c kvmirror.yaml\n",
 	 .help =
 	 "Copies the keys of SOURCE to TARGET and exits. With --follow, it keeps\n"

@@ -35,8 +35,6 @@ struct run {
 
 /* All zeros if the file cannot be read. A pipe is left to the parser. */
 struct kv_hash run_hash_file(const char *path);
-void run_warn_of_rollback(const struct store_registry *registry,
-			  const struct conf *conf);
 /* Call this before the agent takes the routes of `conf`. */
 int run_check_earlier_sync(const struct run *run, const struct conf *conf,
 			   struct kv_err *err);

@@ -84,20 +84,6 @@ struct kv_hash run_hash_file(const char *path)
 	return part.so_far;
 }
 
-void run_warn_of_rollback(const struct store_registry *registry,
-			  const struct conf *conf)
-{
-	for (size_t i = 0; i < conf->n_routes; i++) {
-		const struct conf_route *r = &conf->routes[i];
-		struct kv_err warning = {0};
-
-		if (check_rollback_is_set(registry, r, &warning) != KV_OK) {
-			LOG_WARN("check this route", LOG_S("route", r->name),
-				 LOG_S("reason", warning.text));
-		}
-	}
-}
-
 /* ---- reload -------------------------------------------------------------- */
 
 /* Notes for `ctl reload` what happened to a route. */
@@ -423,7 +409,6 @@ static int reload(struct run *run, struct kv_err *err)
 	if (status == KV_OK) {
 		run->file = file;
 		cli_log_set(&log); /* not for a file that is refused */
-		run_warn_of_rollback(run->cli->registry, conf);
 		report_warnings(run, warnings);
 		endpoint_commit(run->endpoint, listeners);
 		apply_steps(run, steps, conf);

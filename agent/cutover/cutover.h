@@ -85,6 +85,8 @@ struct cutover_order {
 	/* Go on despite findings that block. Each side keeps its version of a
 	 * key that differs. */
 	bool accept;
+	/* Switch even if the new primary denies the mark. */
+	bool without_mark;
 	uint64_t quiet_ms;
 	uint64_t timeout_ms; /* of FREEZE and DRAIN together */
 };

@@ -27,6 +27,8 @@ void cutover_send(struct cutover *c)
 
 	PRE(q->what == PRIMARY_LOOK || (c->committed && !c->st.order.dry_run));
 	q->side = cutover_side(c);
+	q->needs_mark =
+	    c->st.order.kind == CUTOVER_PLANNED && !c->st.order.without_mark;
 	q->done = answered_cb;
 	if (keeper_ask(c->agent, c->name, q, &q->err) == KV_OK) {
 		scope_begin(&c->scope, &c->keeper.asking, cancel_ask, c);

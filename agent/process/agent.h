@@ -69,6 +69,7 @@ struct agent_params {
 	bool dry_run;
 	bool repair;
 	bool keep_others;
+	bool is_not_old_store;
 	uint64_t timeout_ms;
 	/* If the stores of a route cannot be opened (a file is missing, no
 	 * permission): true: try again until they can; false:

@@ -368,33 +368,6 @@ int check_ha(const struct store_registry *registry, const struct conf *conf,
 	return rv;
 }
 
-static bool can_go_back(const struct store_registry *registry,
-			const char *source)
-{
-	struct store *named = NULL;
-	bool can = store_name(registry, source, &named, NULL) == KV_OK &&
-		   !fingerprint_is_known_by_path(named);
-
-	store_forget(named);
-	return can;
-}
-
-int check_rollback_is_set(const struct store_registry *registry,
-			  const struct conf_route *route,
-			  struct kv_err *warning)
-{
-	if (route->ha_ttl_ms == 0 || route->sets_rollback || route->way_back ||
-	    !can_go_back(registry, route->source)) {
-		return KV_OK;
-	}
-	return kv_fail(
-	    warning, KV_BAD_ARGUMENT,
-	    "`rollback` is not set, so a restored source replaces "
-	    "the target's newer values, and with `ha` they are saved "
-	    "only on the leader's disk; set `rollback: hold`, or "
-	    "`rollback: follow` to accept that");
-}
-
 static bool has_shared_target(const struct pair_end *end)
 {
 	struct tree_walk w = trees_walk(end, TREE_WRITERS);

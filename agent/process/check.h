@@ -28,12 +28,6 @@ int check_ha(const struct store_registry *registry, const struct conf *conf,
 	     const char *path, struct conf_mistakes *all,
 	     struct kv_err *err) KV_MUSTCHECK;
 
-/* Fails with a warning if the route has `ha`, and follows a restored source
- * only because that is the default. */
-int check_rollback_is_set(const struct store_registry *registry,
-			  const struct conf_route *route,
-			  struct kv_err *warning) KV_MUSTCHECK;
-
 /* Refuses a route whose state file (NULL: none), or whose SQLite file, is in
  * the folder at one of its ends. */
 int check_outside_folders(const char *state, const struct conf_route *route,

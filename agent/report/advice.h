@@ -9,9 +9,10 @@
 void advice_from_agent(json_t *route, const struct agent_route *r);
 void advice_from_file(json_t *route, const struct report_file *f);
 
-/* The same for a single `sync` that was held, or NULL. */
-json_t *advice_for_pass(const struct agent_route *r,
-			enum wait_reason reason) KV_MUSTCHECK;
+/* The same for a single `sync` that was held, or NULL. `again`: the arguments
+ * of that command, each after a blank. */
+json_t *advice_for_pass(const struct agent_route *r, enum wait_reason reason,
+			const char *again) KV_MUSTCHECK;
 
 /* The same for the result of a failover: an object, or one line. */
 json_t *advice_after_failover(struct agent *a,

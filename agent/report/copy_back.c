@@ -3,6 +3,7 @@
 
 #include "agent/context/text/command_text.h"
 #include "agent/cutover/prefix_acl.h"
+#include "agent/process/agent_int.h"
 #include "store/uri.h"
 
 bool copy_back_is_from_backup(const struct conf_route *conf)
@@ -54,9 +55,19 @@ static void add_uri(char **line, const char *uri, const char *suffix)
 	kv_free(absolute);
 }
 
-char *copy_back_arguments(const struct conf_route *conf,
-			  bool source_has_counters, bool only_missing)
+/* Has the route seen a mark or a notice of any switch at its source? */
+static bool has_source_switched(const struct agent_route *r)
 {
+	const struct marks *marks =
+	    r->route == NULL ? NULL : route_source_marks(r->route);
+
+	return marks != NULL && marks_handover(marks)->generation != 0;
+}
+
+char *copy_back_arguments(const struct agent_route *r, bool only_missing)
+{
+	const struct conf_route *conf = &r->conf;
+	bool source_has_counters = store_has_counters(r->source, r->source);
 	char *line = NULL, *source = command_uri_to_write(conf->source);
 
 	add_uri(&line, conf->target,
@@ -88,6 +99,11 @@ char *copy_back_arguments(const struct conf_route *conf,
 	}
 	if (conf->meta_prefix != NULL) {
 		add_option(&line, "--meta-prefix", conf->meta_prefix);
+	}
+	/* The target may resemble a store that the source has taken over from.
+	 */
+	if (has_source_switched(r) && !copy_back_is_from_backup(conf)) {
+		add_word(&line, "--not-old-store");
 	}
 	if (only_missing) {
 		add_option(&line, "--conflict", "target-wins");

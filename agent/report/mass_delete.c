@@ -160,8 +160,7 @@ static bool can_copy_back(const struct agent_route *r)
  * only the dry run is offered then. */
 static json_t *copy_back_json(const struct agent_route *r, bool was_rehearsed)
 {
-	char *arguments = copy_back_arguments(
-	    &r->conf, store_has_counters(r->source, r->source), true);
+	char *arguments = copy_back_arguments(r, true);
 	char *command = kv_asprintf("kvmirror sync %s", arguments);
 	char *preview = kv_asprintf("%s --dry-run", command);
 	json_t *way = json_pack(

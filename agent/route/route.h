@@ -264,9 +264,9 @@ struct route_params {
 	struct marks *marks;
 	/* Or NULL. In place of `marks`, see struct mark_watch. */
 	struct marks *source_marks;
-	/* A mark that may name the source under another address puts the route
-	 * in doubt. false: it warns, saves what it replaces, and goes on. */
-	bool doubts_mark;
+	/* --not-old-store: the mark that the route finds at its start causes
+	 * no doubt. */
+	bool is_not_old_store;
 	/* Or NULL. Borrowed; start the route only when its lead is taken. */
 	struct journal *journal;
 	struct replaced_place saves;

@@ -114,8 +114,8 @@ routes:
     drift: repair
 
     # What to do if the source went back to an older state or was replaced:
-    #   follow  make the target equal to it (default)
-    #   hold    write nothing until you run "kvmirror ctl release"
+    #   hold    write nothing until you decide (default)
+    #   follow  make the target equal to it
     #   strict  like hold, and also before a first copy over other data
     rollback: hold
 

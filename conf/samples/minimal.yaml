@@ -1,5 +1,4 @@
-# One route. It waits for you if the source is wiped or restored (`rollback`),
-# and compares both sides once a day (`verify`).
+# One route. It compares both sides once a day (`verify`).
 #
 #   kvmirror check minimal.yaml
 #   kvmirror run -c minimal.yaml
@@ -10,5 +9,4 @@ routes:
   - name: app
     source: etcd://127.0.0.1:2379/app
     target: sqlite:/var/lib/kvmirror/app.db
-    rollback: hold
     verify: {every: 24h}

@@ -9,7 +9,6 @@ from pathlib import Path
 
 FOLDERS = ("agent", "conf", "deploy", "state", "store")
 SUFFIXES = (".md", ".yaml", ".yml", ".sh", ".txt")
-HELP = "agent/cli/commands.c"
 # The routes in these files and folders lead to a standby store.
 STANDBYS = (
     "deploy/docs/between-datacenters.md",
@@ -36,7 +35,6 @@ PERSISTENT = (
 # A list item, with the lines below it that are indented further or empty.
 ITEM = re.compile(r"^([ #>]*)- (.*\n(?:\1 .*\n|\n)*)", re.M)
 SOURCE = re.compile(r"(?:^|[{,]) *source: (\S+)", re.M)
-FOLLOWING_SYNC = re.compile(r"kvmirror sync (\S+) [^`#\n]*(?:--follow|-f)\b[^`#\n]*")
 
 CODE_BLOCK = re.compile(r"^```.*?^```", re.M | re.S)
 # What a reader must not be given to paste.
@@ -61,19 +59,12 @@ def route_faults(text, is_standby, is_persistent):
         if not source or not can_go_back(source[1]):
             continue
         is_backup = "target: sqlite:" in settings
-        rollback = "strict" if is_persistent and not is_backup else "hold"
-        if f"rollback: {rollback}" not in settings:
-            yield f"the route from {source[1]} lacks `rollback: {rollback}`"
+        if is_persistent and not is_backup and "rollback: strict" not in settings:
+            yield f"the route from {source[1]} lacks `rollback: strict`"
         if not re.search(r"verify:[\s{]*(every: )?24h", settings):
             yield f"the route from {source[1]} lacks a daily `verify`"
         if is_standby and "leases: skip" not in settings:
             yield f"the route from {source[1]} lacks `leases: skip`"
-
-
-def command_faults(text):
-    for command in FOLLOWING_SYNC.finditer(text.replace("\\\n", " ")):
-        if can_go_back(command[1]) and "--rollback hold" not in command[0]:
-            yield f"`{command[0]}` lacks --rollback hold"
 
 
 def paste_faults(text):
@@ -85,7 +76,6 @@ def paste_faults(text):
 
 def shipped_files(root):
     yield from root.glob("*.md")
-    yield from root.glob(HELP)
     for folder in FOLDERS:
         for suffix in SUFFIXES:
             yield from root.glob(f"{folder}/**/*{suffix}")
@@ -97,7 +87,7 @@ def main(root):
         text = path.read_text(encoding="utf-8")
         is_standby = str(path.relative_to(root)).startswith(STANDBYS)
         is_persistent = str(path.relative_to(root)).startswith(PERSISTENT)
-        faults = [*route_faults(text, is_standby, is_persistent), *command_faults(text)]
+        faults = list(route_faults(text, is_standby, is_persistent))
         if path.suffix == ".md":
             faults += paste_faults(text)
         for fault in faults:

@@ -1,7 +1,6 @@
 # shellcheck shell=bash
-# People copy examples. Each one that follows a store has `rollback: hold`, and
-# each route also has a daily `verify`. A route to a standby has `leases: skip`,
-# and `rollback: strict` if its agent has a persistent disk.
+# People copy examples. Each route from a store has a daily `verify`. A route to a
+# standby has `leases: skip`, and `rollback: strict` if its agent has a persistent disk.
 # The manual's blocks have nothing that serves only a test, and replace no secret.
 EXAMPLES=$(dirname "${BASH_SOURCE[0]}")/examples.py
 
@@ -18,27 +17,18 @@ routes:
   - name: app
     source: etcd://a/app
 
-    rollback: hold
     verify:
       # How often.
       every: 24h
 END
 	sed 's/^./# &/' "$1/conf/a.yaml" | put "$1/deploy/values.yaml"
 	sed '$a\    leases: skip' "$1/conf/a.yaml" | put "$1/deploy/kubernetes/a.yaml"
-	put "$1/README.md" <<'END'
-kvmirror sync zk://a etcd://b
-kvmirror sync dir:config etcd://b --follow
-kvmirror sync zk://a etcd://b \
-    --follow --rollback hold
-END
 }
-bad_follow() { sed -i s/hold/follow/ "$1/conf/a.yaml"; }
-bad_commented_out() { sed -i 's/rollback/# &/' "$1/conf/a.yaml"; }
+bad_commented_out() { sed -i 's/verify/# &/' "$1/conf/a.yaml"; }
 bad_no_verify() { sed -i /every/d "$1/conf/a.yaml"; }
 bad_other_route() { sed -i 's|dir:config|zk://a|' "$1/conf/a.yaml"; }
 bad_one_line() { echo '  - {name: b, source: "zk://a"}' >>"$1/conf/a.yaml"; }
-bad_in_comment() { sed -i /rollback/d "$1/deploy/values.yaml"; }
-bad_command() { sed -i 's/ --rollback hold//' "$1/README.md"; }
+bad_in_comment() { sed -i /every/d "$1/deploy/values.yaml"; }
 bad_not_strict() { put "$1/deploy/kubernetes/overlays/production/a.yaml" <"$1/deploy/kubernetes/a.yaml"; }
 bad_standby() { sed -i /leases/d "$1/deploy/kubernetes/a.yaml"; }
 

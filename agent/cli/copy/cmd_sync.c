@@ -95,6 +95,7 @@ static int start(struct sync *s, const struct cli *cli, struct kv_err *err)
 	    .follow = s->args->follow,
 	    .dry_run = s->args->dry_run,
 	    .keep_others = true,
+	    .is_not_old_store = s->args->is_not_old_store,
 	    .timeout_ms = s->args->follow ? 0 : s->args->timeout_ms,
 	    .changed = changed_cb,
 	    .plan = plan_cb,

@@ -10,6 +10,7 @@
 #include "agent/cli/progress.h"
 #include "agent/cli/summary.h"
 #include "agent/context/dropped.h"
+#include "agent/context/text/command_text.h"
 #include "agent/context/text/topic.h"
 #include "agent/report/advice.h"
 #include "agent/report/inspect.h"
@@ -85,6 +86,25 @@ static bool is_over(struct oneshot *o)
 	}
 }
 
+static json_t *advice_of(const struct oneshot *o, const struct agent_route *r,
+			 enum wait_reason reason)
+{
+	char *again = kv_strdup("");
+	json_t *advice;
+
+	for (size_t i = 0; i < o->args->n_words; i++) {
+		char *word = command_word(o->args->words[i]);
+		char *longer = kv_asprintf("%s %s", again, word);
+
+		kv_free(word);
+		kv_free(again);
+		again = longer;
+	}
+	advice = advice_for_pass(r, reason, again);
+	kv_free(again);
+	return advice;
+}
+
 bool oneshot_changed(struct oneshot *o, const struct agent_route *r)
 {
 	struct route_status st;
@@ -106,7 +126,7 @@ bool oneshot_changed(struct oneshot *o, const struct agent_route *r)
 	o->worked = o->worked || st.phase == ROUTE_FOLLOWING || st.written > 0;
 	if (agent_signal(o->agent) == 0 && is_over(o)) {
 		o->done = true;
-		o->advice = advice_for_pass(r, st.held_for);
+		o->advice = advice_of(o, r, st.held_for);
 		if (st.forecast != NULL) {
 			o->findings = report_findings(st.forecast);
 		}

@@ -276,6 +276,7 @@ static int open_agent(struct job *j, struct kv_err *err)
 		j->args->dry_run ? sync_dry_run_flags(j->state_path) : 0,
 	    .only_route = j->only,
 	    .dry_run = j->args->dry_run,
+	    .is_not_old_store = j->args->is_not_old_store,
 	    .timeout_ms = j->args->timeout_ms,
 	    .changed = changed_cb,
 	    .plan = plan_cb,

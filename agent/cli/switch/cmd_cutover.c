@@ -35,10 +35,11 @@ static json_t *order_of(const struct cutover_watch *w)
 		(void)json_array_append_new(with,
 					    name == NULL ? json_null() : name);
 	}
-	return json_pack("{s:b, s:b, s:b, s:b, s:s, s:s, s:o*}", "back",
+	return json_pack("{s:b, s:b, s:b, s:b, s:s, s:s, s:o*, s:o*}", "back",
 			 a->back, "dry_run", a->dry_run, "freezes",
 			 a->freeze != NULL, "accept", a->accept, "quiet", quiet,
-			 "timeout", timeout, "with", with);
+			 "timeout", timeout, "with", with, "without_mark",
+			 a->without_mark ? json_true() : NULL);
 }
 
 /* --finish and --forget stop no writers, and have one direction. */

@@ -10,13 +10,6 @@ void cutover_print_rights(struct out *o, const json_t *c, const char *lead)
 {
 	const json_t *may_write = json_object_get(c, "may_write");
 
-	if (json_text_of(c, "unmarked")[0] != '\0') {
-		out_text(o,
-			 "%s%s, so only the state file will know of the "
-			 "cutover; grant access, set meta_prefix, or add `cut: "
-			 "yes` afterwards\n",
-			 lead, json_text_of(c, "unmarked"));
-	}
 	/* Without a reason, the cutover has ended before that test. */
 	if (json_is_null(may_write) &&
 	    json_text_of(c, "may_write_reason")[0] != '\0') {

@@ -83,6 +83,8 @@ struct keeper_ask {
 	const struct state_cut *with;
 	/* [in] for the others: the switch has happened, whatever fails now. */
 	bool decided;
+	/* [in] Fail if the side denies the mark. */
+	bool needs_mark;
 	/* [in] for LOOK: with `ha`, fail unless the other side takes a journal.
 	 */
 	bool tries_old;

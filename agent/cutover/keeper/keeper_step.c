@@ -103,11 +103,30 @@ static enum keeper_stage retry(struct keeper *k)
 	return give_up(k);
 }
 
+/* A switch that has happened, or may have, cannot be refused any more. */
+static bool needs_mark(const struct keeper_ask *q)
+{
+	return q != NULL && q->needs_mark && !q->decided && !q->unsure;
+}
+
+static enum keeper_stage refuse_unmarked(struct keeper *k, const char *verb)
+{
+	keeper_refuse_unmarked(k, verb);
+	/* Later, KV_REFUSED says that somebody else has switched the route. */
+	if (k->ask->what == PRIMARY_LOOK) {
+		k->err.status = KV_REFUSED;
+	}
+	return KEEPER_ANSWER;
+}
+
 /* Switches without a mark, if anything else will remember it. */
 static enum keeper_stage switch_unmarked(struct keeper *k, const char *verb)
 {
 	struct keeper_ask *q = k->ask;
 
+	if (needs_mark(q)) {
+		return refuse_unmarked(k, verb);
+	}
 	keeper_note_unmarked(k, verb, q->unmarked);
 	if (q->what == PRIMARY_PLEDGE) {
 		return KEEPER_PREPARE;
@@ -419,6 +438,9 @@ static enum keeper_stage after_read(struct keeper *k)
 	case ACTION_ADOPT:
 		return adopt_mark(k);
 	case ACTION_UNREADABLE:
+		if (needs_mark(q)) {
+			return refuse_unmarked(k, "read");
+		}
 		keeper_note_unmarked(k, "read",
 				     q == NULL ? k->unmarked : q->unmarked);
 		return succeed(k);
@@ -527,6 +549,9 @@ static enum keeper_stage after_trial(struct keeper *k, bool denied)
 	if (denied && was_old) {
 		keeper_refuse_journal(k);
 		return KEEPER_ANSWER;
+	}
+	if (denied && needs_mark(q)) {
+		return refuse_unmarked(k, "written");
 	}
 	if (denied) {
 		keeper_note_unmarked(k, "written", q->unmarked);

@@ -129,6 +129,45 @@ void keeper_note_unmarked(const struct keeper *k, const char *verb, char *text)
 		       meta_of(k), verb, shown_store(k, k->decision.side));
 }
 
+/* What lets kvmirror use the meta prefix at this store, as a new string. */
+static char *grant_for(const struct store *store, const char *meta)
+{
+	const char *backend = store_backend(store);
+
+	if (strcmp(backend, "etcd") == 0) {
+		return kv_asprintf("run `etcdctl role grant-permission ROLE "
+				   "readwrite %s/ --prefix=true` for "
+				   "kvmirror's role",
+				   meta);
+	}
+	if (strcmp(backend, "consul") == 0) {
+		return kv_asprintf("add `key_prefix \"%s/\" { policy = "
+				   "\"write\" }` to the token's policy",
+				   meta + 1);
+	}
+	if (strcmp(backend, "zookeeper") == 0) {
+		return kv_asprintf("create the znode %s, and grant kvmirror's "
+				   "login cdrwa on it with `setAcl -R`",
+				   meta);
+	}
+	return kv_asprintf("let kvmirror read and write %s", meta);
+}
+
+void keeper_refuse_unmarked(struct keeper *k, const char *verb)
+{
+	const struct store *store = k->stores.named[k->decision.side];
+	char *grant = grant_for(store, meta_of(k));
+
+	(void)kv_fail(&k->err, KV_DENIED,
+		      "the primary mark below %.60s cannot be %s at %.100s, so "
+		      "after a loss of the state file, the old store would "
+		      "overwrite it; %s, or set meta_prefix; --without-mark "
+		      "accepts that risk",
+		      meta_of(k), verb, shown_store(k, k->decision.side),
+		      grant);
+	kv_free(grant);
+}
+
 /* When the write may be repeated. */
 static uint64_t next_try_ms(const struct keeper *k)
 {

@@ -12,7 +12,7 @@
 	"both "                                                               \
 	"stores. Restore those that you need from a backup."
 
-#define WAYS_MAX 9
+#define WAYS_MAX 10
 #define WAY_STEPS_MAX 15
 
 /* What a way or one of its steps can depend on. */
@@ -44,8 +44,9 @@ enum advice_fact {
 	/* The source, by a switch: see fill.h. The second is certain. */
 	FACT_MAY_BE_FILLED = 1 << 22,
 	FACT_IS_FILLED = 1 << 23,
-	FACT_SAVES = 1 << 24, /* the values that it replaces */
-	ALL_FACTS = (1 << 25) - 1
+	FACT_SAVES = 1 << 24,	   /* the values that it replaces */
+	FACT_IS_OF_URIS = 1 << 25, /* and of no configuration */
+	ALL_FACTS = (1 << 26) - 1
 };
 
 struct situation {
@@ -58,6 +59,7 @@ struct situation {
 	const char *hold;
 	uint64_t target_lacks; /* with FACT_IS_FIRST_COPY */
 	const char *copy_back; /* the arguments of `sync`, see copy_back.h */
+	const char *again;     /* the arguments of the single `sync` itself */
 	const char *unowned;   /* ", such as KEY", or NULL */
 	const char
 	    *obstacle; /* of FACT_CANNOT_REJOIN: "until ..." or "because ..." */

@@ -51,6 +51,11 @@ char *way_expand(const char *text, const struct situation *s)
 	    {"{lacks}", lacks},
 	    {"{hold}", s->hold},
 	    {"{copy_back}", s->copy_back},
+	    {"{again}", s->again},
+	    {"{follow}",
+	     (s->facts & FACT_IS_OF_URIS) != 0
+		 ? "Repeat the command with --rollback follow"
+		 : "Set the route's `rollback` to `follow` for one pass"},
 	    {"{options}", suggest_options()},
 	    {"{config}", suggest_config_options()},
 	    {"{switch}", or_else(s->switch_options, suggest_switch_options())},

@@ -140,7 +140,7 @@ void doubt_judge(struct state_doubt *d, const struct doubt_facts *f)
 	}
 	if (doubt_is_new_mark(d, mark)) {
 		judge_mark(d, mark);
-		if (f->doubts_mark) {
+		if (!f->releases_mark) {
 			return;
 		}
 		doubt_release(d);

@@ -26,9 +26,9 @@
 struct doubt_facts {
 	const struct mark *stranger; /* see struct marks */
 	uint64_t forgotten;	     /* the same */
-	bool doubts_mark; /* otherwise the route releases that cause itself */
-	bool has_run;	  /* it has a checkpoint */
-	bool doubts_rollback; /* see ROLLBACK and FIRST_COPY above */
+	bool releases_mark;	     /* the route releases that cause itself */
+	bool has_run;		     /* it has a checkpoint */
+	bool doubts_rollback;	     /* see ROLLBACK and FIRST_COPY above */
 	const struct store_origin *source;
 };
 

@@ -15,8 +15,7 @@ static const struct mark first = {.there = true, .generation = 5, .time_ms = 4};
 
 static uint64_t judge_mark(struct state_doubt *d, const struct mark *mark)
 {
-	struct doubt_facts f = {
-	    .stranger = mark, .doubts_mark = true, .has_run = true};
+	struct doubt_facts f = {.stranger = mark, .has_run = true};
 
 	doubt_judge(d, &f);
 	return d->cause;
@@ -33,8 +32,7 @@ static uint64_t judge_source(struct state_doubt *d, struct store_origin source)
 
 static void an_older_checkpoint_accepts_marks_once(void **state KV_UNUSED)
 {
-	struct doubt_facts new_route = {.stranger = &first,
-					.doubts_mark = true};
+	struct doubt_facts new_route = {.stranger = &first};
 	struct state_doubt d = {0};
 
 	assert_int_equal(judge_mark(&d, &first), STATE_DOUBT_NONE);
@@ -79,10 +77,8 @@ static void a_mark_holds_for_as_long_as_it_counts(void **state KV_UNUSED)
 static void two_causes_need_two_releases(void **state KV_UNUSED)
 {
 	struct store_origin source = {.index = 3};
-	struct doubt_facts f = {.stranger = &first,
-				.doubts_mark = true,
-				.doubts_rollback = true,
-				.source = &source};
+	struct doubt_facts f = {
+	    .stranger = &first, .doubts_rollback = true, .source = &source};
 	struct state_doubt d = {.known = 1};
 
 	doubt_judge(&d, &f);

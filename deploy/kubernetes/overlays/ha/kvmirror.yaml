@@ -7,7 +7,6 @@ routes:
   - name: app
     source: etcd://etcd-a:2379/app
     target: etcd://etcd-b:2379/app
-    rollback: hold
     verify: {every: 24h}
     # Copied locks would never expire after a failover. With skip, a cutover does
     # not wait for lock holders.
