@@ -117,7 +117,7 @@ routes:
     #   hold    write nothing until you decide (default)
     #   follow  make the target equal to it
     #   strict  like hold, and also before a first copy over other data
-    rollback: hold
+    # rollback: strict
 
     # How long to keep values that were saved before they were overwritten or
     # deleted, in files beside the state file. With "off", none are saved.
