@@ -6,6 +6,10 @@
 #include "store/base/slice.h"
 #include "store/base/status.h"
 
+/* The bytes that need a backslash in a pattern that matches a given name: the
+ * wildcards, and what could be taken for a variable or for a second pattern. */
+#define GLOB_SPECIAL "*?[]\\$,;| "
+
 /* One element of a glob. */
 enum glob_kind {
 	GLOB_END,

@@ -5,53 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SEPARATORS ",;| \t\n"
 #define CAPITALS "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 #define NAME_BYTES CAPITALS "abcdefghijklmnopqrstuvwxyz0123456789_"
-
-/* Is the separator at `at` between two patterns? Names may contain blanks and
- * commas, so one side must look like the end or the start of a pattern. */
-static bool separates(const char *text, const char *at)
-{
-	const char *next = at + strspn(at, SEPARATORS);
-
-	if (at == text || *next == '\0') {
-		return false;
-	}
-	if (*next == '/' || at[-1] == '*' || strchr(text, '/') == NULL) {
-		return true;
-	}
-	if (at[0] == ',' && at[1] == ' ') {
-		return true;
-	}
-	if (*next == '*') {
-		return next[1] == '.' || next[1] == '*';
-	}
-	/* A shell's {a,b} */
-	return *at == ',' && memchr(text, '{', (size_t)(at - text)) != NULL &&
-	       strchr(at, '}') != NULL;
-}
-
-int lint_glob(const char *text, struct kv_err *err)
-{
-	bool in_set = false;
-
-	for (const char *p = text; *p != '\0'; p++) {
-		if (*p == '\\' && p[1] != '\0') {
-			p++;
-		} else if (*p == '[' || *p == ']') {
-			in_set = *p == '[';
-		} else if (!in_set && strchr(SEPARATORS, *p) != NULL &&
-			   separates(text, p)) {
-			return kv_fail(
-			    err, KV_BAD_ARGUMENT,
-			    "'%.200s' looks like two patterns, but is read as "
-			    "one; write a list with one entry for each pattern",
-			    text);
-		}
-	}
-	return KV_OK;
-}
 
 int lint_variables(const char *text, struct kv_err *err)
 {

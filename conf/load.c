@@ -356,8 +356,6 @@ static void lint(struct load *l, const struct row *row, const struct node *n)
 	}
 	if (row->expand != EXPAND_NONE) {
 		status = lint_variables(n->text, &warning);
-	} else if (row->place == ROUTE && row->list) {
-		status = lint_glob(n->text, &warning);
 	}
 	if (status != KV_OK && l->n_warnings++ < MISTAKES_MAX) {
 		(void)kv_wrap(&warning, "%s:%u: warning: %s", l->path, n->line,

@@ -16,6 +16,7 @@
 #include "agent/read/prefix/slashes.h"
 #include "agent/route/login_hint.h"
 #include "agent/route/route_lease.h"
+#include "agent/rules/slips.h"
 #include "conf/suggest.h"
 #include "store/base/files/input.h"
 #include "store/history.h"
@@ -112,7 +113,6 @@ static int check_uris(const struct cli *cli, const char *path,
 	int status = KV_OK;
 
 	slips_in_patterns(r, NULL);
-	slips_in_prefixes(r, NULL);
 	for (size_t i = 0; i < KV_COUNT(sides) && status == KV_OK; i++) {
 		status = check_uri(cli, uris[i], uses[i], NULL, err);
 		if (status != KV_OK) {
@@ -243,13 +243,15 @@ int cli_route_of_args(const struct cli *cli, struct cli_args *args,
 	if (status == KV_OK && args->n_args == 2) {
 		status = conf_route_set(r, "target", args->args[1], err);
 	}
+	if (status == KV_OK) {
+		status = slips_check(r, err);
+	}
 	if (status != KV_OK) {
 		return status;
 	}
 	if (!has_findings) {
 		slips_in_patterns(r, NULL);
 	}
-	slips_in_prefixes(r, NULL);
 	status = prepare_stores(cli, args, err);
 	if (status == KV_OK) {
 		warn_of_uris(cli, r, has_findings);

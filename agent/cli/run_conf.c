@@ -16,6 +16,7 @@
 #include "agent/context/text/topic.h"
 #include "agent/process/check.h"
 #include "agent/process/cuts/clashes.h"
+#include "agent/rules/slips.h"
 #include "store/internal/login_retry.h"
 
 /* What a reload does with one route of the file. */
@@ -343,12 +344,24 @@ static int check_switches(struct run *run, const struct conf *conf,
 	return status;
 }
 
+static bool is_edited(const struct run *run, const struct conf_route *r)
+{
+	const struct agent_route *old = agent_find(run->host.agent, r->name);
+
+	return old == NULL || !conf_route_eq(r, agent_conf(old));
+}
+
 /* Call this before the agent takes the routes of `conf`. */
 static int check_edits(struct run *run, const struct conf *conf,
 		       json_t *warnings, struct kv_err *err)
 {
 	for (size_t i = 0; i < conf->n_routes; i++) {
-		slips_in_prefixes(&conf->routes[i], warnings);
+		const struct conf_route *r = &conf->routes[i];
+
+		if (is_edited(run, r) && slips_check(r, err) != KV_OK) {
+			return kv_wrap(err, "%s:%u: route '%s'",
+				       run->args->conf, r->line, r->name);
+		}
 		slips_in_patterns(&conf->routes[i], warnings);
 	}
 	return ledgers_check(&run->ledgers, conf, run->host.agent, warnings,

@@ -7,6 +7,7 @@
 #include "agent/route/identity/fingerprint.h"
 #include "agent/route/route.h"
 #include "agent/rules/filter.h"
+#include "agent/rules/slips.h"
 #include "agent/write/shared.h"
 #include "store/internal/nesting.h"
 
@@ -163,6 +164,9 @@ static int check_each(const struct conf *conf, const struct stores_of_conf *p,
 		const struct conf_route *r = &conf->routes[i];
 
 		rv = route_check(r, p->ends[i].source, p->ends[i].target, err);
+		if (rv == KV_OK) {
+			rv = slips_check(r, err);
+		}
 		rv = take_mistake(all, r, rv, err);
 	}
 	for (size_t i = 0; i < p->n && rv == KV_OK && all->n == before; i++) {

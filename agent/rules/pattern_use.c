@@ -257,9 +257,6 @@ enum pattern_flaw pattern_flaw_of(const struct pattern *p)
 	if (p->excludes && p->example[0] != '\0') {
 		return PATTERN_LEAKS;
 	}
-	if (!p->excludes && glob_is_name(p->glob)) {
-		return PATTERN_NEVER_MATCHES;
-	}
 	if (p->relative != NULL) {
 		return PATTERN_HAS_PREFIX;
 	}
@@ -303,12 +300,6 @@ const char *pattern_warning(const struct pattern *p, char text[KV_ERR_TEXT_MAX])
 			       "exclude '%.130s' does not leave out the keys "
 			       "below it, such as %.130s; exclude '%.140s' too",
 			       p->glob, p->example, p->below);
-	} else if (flaw == PATTERN_NEVER_MATCHES) {
-		(void)snprintf(
-		    text, KV_ERR_TEXT_MAX,
-		    "include '%.180s' can match no key, because * does not "
-		    "match a /; '**/%.180s' matches at any depth",
-		    p->glob, p->glob);
 	} else if (flaw == PATTERN_HAS_PREFIX) {
 		explain_prefix(p, setting, text);
 	} else if (flaw == PATTERN_OMITS_BELOW) {

@@ -11,11 +11,10 @@
 enum pattern_flaw {
 	PATTERN_FINE,
 	PATTERN_UNMATCHED,
-	PATTERN_NEVER_MATCHES, /* an include without a slash */
-	PATTERN_HAS_PREFIX,    /* it repeats the source's prefix */
-	PATTERN_OMITS_BELOW,   /* an include of a directory without its keys */
-	PATTERN_OMITS_TOP,     /* an include of those keys without its value */
-	PATTERN_LEAKS	       /* an exclude, below which keys pass */
+	PATTERN_HAS_PREFIX,  /* it repeats the source's prefix */
+	PATTERN_OMITS_BELOW, /* an include of a directory without its keys */
+	PATTERN_OMITS_TOP,   /* an include of those keys without its value */
+	PATTERN_LEAKS	     /* an exclude, below which keys pass */
 };
 
 struct pattern {

@@ -129,9 +129,6 @@ cat >vars.yaml <<-'END'
 END
 expect_error "unset variable" 2 "vars.yaml:3: source: the environment variable WAIT is not set" check vars.yaml
 WAIT=hunter22 expect_error "wrong variable" 2 "busy_timeout: '\${...}' is not valid" check vars.yaml
-sed 's|v2.db|&?prefix=/*|' vars.yaml >vars2.yaml
-WAIT=1s "$KVMIRROR" check vars2.yaml 2>err >out || fail "a * in a prefix: $(cat err)"
-grep -q "not a wildcard" err || fail "no warning about the * in a prefix"
 run_expecting "a source" 0 store put sqlite:v1.db /k v
 run_expecting "a state file" 0 sync sqlite:v1.db sqlite:v2.db --state vars.db
 HOME=$PWD run_expecting "status without the variable" 0 status -c vars.yaml

@@ -114,18 +114,14 @@ cat >odd.yaml <<'END'
 state: $HOME/state.db
 routes:
   - name: odd
-    source: sqlite:a$SECRET1.db?prefix=/*
+    source: sqlite:a$SECRET1.db
     target: sqlite:${HOME}/b.db
-    include: /a/**, /b/**
-    exclude: ["*.key *.pem", "/my files/**", "/a,b", '/a\,/b', "/[, ]/x"]
 END
 piped 0 check odd.yaml
 one_line_with 'odd.yaml:1: warning: state: $HOME is not expanded; write ${HOME}'
 one_line_with "odd.yaml:4: warning: source: a variable without braces"
-one_line_with "not a wildcard"
 lines_with 0 SECRET1
 lines_with 2 "not expanded"
-lines_with 2 "two patterns"
 
 note "short settings, wait without a name, and the reverse route"
 cat >run.yaml <<END

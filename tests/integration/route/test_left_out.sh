@@ -67,7 +67,7 @@ ectl other del "" --prefix >/dev/null
 cat >"$T/raw.yaml" <<END
 state: $T/raw.state
 routes:
-  - {name: raw, source: "$E?raw_prefix=", target: "$(etcd_uri other)"}
+  - {name: raw, source: "$E?raw_prefix=", target: "$(etcd_uri other)?prefix=/"}
 END
 agent_start renaming run "$T/raw.yaml"
 check "raw_prefix in one URI" "$KVMIRROR" wait -c "$T/raw.yaml"
@@ -334,10 +334,6 @@ note "Flags"
 FLAGS=$(prefix_uri c /flags)
 flag /plain 0
 drops 0 "" "$FLAGS" "$E/flags"
-exits_saying "a doubled slash" 0 "" sync "$FLAGS" "$(prefix_uri c //slip)" --dry-run
-grep -q "without a name" "$T/err" || fail "no warning about a doubled slash"
-exits_saying "an escaped one" 0 "" sync "$FLAGS" "$(prefix_uri c /%2Fslip)" --dry-run
-! grep "without a name" "$T/err" || fail "a warning about an escaped slash"
 flag /job/.lock 3304740253564472344
 flag "/odd%20puts=7" 1
 drops 2 "drops the Flags of 2 keys, for example /job/.lock:" "$FLAGS" "$E/flags"

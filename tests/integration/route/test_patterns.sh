@@ -35,8 +35,6 @@ copy_afresh --exclude '*/tls.key' --exclude '**db' --quiet
 equal "keys" "/app /web/tls.key /x.key/a" "$(copied_keys)"
 equal "warnings" "" "$(grep 'this pattern' check.out)"
 warns "exclude '**/*secret*/**' too" --exclude '*secret*'
-warns "'**/*.key' matches" --include '*.key' --include /app
-equal "keys" /app "$(copied_keys)"
 for directory in /secrets /secrets/; do
 	warns "such as /secrets/db; exclude '/secrets/**' too" --exclude "$directory"
 	warns "'/secrets/**' matches the keys below" --include "$directory"
@@ -114,22 +112,11 @@ said "write '/a'"
 check_route_with sqlite:from.db 'exclude: [/, //a, /web/a]'
 not_said "this pattern"
 
-note "a prefix that ends in white space"
-for source in "$WEB"$'\n  &history=off' 'file:export.json?raw_prefix=web/ '; do
-	check_route_with "$source" ''
-	said_once "ends in white space"
-done
-check "sync" "$KVMIRROR" sync "$WEB" 'sqlite:web.db?prefix=/web '
-said_once "ends in white space"
-check_route_with "$WEB%20" ''
-not_said "white space"
-
-note "ctl reload shows both"
+note "ctl reload shows it"
 start_here
 await 30 kv_here ctl reload
-check_route_with "$WEB " 'exclude: ["/web /a"]'
+check_route_with "$WEB" 'exclude: [/web/a]'
 check "reload" kv_here ctl reload
-said_once "app: warning: source: the prefix ends in white space"
 said_once "write '/a'"
 stop_agent
 echo PASS
