@@ -110,6 +110,9 @@ struct conf_route {
 	size_t n_include;
 	char **exclude;
 	size_t n_exclude;
+	/* No setting: `exclude` is the list of a mark, whose patterns cover
+	 * only the keys that they match. */
+	bool has_exact_excludes;
 	uint64_t max_writes; /* keys a second; 0: no limit */
 	uint64_t max_bytes;  /* a second; 0: no limit */
 	enum conf_limit limit;

@@ -159,6 +159,16 @@ bool glob_is_name(const char *glob)
 	       strncmp(glob, "**", 2) != 0;
 }
 
+bool glob_is_plain(const char *glob)
+{
+	struct glob_token t;
+
+	do {
+		glob = glob_token(glob, &t);
+	} while (t.kind == GLOB_BYTE);
+	return t.kind == GLOB_END;
+}
+
 int glob_check_exclude(const char *glob, struct kv_err *err)
 {
 	return glob_is_name(glob) ? check_syntax(glob, err)

@@ -39,10 +39,13 @@ bool glob_set_has(const char *set, uint8_t byte);
 int glob_check(const char *glob, struct kv_err *err) KV_MUSTCHECK;
 
 /* Has the glob no '/', and no two stars at its start? It then matches no whole
- * key. As an exclude, it is compared with a key's last segment. */
+ * key. As an exclude, it is compared with each segment of a key. */
 bool glob_is_name(const char *glob);
 /* Like glob_check, but also accepts such a name. */
 int glob_check_exclude(const char *glob, struct kv_err *err) KV_MUSTCHECK;
+
+/* Is it free of wildcards? */
+bool glob_is_plain(const char *glob);
 
 /* Are these the same globs, in the same order? */
 bool globs_eq(char *const *a, size_t n_a, char *const *b, size_t n_b);

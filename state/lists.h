@@ -12,7 +12,7 @@
 enum state_class {
 	STATE_CLASS_OTHER,
 	STATE_CLASS_SIZE,	/* it is too large for the target */
-	STATE_CLASS_NAME,	/* the target cannot have its name */
+	STATE_CLASS_NAME,	/* the target or a filter rejects its name */
 	STATE_CLASS_UNREADABLE, /* a store does not let it be read */
 	STATE_CLASS_DENIED,	/* the target does not let it be written */
 	STATE_CLASSES
@@ -28,8 +28,19 @@ enum state_cause {
 	STATE_CAUSE_NO_RIGHT = 4,  /* to write it at the target */
 	STATE_CAUSE_UNSAVED = 5,   /* the target's value cannot be saved */
 	STATE_CAUSE_CONTESTED = 6, /* another client keeps changing it there */
+	/* The route leaves it out, but the target has it
+	 * (agent/read/left_behind.h). */
+	STATE_CAUSE_LEFT_BEHIND = 7,
+	/* An `include` names a key above it, but no pattern covers it. */
+	STATE_CAUSE_OMITTED = 8,
 	STATE_CAUSES
 };
+
+/* Does the key stay in quarantine for as long as the source has it as it is? */
+static inline bool state_is_unfit(enum state_cause cause)
+{
+	return cause == STATE_CAUSE_UNFIT || cause == STATE_CAUSE_OMITTED;
+}
 
 /* The codes of decisions. They are saved, and are values in JSON, so they never
  * change. */

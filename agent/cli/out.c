@@ -25,25 +25,13 @@ static void note(struct out *o, bool failed)
 	}
 }
 
-size_t out_printable(struct slice s)
-{
-	uint32_t c;
-	size_t n = utf8_decode(s, &c);
-
-	return c < 0x20 || IN(0x7f, c, 0x9f) || c == 0x61c ||
-		       IN(0x200e, c, 0x200f) || IN(0x2028, c, 0x202e) ||
-		       IN(0x2066, c, 0x2069)
-		   ? 0
-		   : n;
-}
-
 /* The length of what prints at the beginning of `s`, up to a byte `stop`. */
 static size_t printable_span(struct slice s, int stop)
 {
 	size_t at = 0, n = 1;
 
 	for (; at < s.n && s.p[at] != stop && n > 0; at += n) {
-		n = out_printable(slice_of(s.p + at, s.n - at));
+		n = utf8_printable(slice_of(s.p + at, s.n - at));
 	}
 	return at;
 }

@@ -47,8 +47,4 @@ int out_finish(struct out *o, int code) KV_MUSTCHECK;
  * printed, and out_finish reports it. */
 void out_json(struct out *o, json_t *object);
 
-/* The length of the character that `s` begins with. 0: it is not UTF-8, or a
- * terminal would obey it: a control character or a bidirectional mark. */
-size_t out_printable(struct slice s);
-
 #endif /* KV_OUT_H */

@@ -22,16 +22,51 @@ bool env_rights_hide(const struct route_env *env, struct slice source_key)
 	return store_why_unreadable(env->source, source_key) == NULL;
 }
 
-void env_map_and_check(enum mapping_mode mapping, const struct store *source,
-		       const struct store *target, struct slice source_key,
-		       struct content content, struct arena *arena,
-		       struct env_key *out)
+/* Would an exclude of all keys below `include` cancel another include? */
+static bool has_include_below(const struct conf_route *conf,
+			      const char *include, const char *below)
+{
+	for (size_t i = 0; i < conf->n_include; i++) {
+		const char *other = conf->include[i];
+
+		if (other != include && glob_match(below, slice_str(other))) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static int fail_omitted(const struct conf_route *conf, const char *include,
+			struct slice key, struct kv_err *err)
+{
+	char *all = glob_only_below(include);
+	char *rest = has_include_below(conf, include, all) ? glob_of_bytes(key)
+							   : kv_strdup(all);
+	int rv;
+
+	rv = kv_fail(err, KV_INVALID_KEY,
+		     "include '%.100s' does not cover the keys below it; "
+		     "include '%.110s' too to copy them, or exclude '%.150s' "
+		     "to leave them out",
+		     include, all, rest);
+	kv_free(all);
+	kv_free(rest);
+	return rv;
+}
+
+void env_map_and_check(const struct conf_route *conf, enum mapping_mode mapping,
+		       const struct store *source, const struct store *target,
+		       struct slice source_key, struct content content,
+		       struct arena *arena, struct env_key *out)
 {
 	struct kv_err err = {0};
-	int rv = mapping_to_target(mapping, source_key, arena, &out->key, &err);
+	const char *include = filter_include_above(conf, source_key);
+	int rv = include != NULL ? fail_omitted(conf, include, source_key, &err)
+				 : mapping_to_target(mapping, source_key, arena,
+						     &out->key, &err);
 
 	out->item = out->key;
-	out->cause = STATE_CAUSE_UNFIT;
+	out->cause = include != NULL ? STATE_CAUSE_OMITTED : STATE_CAUSE_UNFIT;
 	if (rv != KV_OK) {
 		out->key = slice_of(NULL, 0);
 		out->item = mapping_nameless(arena, source_key);

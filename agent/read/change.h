@@ -6,12 +6,12 @@
 #include "agent/rules/content.h"
 #include "agent/rules/filter.h"
 
-/* Is it a change of a key that the route copies? */
+/* Is it a change of a key that the route copies or lists? */
 static inline bool change_passes(const struct conf_route *conf,
 				 const struct store *source,
 				 const struct store_change *c)
 {
-	return c->action != STORE_GET && filter_pass(conf, c->key) &&
+	return c->action != STORE_GET && filter_notices(conf, c->key) &&
 	       !excluded_files_took(source, c);
 }
 

@@ -358,7 +358,7 @@ static bool is_left_out(const struct diff *d, const struct merge_item *item)
 		return false;
 	}
 	/* An unreadable key is excused only once it is in quarantine. */
-	if (item->refused != NULL && item->cause == STATE_CAUSE_UNFIT) {
+	if (item->refused != NULL && state_is_unfit(item->cause)) {
 		return true;
 	}
 	if (merge_has_row(item, STATE_ROW_STALE)) {

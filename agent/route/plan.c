@@ -185,8 +185,9 @@ static void decide_again(struct plan *p, struct plan_line *line,
 	struct reconcile_out out;
 	struct env_key mapped;
 
-	env_map_and_check(p->env->mapping, p->env->source, p->env->target,
-			  pair->key, content_of_pair(pair), &p->arena, &mapped);
+	env_map_and_check(p->env->conf, p->env->mapping, p->env->source,
+			  p->env->target, pair->key, content_of_pair(pair),
+			  &p->arena, &mapped);
 	in->source = decide_side_of(pair, pair->index);
 	in->obstacle = mapped.refused != NULL ? OBSTACLE_UNFIT : OBSTACLE_NONE;
 	in->same_data = kv_hash_eq(&in->source.hash, &in->target.hash);

@@ -57,6 +57,9 @@ struct slice coverage_settings(const struct conf_route *conf,
 	for (size_t i = 0; i < conf->n_exclude; i++) {
 		add_setting(&b, "exclude", conf->exclude[i]);
 	}
+	if (conf->n_exclude > 0) {
+		add_setting(&b, "excludes_below", "yes");
+	}
 	if (conf->meta_at[0].own != 0) {
 		char *glob = kv_asprintf(
 		    "/%s/**", conf->meta_prefix + conf->meta_at[0].own - 1);
@@ -160,7 +163,11 @@ static bool manifest_has(const struct store_manifest *manifest,
 	}
 	key =
 	    slice_of(stored.p + manifest->tree.n, stored.n - manifest->tree.n);
-	if (matches(manifest, "exclude", key, glob_excludes)) {
+	/* Up to 1.1, a backup had the keys below an excluded one. */
+	if (matches(manifest, "exclude", key,
+		    has_setting(manifest, "excludes_below")
+			? glob_excludes
+			: glob_excludes_exactly)) {
 		return false;
 	}
 	return !has_setting(manifest, "include") ||

@@ -6,6 +6,7 @@
  * only take bytes that the later one can take as well. */
 #include "agent/rules/filter.h"
 
+#include "store/base/text/utf8.h"
 #include "store/store.h"
 
 /* Where to try again when the text after a wildcard did not match. */
@@ -49,7 +50,28 @@ static bool retreat(struct retry *star, struct retry *stars, struct slice key,
 	return true;
 }
 
-bool glob_match(const char *glob, struct slice key)
+/* How much of a key a pattern has to match. */
+enum reach {
+	REACH_ALL,
+	REACH_PATH,  /* all of it, or up to one of its slashes */
+	REACH_ABOVE, /* only up to one of its slashes */
+	REACH_START  /* any number of its first bytes */
+};
+
+static bool may_end_at(enum reach reach, struct slice key, size_t i)
+{
+	if (reach == REACH_START) {
+		return true;
+	}
+	if (i == key.n) {
+		return reach != REACH_ABOVE;
+	}
+	return reach != REACH_ALL && i > 0 && key.p[i] == '/';
+}
+
+/* The pattern is the text from `glob` up to `end`. */
+static bool match(const char *glob, const char *end, struct slice key,
+		  enum reach reach)
 {
 	struct retry star = {0}, stars = {0};
 	size_t i = 0;
@@ -58,6 +80,9 @@ bool glob_match(const char *glob, struct slice key)
 		struct glob_token t;
 		const char *next = glob_token(glob, &t);
 
+		if (glob >= end) {
+			t.kind = GLOB_END;
+		}
 		if (t.kind == GLOB_BAD) {
 			return false;
 		}
@@ -66,7 +91,7 @@ bool glob_match(const char *glob, struct slice key)
 		} else if (t.kind == GLOB_STARS) {
 			star.glob = NULL;
 			stars = (struct retry){next, i};
-		} else if (t.kind == GLOB_END && i == key.n) {
+		} else if (t.kind == GLOB_END && may_end_at(reach, key, i)) {
 			return true;
 		} else if (i < key.n && match_one(&t, key.p[i])) {
 			i++;
@@ -80,7 +105,100 @@ bool glob_match(const char *glob, struct slice key)
 	}
 }
 
+bool glob_match(const char *glob, struct slice key)
+{
+	return match(glob, glob + strlen(glob), key, REACH_ALL);
+}
+
+char *glob_of_bytes(struct slice bytes)
+{
+	char *glob = kv_malloc(2 * bytes.n + 1);
+	char *end = glob;
+
+	for (size_t i = 0; i < bytes.n;) {
+		size_t n = utf8_printable(slice_of(bytes.p + i, bytes.n - i));
+
+		if (n == 0) {
+			*end++ = '?';
+			i++;
+			continue;
+		}
+		if (strchr(GLOB_SPECIAL, bytes.p[i]) != NULL) {
+			*end++ = '\\';
+		}
+		memcpy(end, bytes.p + i, n);
+		end += n;
+		i += n;
+	}
+	*end = '\0';
+	return glob;
+}
+
+/* ---- one pattern of `exclude` ---- */
+
+/* Does it end in a slash, with at most stars since the slash before? It then
+ * selects the keys that stand for folders, not the folders of some name. */
+static bool selects_folder_keys(const char *glob, const char *end)
+{
+	const char *p = end - 1;
+
+	if (end == glob || *p != '/') {
+		return false;
+	}
+	while (p > glob && p[-1] == '*') {
+		p--;
+	}
+	return p == glob || (p[-1] == '/' && p < end - 1);
+}
+
+/* Compares a name with the segments that follow a slash. `reach` is REACH_PATH
+ * for all of them, and REACH_ABOVE for all but the last. */
+static bool match_segments(const char *glob, const char *end, struct slice key,
+			   enum reach reach)
+{
+	const uint8_t *slash = key.n == 0 ? NULL : memchr(key.p, '/', key.n);
+
+	while (slash != NULL) {
+		const uint8_t *name = slash + 1;
+		size_t n = key.n - (size_t)(name - key.p);
+
+		slash = memchr(name, '/', n);
+		if (slash != NULL) {
+			n = (size_t)(slash - name);
+		} else if (reach == REACH_ABOVE) {
+			return false;
+		}
+		if (n > 0 && match(glob, end, slice_of(name, n), REACH_ALL)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* `reach` is REACH_PATH or REACH_ABOVE. */
+static bool covers(const char *glob, struct slice key, enum reach reach)
+{
+	const char *end = glob + strlen(glob);
+
+	if (glob_is_name(glob)) {
+		return match_segments(glob, end, key, reach);
+	}
+	if (selects_folder_keys(glob, end)) {
+		return reach == REACH_PATH && match(glob, end, key, REACH_ALL);
+	}
+	if (end == glob || end[-1] != '/') {
+		return match(glob, end, key, reach);
+	}
+	return glob_is_plain(glob) ? match(glob, end - 1, key, reach)
+				   : match(glob, end, key, REACH_START);
+}
+
 bool glob_excludes(const char *glob, struct slice key)
+{
+	return covers(glob, key, REACH_PATH);
+}
+
+bool glob_excludes_exactly(const char *glob, struct slice key)
 {
 	size_t at = key.n;
 
@@ -93,17 +211,87 @@ bool glob_excludes(const char *glob, struct slice key)
 	return at < key.n && glob_match(glob, slice_of(key.p + at, key.n - at));
 }
 
-static bool match_any(char **globs, size_t n, struct slice key,
-		      bool (*match)(const char *glob, struct slice key))
+static enum glob_kind last_kind(const char *glob)
 {
-	size_t i;
+	struct glob_token t;
+	enum glob_kind last = GLOB_END;
 
-	for (i = 0; i < n; i++) {
-		if (match(globs[i], key)) {
+	for (glob = glob_token(glob, &t);
+	     t.kind != GLOB_END && t.kind != GLOB_BAD;
+	     glob = glob_token(glob, &t)) {
+		last = t.kind;
+	}
+	return t.kind == GLOB_END ? last : GLOB_BAD;
+}
+
+bool glob_ends_in_stars(const char *glob)
+{
+	return last_kind(glob) == GLOB_STARS;
+}
+
+char *glob_below(const char *glob)
+{
+	const char *end = glob + strlen(glob);
+
+	if (glob_is_name(glob)) {
+		return kv_asprintf("**/%s/**", glob);
+	}
+	if (end == glob || glob_ends_in_stars(glob) ||
+	    selects_folder_keys(glob, end)) {
+		return NULL;
+	}
+	if (end - glob >= 2 && strcmp(end - 2, "/*") == 0) {
+		return kv_asprintf("%s*", glob);
+	}
+	return kv_asprintf("%s%s", glob, end[-1] == '/' ? "**" : "/**");
+}
+
+char *glob_only_below(const char *glob)
+{
+	bool is_folder = glob[0] != '\0' && glob[strlen(glob) - 1] == '/';
+
+	return kv_asprintf("%s%s", glob, is_folder ? "?**" : "/**");
+}
+
+/* Does the pattern exclude every key that begins with these bytes? Final stars
+ * match whatever follows them. */
+static bool excludes_all_below(const char *glob, struct slice begin)
+{
+	enum glob_kind last = last_kind(glob);
+	bool ends_open = last == GLOB_STAR || last == GLOB_STARS;
+
+	return covers(glob, begin, ends_open ? REACH_PATH : REACH_ABOVE);
+}
+
+static bool matches_all_below(const char *glob, struct slice begin)
+{
+	return glob_ends_in_stars(glob) && glob_match(glob, begin);
+}
+
+/* ---- all patterns of a route ---- */
+
+static bool match_any(char **globs, size_t n, struct slice key,
+		      bool (*matches)(const char *glob, struct slice key))
+{
+	for (size_t i = 0; i < n; i++) {
+		if (matches(globs[i], key)) {
 			return true;
 		}
 	}
 	return false;
+}
+
+bool filter_excludes(const struct conf_route *route, struct slice source_key)
+{
+	return match_any(route->exclude, route->n_exclude, source_key,
+			 route->has_exact_excludes ? glob_excludes_exactly
+						   : glob_excludes);
+}
+
+static bool is_included(const struct conf_route *route, struct slice key)
+{
+	return route->n_include == 0 ||
+	       match_any(route->include, route->n_include, key, glob_match);
 }
 
 /* Is the key at or below a meta prefix? `at`: see conf_route.meta_at. */
@@ -139,14 +327,80 @@ bool filter_pass(const struct conf_route *route, struct slice source_key)
 		return true; /* this key is there only if `prefix_value` asks
 				for it */
 	}
+	return !filter_is_meta(route, source_key) &&
+	       !filter_excludes(route, source_key) &&
+	       is_included(route, source_key);
+}
+
+const char *filter_exclude_above(const struct conf_route *route,
+				 struct slice source_key)
+{
 	if (filter_is_meta(route, source_key) ||
+	    !is_included(route, source_key) ||
 	    match_any(route->exclude, route->n_exclude, source_key,
-		      glob_excludes)) {
-		return false;
+		      glob_excludes_exactly)) {
+		return NULL;
 	}
-	return route->n_include == 0 ||
-	       match_any(route->include, route->n_include, source_key,
-			 glob_match);
+	for (size_t i = 0; i < route->n_exclude; i++) {
+		if (glob_excludes(route->exclude[i], source_key)) {
+			return route->exclude[i];
+		}
+	}
+	return NULL;
+}
+
+/* Has the pattern no wildcard, and is the key below the path that it names? */
+static bool names_path_above(const char *glob, struct slice key)
+{
+	const char *end = glob + strlen(glob);
+
+	return glob_is_plain(glob) && end > glob &&
+	       match(glob, end, key,
+		     end[-1] == '/' ? REACH_START : REACH_ABOVE);
+}
+
+/* Do the pattern's first segments match the key? Two stars do not count,
+ * because they lead through every key. */
+static bool leads_through(const char *glob, struct slice key)
+{
+	const char *stars = strstr(glob, "**");
+
+	if (key.n > 1 && key.p[key.n - 1] == '/') {
+		key.n--;
+	}
+	for (const char *p = strchr(glob, '/');
+	     p != NULL && (stars == NULL || p < stars);
+	     p = strchr(p + 1, '/')) {
+		if (p[1] != '\0' && match(glob, p, key, REACH_ALL)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+const char *filter_include_above(const struct conf_route *route,
+				 struct slice source_key)
+{
+	const char *nearest = NULL;
+
+	for (size_t i = 0; i < route->n_include; i++) {
+		const char *glob = route->include[i];
+
+		if (names_path_above(glob, source_key) &&
+		    (nearest == NULL || strlen(glob) > strlen(nearest))) {
+			nearest = glob;
+		}
+	}
+	if (nearest == NULL || is_included(route, source_key) ||
+	    filter_is_meta(route, source_key) ||
+	    filter_excludes(route, source_key)) {
+		return NULL;
+	}
+	/* To exclude such a key would also exclude the included ones. */
+	return match_any(route->include, route->n_include, source_key,
+			 leads_through)
+		   ? NULL
+		   : nearest;
 }
 
 bool filter_passes_all(const struct conf_route *route, bool but_own_meta)
@@ -160,19 +414,6 @@ bool filter_passes_all(const struct conf_route *route, bool but_own_meta)
 		return false;
 	}
 	return (!has_own || but_own_meta) && (!has_usual || is_usual);
-}
-
-bool glob_ends_in_stars(const char *glob)
-{
-	struct glob_token t;
-	enum glob_kind last = GLOB_END;
-
-	for (glob = glob_token(glob, &t);
-	     t.kind != GLOB_END && t.kind != GLOB_BAD;
-	     glob = glob_token(glob, &t)) {
-		last = t.kind;
-	}
-	return t.kind == GLOB_END && last == GLOB_STARS;
 }
 
 /* Do all keys that match the glob differ from `begin` in one of their first
@@ -202,12 +443,9 @@ bool filter_leaves_out_below(const struct conf_route *route, struct slice begin)
 	for (size_t i = 0; out && i < route->n_include; i++) {
 		out = begins_otherwise(route->include[i], begin);
 	}
-	for (size_t i = 0; !out && i < route->n_exclude; i++) {
-		/* The last two stars match whatever follows `begin`. */
-		out = glob_ends_in_stars(route->exclude[i]) &&
-		      glob_match(route->exclude[i], begin);
-	}
-	return out;
+	return out || match_any(route->exclude, route->n_exclude, begin,
+				route->has_exact_excludes ? matches_all_below
+							  : excludes_all_below);
 }
 
 bool filter_leaves_out(const struct conf_route *route, struct slice begin)
@@ -221,12 +459,24 @@ bool filter_leaves_out(const struct conf_route *route, struct slice begin)
 	return filter_leaves_out_below(route, begin);
 }
 
+/* Is `glob` the pattern `exclude`, or the one for the keys below it? */
+static bool is_spelled_by(const struct conf_route *route, const char *exclude,
+			  const char *glob)
+{
+	char *below = route->has_exact_excludes ? NULL : glob_below(exclude);
+	bool is = strcmp(exclude, glob) == 0 ||
+		  (below != NULL && strcmp(below, glob) == 0);
+
+	kv_free(below);
+	return is;
+}
+
 bool filter_leaves_out_matches(const struct conf_route *route, const char *glob)
 {
 	struct slice begin = slice_of(glob, strcspn(glob, "*?[\\"));
 
 	for (size_t i = 0; i < route->n_exclude; i++) {
-		if (strcmp(route->exclude[i], glob) == 0) {
+		if (is_spelled_by(route, route->exclude[i], glob)) {
 			return true;
 		}
 	}
@@ -280,8 +530,7 @@ bool filter_wants_below(const struct conf_route *route, struct slice source_key)
 	bool wants;
 
 	if (route->n_include == 0 || filter_is_meta(route, source_key) ||
-	    match_any(route->exclude, route->n_exclude, source_key,
-		      glob_excludes)) {
+	    filter_excludes(route, source_key)) {
 		return false;
 	}
 	bytes = kv_malloc(source_key.n + 1);

@@ -22,21 +22,6 @@ static char *glob_top(const char *glob)
 					     : NULL;
 }
 
-/* NULL: the glob matches the keys below its matches, too. */
-static char *glob_below(const char *glob)
-{
-	if (glob_is_name(glob)) {
-		return kv_asprintf("**/%s/**", glob);
-	}
-	if (ends_in(glob, "**")) {
-		return NULL;
-	}
-	if (ends_in(glob, "/*")) {
-		return kv_asprintf("%s*", glob);
-	}
-	return kv_asprintf("%s%s", glob, ends_in(glob, "/") ? "**" : "/**");
-}
-
 static bool is_listed(char **globs, size_t n, const char *glob)
 {
 	for (size_t i = 0; glob != NULL && i < n; i++) {

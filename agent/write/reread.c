@@ -26,8 +26,8 @@ struct batch_item *reread_add_seen(const struct route_env *env, struct batch *b,
 	struct batch_item *it;
 	struct env_key mapped;
 
-	env_map_and_check(env->mapping, env->source, env->target, source_key,
-			  content, &b->arena, &mapped);
+	env_map_and_check(env->conf, env->mapping, env->source, env->target,
+			  source_key, content, &b->arena, &mapped);
 	if (mapped.refused == NULL) {
 		return reread_add(b, mapped.key, source_key, 0);
 	}
@@ -37,8 +37,9 @@ struct batch_item *reread_add_seen(const struct route_env *env, struct batch *b,
 	it->step = ITEM_DONE;
 	if (pair != NULL && !filter_skips(env->conf, pair->leased)) {
 		content.unreadable = pair->unreadable;
-		env_map_and_check(env->mapping, env->source, env->target,
-				  source_key, content, &b->arena, &mapped);
+		env_map_and_check(env->conf, env->mapping, env->source,
+				  env->target, source_key, content, &b->arena,
+				  &mapped);
 		it->listed = LISTED_QUARANTINED;
 		it->refused = mapped.refused;
 		it->cause = mapped.cause;

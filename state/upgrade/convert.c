@@ -57,23 +57,32 @@ static bool has_option(struct slice view, const char *name)
 	return memmem(view.p, view.n, name, strlen(name)) != NULL;
 }
 
-/* Early versions copied keys that this `exclude` leaves out today: a pattern
- * for a name, and any pattern for the files of a folder. Later ones said in a
- * field that they did not. */
-static bool was_ignored(struct slice stores, struct slice filters,
-			struct slice exclude)
+/* Early versions copied keys that this `exclude` leaves out today: those below
+ * its matches, and the files of a folder. Later ones said in a field that they
+ * did not copy those files. */
+static bool was_narrower(struct slice stores, struct slice filters,
+			 struct slice exclude)
 {
 	bool is_name = memchr(exclude.p, '/', exclude.n) == NULL &&
 		       !slice_starts(exclude, slice_str("**"));
+	bool ends_in_stars =
+	    exclude.n >= 2 && memcmp(exclude.p + exclude.n - 2, "**", 2) == 0;
 	struct slice view = fields_value(filters, "source_view");
 	bool has_files =
 	    fields_have(stores, "source", slice_str("dir")) &&
 	    (has_option(view, "strip=") || has_option(view, "expand="));
 
-	if (is_name && !fields_have(filters, "exclude_name", exclude)) {
+	if (is_name || !ends_in_stars) {
 		return true;
 	}
 	return has_files && fields_value(filters, "exclude_files").n == 0;
+}
+
+/* The keys below an `include` without wildcards were not listed. */
+static bool may_omit_keys(struct slice include)
+{
+	return memchr(include.p, '*', include.n) == NULL ||
+	       memchr(include.p, '\\', include.n) != NULL;
 }
 
 static void copy_field(char **text, const struct field *f)
@@ -121,7 +130,9 @@ const char *convert_filters(const char *stores, const char *filters,
 			add_setting(&text, all, "prefix_value", "skip");
 		}
 		is_outdated |= field_is(&f, "exclude") &&
-			       was_ignored(slice_str(stores), all, f.value);
+			       was_narrower(slice_str(stores), all, f.value);
+		is_outdated |=
+		    field_is(&f, "include") && may_omit_keys(f.value);
 	}
 	if (is_outdated) { /* no route has this field, so it reconciles */
 		fields_append(&text, "outdated", "yes");

@@ -4,6 +4,7 @@
 #include "agent/cli/out.h"
 #include "agent/context/text/command_text.h"
 #include "agent/context/text/escape.h"
+#include "agent/rules/filter.h"
 
 /* Frees the command. cli_complain() would shorten a long one. */
 static void suggest(const char *text, char *command)
@@ -37,7 +38,7 @@ static void print_for_backup(const struct history_advice *a, struct slice tree)
 	struct slice longer = tree.n > a->prefix.n ? tree : a->prefix;
 	size_t common = KV_MIN(tree.n, a->prefix.n);
 	char *rest =
-	    history_key_pattern(slice_of(longer.p + common, longer.n - common));
+	    glob_of_bytes(slice_of(longer.p + common, longer.n - common));
 
 	print_indented(history_advice_for_file(a, tree, TREE_FILTERS));
 	if (tree.n > common) {

@@ -1,12 +1,13 @@
 /* history_names.c: selects the keys of one delete; see history_names.h. */
 #include "agent/cli/store/history_names.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 
 #include "agent/cli/copy/history_advice.h"
-#include "agent/cli/out.h"
 #include "agent/context/text/command_text.h"
 #include "agent/rules/filter.h"
+#include "store/base/text/utf8.h"
 
 /* Enough to name each key of a transaction within etcd's default limit. */
 #define PATTERNS_MAX 128
@@ -150,16 +151,21 @@ static size_t end_of_group(const struct range *r, size_t first, size_t before,
 								    : last;
 }
 
-/* An unprintable byte becomes '?' in a pattern, which matches others too. */
+/* Does the pattern match a name with this role? An unprintable byte becomes '?'
+ * in a pattern, which matches others too. A pattern that must spare the wanted
+ * names is an exclude, so it also covers those below it. */
 static bool matches_by_accident(const struct range *r, const char *pattern,
 				enum role role)
 {
-	if (strchr(pattern, '?') == NULL) {
+	if (role != WANTED && strchr(pattern, '?') == NULL) {
 		return false;
 	}
 	for (size_t i = 0; i < r->n; i++) {
+		struct slice key = r->names[i].key;
+
 		if (role_of(r, i) == role &&
-		    glob_match(pattern, r->names[i].key)) {
+		    (role == WANTED ? glob_excludes(pattern, key)
+				    : glob_match(pattern, key))) {
 			return true;
 		}
 	}
@@ -187,7 +193,7 @@ static bool cover(const struct range *r, enum role role, struct patterns *p)
 		if (last == first ||
 		    matches_by_accident(r, pattern, opposite)) {
 			kv_free(pattern);
-			pattern = history_key_pattern(r->names[first].key);
+			pattern = glob_of_bytes(r->names[first].key);
 			last = first;
 		}
 		p->list[p->n++] = pattern;
@@ -197,6 +203,53 @@ static bool cover(const struct range *r, enum role role, struct patterns *p)
 		first = next_with(r, last + 1, role);
 	}
 	return first == r->n;
+}
+
+static bool has_pattern(const struct patterns *p, const char *pattern)
+{
+	for (size_t i = 0; i < p->n; i++) {
+		if (strcmp(p->list[i], pattern) == 0) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Turns /a into /[a], which matches the same key. Frees the former. */
+static char *with_wildcard(char *pattern)
+{
+	char *other;
+	int n = 0;
+
+	while (pattern[n] != '\0' && !isalnum((uint8_t)pattern[n])) {
+		n++;
+	}
+	if (pattern[n] == '\0') {
+		return pattern;
+	}
+	other =
+	    kv_asprintf("%.*s[%c]%s", n, pattern, pattern[n], pattern + n + 1);
+	kv_free(pattern);
+	return other;
+}
+
+/* The restore would list the keys below an include without wildcards. Excludes
+ * them, or adds a wildcard if some of them are wanted. */
+static void settle_keys_below(const struct range *r, struct patterns *includes,
+			      struct patterns *excludes)
+{
+	for (size_t i = 0; i < includes->n; i++) {
+		char *below = glob_only_below(includes->list[i]);
+		bool is_open = glob_is_plain(includes->list[i]) &&
+			       !has_pattern(includes, below);
+
+		if (is_open && matches_by_accident(r, below, WANTED)) {
+			includes->list[i] = with_wildcard(includes->list[i]);
+		} else if (is_open) {
+			excludes->list[excludes->n++] = kv_strdup(below);
+		}
+		kv_free(below);
+	}
 }
 
 static void append_options(char **words, const char *option,
@@ -224,7 +277,7 @@ static void free_patterns(struct patterns *p)
 static char *shortest_options(const struct range *r, struct slice begin)
 {
 	struct patterns all = {.list = {history_pattern(begin)}, .n = 1};
-	struct patterns wanted = {0}, unwanted = {0};
+	struct patterns wanted = {0}, unwanted = {0}, below = {0};
 	bool can_include = cover(r, WANTED, &wanted);
 	bool can_exclude = cover(r, UNWANTED, &unwanted);
 	char *words = NULL;
@@ -232,7 +285,9 @@ static char *shortest_options(const struct range *r, struct slice begin)
 	/* Includes get a head start: they match fewer keys that are not in the
 	 * list at all. */
 	if (can_include && (!can_exclude || wanted.n <= unwanted.n + 3)) {
+		settle_keys_below(r, &wanted, &below);
 		append_options(&words, "--include", &wanted);
+		append_options(&words, "--exclude", &below);
 	} else if (can_exclude) {
 		append_options(&words, "--include", &all);
 		append_options(&words, "--exclude", &unwanted);
@@ -240,6 +295,7 @@ static char *shortest_options(const struct range *r, struct slice begin)
 	free_patterns(&all);
 	free_patterns(&wanted);
 	free_patterns(&unwanted);
+	free_patterns(&below);
 	return words;
 }
 
@@ -248,7 +304,7 @@ static struct slice printable_start(struct slice s)
 	size_t n = 0, step = 1;
 
 	while (n < s.n && step > 0) {
-		step = out_printable(slice_of(s.p + n, s.n - n));
+		step = utf8_printable(slice_of(s.p + n, s.n - n));
 		n += step;
 	}
 	return slice_of(s.p, n);

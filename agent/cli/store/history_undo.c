@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "agent/context/text/command_text.h"
+#include "agent/rules/filter.h"
 
 /* Where the line of a large delete ends in the held text. */
 struct undo_place {
@@ -59,7 +60,7 @@ void history_undo_add_run(struct history_undo *u, uint64_t revision)
 static void note_own_key(struct history_undo *u, const struct undo_place *p)
 {
 	struct slice key = p->begin;
-	char *pattern, *word, *filters, *command;
+	char *pattern, *word, *below, *below_word, *filters, *command;
 	uint64_t revision;
 
 	while (key.n > 0 && key.p[key.n - 1] != '/') {
@@ -73,9 +74,11 @@ static void note_own_key(struct history_undo *u, const struct undo_place *p)
 	if (revision == 0 || revision == p->revision) {
 		return;
 	}
-	pattern = history_key_pattern(key);
+	pattern = glob_of_bytes(key);
 	word = command_word(pattern);
-	filters = kv_asprintf("--include %s", word);
+	below = glob_only_below(pattern);
+	below_word = command_word(below);
+	filters = kv_asprintf("--include %s --exclude %s", word, below_word);
 	command = history_advice_for_etcd(u->advice, revision - 1, filters);
 	out_text(u->out,
 		 "  # The tree's own key was deleted in r%" PRIu64
@@ -85,6 +88,8 @@ static void note_own_key(struct history_undo *u, const struct undo_place *p)
 	out_text(u->out, "\n");
 	kv_free(pattern);
 	kv_free(word);
+	kv_free(below);
+	kv_free(below_word);
 	kv_free(filters);
 	kv_free(command);
 }

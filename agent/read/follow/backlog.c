@@ -65,8 +65,8 @@ void backlog_put_change(struct backlog_put *put, const struct store_change *c)
 	if (!change_passes(env->conf, env->source, c)) {
 		return;
 	}
-	env_map_and_check(env->mapping, env->source, env->target, c->key,
-			  content_none(), &put->arena, &mapped);
+	env_map_and_check(env->conf, env->mapping, env->source, env->target,
+			  c->key, content_none(), &put->arena, &mapped);
 	row.key = mapped.item;
 	backlog_put_add(put, &row);
 }
@@ -132,8 +132,9 @@ static void fill_item(struct backlog *log, struct batch *b,
 	if (row->source_key.n == 0) {
 		return;
 	}
-	env_map_and_check(log->env->mapping, log->env->source, log->env->target,
-			  row->source_key, content, &b->arena, &mapped);
+	env_map_and_check(log->env->conf, log->env->mapping, log->env->source,
+			  log->env->target, row->source_key, content, &b->arena,
+			  &mapped);
 	if (!row->is_delete) {
 		it->refused = mapped.refused;
 		it->cause = mapped.cause;

@@ -31,8 +31,8 @@ bool follow_may_pack(const struct follow *f, const struct store_change *changes,
 		}
 		n_passed++;
 		if (env->mapping != MAPPING_NONE) {
-			env_map_and_check(env->mapping, env->source, NULL,
-					  c->key, content_none(), &arena,
+			env_map_and_check(env->conf, env->mapping, env->source,
+					  NULL, c->key, content_none(), &arena,
 					  &mapped);
 		}
 		older = batch_find(f->open, mapped.item);

@@ -10,6 +10,7 @@
  * again when the page is there. */
 #include "agent/read/merge/merge_int.h"
 
+#include "agent/read/left_behind.h"
 #include "agent/rules/filter.h"
 #include "store/internal/refused.h"
 
@@ -188,10 +189,13 @@ static bool report_next_key(struct merge *m)
 		item.cause = STATE_CAUSE_TARGET_HIDDEN;
 	}
 	fill_source_key(m, &item);
+	if (item.outside) {
+		left_behind_check(&m->p, &item, &m->inverse);
+	}
 	if (!merge_admits(m, &item)) {
 		return true;
 	}
-	if (!item.outside || item.row != NULL) {
+	if (!item.outside || item.row != NULL || item.refused != NULL) {
 		item.left_out = m->left_out;
 		m->left_out = false;
 		go_on = m->p.item(m->p.ctx, &item);

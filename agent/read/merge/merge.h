@@ -48,8 +48,9 @@ struct merge_item {
 	/* The index as of which the source has the key, or lacks it. */
 	uint64_t source_at;
 	uint64_t target_at; /* the same for the target; it may be too low */
-	bool outside;	    /* the filter leaves the key out; the ledger has a
-			       row for it */
+	/* The filter leaves the key out. The ledger has a row for it, or
+	 * `refused` says why it is listed (left_behind.h). */
+	bool outside;
 	/* Between the item before and this one, the target has a key that the
 	 * filter leaves out. */
 	bool left_out;

@@ -9,16 +9,15 @@
 void merge_hide_below(struct merge *m, const struct store_pair *pair)
 {
 	struct hidden_dir *c;
-	struct env_key mapped;
+	struct slice key;
 
 	arena_reset(&m->scratch);
-	env_map_and_check(m->p.mapping, m->p.source, m->p.target, pair->key,
-			  content_none(), &m->scratch, &mapped);
-	if (mapped.key.n == 0) {
+	if (mapping_to_target(m->p.mapping, pair->key, &m->scratch, &key,
+			      NULL) != KV_OK) {
 		return; /* no name at the target, and none for keys below it */
 	}
 	c = kv_calloc(1, sizeof *c);
-	merge_key_set(&c->key, mapped.key);
+	merge_key_set(&c->key, key);
 	c->outer = m->hidden_dirs;
 	m->hidden_dirs = c;
 }

@@ -58,8 +58,9 @@ void merge_map_source_head(struct merge *m)
 	const struct store_pair *pair = merge_side_pair(&m->source);
 
 	arena_reset(&m->scratch);
-	env_map_and_check(m->p.mapping, m->p.source, m->p.target, pair->key,
-			  content_of_pair(pair), &m->scratch, &m->source.head);
+	env_map_and_check(m->p.conf, m->p.mapping, m->p.source, m->p.target,
+			  pair->key, content_of_pair(pair), &m->scratch,
+			  &m->source.head);
 }
 
 /* Keeps the page until the current one is consumed. */
@@ -218,7 +219,7 @@ static bool fill_head(struct side *s)
 	if (pair->unreadable) {
 		merge_hide_below(m, pair);
 	}
-	if (!filter_pass(m->p.conf, pair->key)) {
+	if (!filter_notices(m->p.conf, pair->key)) {
 		return false;
 	}
 	merge_map_source_head(m);

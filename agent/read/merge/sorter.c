@@ -193,12 +193,13 @@ static void map_page(struct sorter *s)
 		const struct store_pair *pair = &page->pairs[i];
 		struct slice key;
 
-		if (!filter_pass(s->p.conf, pair->key)) {
+		if (!filter_notices(s->p.conf, pair->key)) {
 			continue;
 		}
 		/* Keys without a name at the target sort before all others,
 		 * which begin with a slash. */
-		if (mapping_to_target(s->p.mapping, pair->key, &s->arena, &key,
+		if (!filter_pass(s->p.conf, pair->key) ||
+		    mapping_to_target(s->p.mapping, pair->key, &s->arena, &key,
 				      NULL) != KV_OK) {
 			key = mapping_nameless(&s->arena, pair->key);
 		}

@@ -10,27 +10,6 @@ static size_t n_listable(const struct conf_route *conf)
 	return KV_MIN(conf->n_exclude, (size_t)EXCLUDES_MAX);
 }
 
-/* Does the pattern exclude a key whose subtree the route leaves out? */
-static bool excludes_top_of_subtree(const struct conf_route *conf,
-				    const char *glob)
-{
-	for (size_t i = 0; i < n_listable(conf); i++) {
-		const char *subtree = conf->exclude[i];
-		const char *last = strrchr(subtree, '/');
-		struct slice top;
-
-		if (last == NULL || strcmp(last, "/**") != 0) {
-			continue;
-		}
-		top = slice_of(subtree, (size_t)(last - subtree));
-		if (slice_eq(top, slice_str(glob)) ||
-		    glob_excludes(glob, top)) {
-			return true;
-		}
-	}
-	return false;
-}
-
 /* Both stores get the same list, so it must mean the same names in both. */
 static bool suits_both_stores(const struct conf_route *conf, const char *glob)
 {
@@ -62,24 +41,42 @@ static bool covers(struct excludes list, const char *glob)
 	return filter_leaves_out_matches(&filters, glob);
 }
 
+/* Adds the pattern, unless the list has it, or has no room. `room` is in bytes.
+ */
+static void add_listable(struct excludes *list, const char *glob, size_t *room,
+			 struct arena *arena)
+{
+	size_t n = strlen(glob);
+
+	for (size_t i = 0; i < list->n; i++) {
+		if (strcmp(list->globs[i], glob) == 0) {
+			return;
+		}
+	}
+	if (n <= *room && list->n < EXCLUDES_MAX) {
+		append(list, glob, arena);
+		*room -= n;
+	}
+}
+
 struct excludes excludes_of_switch(const struct conf_route *conf,
 				   struct arena *arena)
 {
-	struct excludes list = make_room(n_listable(conf), arena);
+	struct excludes list = make_room(2 * n_listable(conf), arena);
 	size_t room = EXCLUDES_BYTES_MAX;
 
 	for (size_t i = 0; i < n_listable(conf); i++) {
 		const char *glob = conf->exclude[i];
-		size_t n = strlen(glob);
+		char *below = glob_below(glob);
+		bool has_subtree = below != NULL || glob_ends_in_stars(glob);
 
-		if (n > room || !suits_both_stores(conf, glob)) {
-			continue;
+		if (has_subtree && suits_both_stores(conf, glob)) {
+			add_listable(&list, glob, &room, arena);
+			if (below != NULL) {
+				add_listable(&list, below, &room, arena);
+			}
 		}
-		if (glob_ends_in_stars(glob) ||
-		    excludes_top_of_subtree(conf, glob)) {
-			append(&list, glob, arena);
-			room -= n;
-		}
+		kv_free(below);
 	}
 	return list;
 }
@@ -88,7 +85,7 @@ struct excludes excludes_remaining(struct excludes list,
 				   const struct conf_route *conf,
 				   struct arena *arena)
 {
-	struct excludes kept = make_room(list.n + n_listable(conf), arena);
+	struct excludes kept = make_room(list.n + 2 * n_listable(conf), arena);
 	struct excludes present;
 
 	for (size_t i = 0; i < list.n; i++) {

@@ -2,7 +2,11 @@
  *
  * A primary mark lists them, so that it does not stop the routes of those
  * subtrees. The list is fixed at the switch: a subtree that is excluded later
- * has moved all the same, and the mark must keep protecting it. Pure. */
+ * has moved all the same, and the mark must keep protecting it.
+ *
+ * A listed pattern covers only the keys that it matches, as in the marks that
+ * 1.1 wrote. So a route's pattern takes two entries: itself, and the one for
+ * the keys below it. Pure. */
 #ifndef KV_EXCLUDES_H
 #define KV_EXCLUDES_H
 
@@ -19,8 +23,7 @@ struct excludes {
 	size_t n;
 };
 
-/* For a new switch: the patterns that exclude a whole subtree, and those that
- * exclude the key at the top of such a subtree. */
+/* For a new switch: the patterns that exclude a whole subtree. */
 struct excludes excludes_of_switch(const struct conf_route *conf,
 				   struct arena *arena);
 
@@ -44,7 +47,9 @@ bool excludes_eq(struct excludes a, struct excludes b);
 /* The settings of a route that has no other filters. They borrow the list. */
 static inline struct conf_route excludes_as_filters(struct excludes list)
 {
-	return (struct conf_route){.exclude = list.globs, .n_exclude = list.n};
+	return (struct conf_route){.exclude = list.globs,
+				   .n_exclude = list.n,
+				   .has_exact_excludes = true};
 }
 
 #endif /* KV_EXCLUDES_H */

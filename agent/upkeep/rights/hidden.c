@@ -2,6 +2,7 @@
  * let them be read. */
 #include "agent/upkeep/rights/hidden.h"
 
+#include "agent/read/left_behind.h"
 #include "agent/write/reread.h"
 #include "store/internal/rights.h"
 
@@ -16,6 +17,18 @@ static uint64_t count_hidden(const struct hidden_keys *h)
 {
 	return h->u->env->lists.classes[STATE_CLASS_UNREADABLE] +
 	       h->filters->n_unlisted;
+}
+
+/* Keys that are left behind share their class with others. */
+static uint64_t count_to_check(const struct hidden_keys *h)
+{
+	const struct route_env *env = h->u->env;
+	uint64_t n = count_hidden(h);
+
+	if (left_behind_is_possible(env->conf, env->source)) {
+		n += env->lists.classes[STATE_CLASS_NAME];
+	}
+	return n;
 }
 
 static void wake(void *ctx)
@@ -62,15 +75,16 @@ static struct slice name_to_read(struct hidden_keys *h,
 				 const struct state_quarantined *q)
 {
 	const struct route_env *env = h->u->env;
+	bool is_left_behind = q->cause == STATE_CAUSE_LEFT_BEHIND;
 	struct slice none = slice_of(NULL, 0);
 	struct slice key;
 
-	if (q->cause == STATE_CAUSE_UNFIT) {
+	if (state_is_unfit(q->cause)) {
 		bool is_asked = h->checks_unfit && h->stage == HIDDEN_AT_SOURCE;
 
 		return is_asked ? q->key : none;
 	}
-	if (q->class != STATE_CLASS_UNREADABLE) {
+	if (q->class != STATE_CLASS_UNREADABLE && !is_left_behind) {
 		return none;
 	}
 	if (h->stage == HIDDEN_AT_SOURCE) {
@@ -79,7 +93,7 @@ static struct slice name_to_read(struct hidden_keys *h,
 
 		return is_hidden ? q->key : none;
 	}
-	if (q->cause != STATE_CAUSE_TARGET_HIDDEN ||
+	if ((q->cause != STATE_CAUSE_TARGET_HIDDEN && !is_left_behind) ||
 	    mapping_to_target(env->mapping, q->key, &h->arena, &key, NULL) !=
 		KV_OK) {
 		return none;
@@ -93,8 +107,8 @@ static struct slice name_to_read(struct hidden_keys *h,
 static bool must_stay(const struct state_quarantined *q,
 		      const struct store_pair *pair)
 {
-	return pair != NULL &&
-	       (pair->unreadable || q->cause == STATE_CAUSE_UNFIT);
+	return pair != NULL && (pair->unreadable || state_is_unfit(q->cause) ||
+				q->cause == STATE_CAUSE_LEFT_BEHIND);
 }
 
 static void hand_over_readable(struct hidden_keys *h)
@@ -112,6 +126,12 @@ static void hand_over_readable(struct hidden_keys *h)
 		}
 		pair = named_find(&h->read, key);
 		if (must_stay(&h->entries[i], pair)) {
+			continue;
+		}
+		if (h->entries[i].cause == STATE_CAUSE_LEFT_BEHIND) {
+			/* A reread would copy the key. */
+			upkeep_want(h->u)->reconcile =
+			    "a listed key is gone from the target";
 			continue;
 		}
 		b = reread_make_room(env, b);
@@ -228,11 +248,11 @@ static void end_page(struct hidden_keys *h)
 /* A right that was just lost is often granted again soon. */
 static void note_new_keys(struct hidden_keys *h)
 {
-	bool has_more = count_hidden(h) > h->n_before;
+	bool has_more = count_to_check(h) > h->n_before;
 	bool is_due_soon =
 	    scope_timer_running(&h->timer) && h->pause_ms == FIRST_PAUSE_MS;
 
-	h->n_before = count_hidden(h);
+	h->n_before = count_to_check(h);
 	if (!has_more) {
 		return;
 	}
@@ -277,7 +297,7 @@ void hidden_step(struct hidden_keys *h)
 	default:
 		h->checks_unfit = h->wants_unfit;
 		h->wants_unfit = false;
-		if (count_hidden(h) > 0 || h->checks_unfit) {
+		if (count_to_check(h) > 0 || h->checks_unfit) {
 			load_page(h);
 		}
 		break;

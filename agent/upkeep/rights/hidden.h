@@ -8,7 +8,10 @@
  * then at growing intervals of less than a minute. While they stay hidden, a
  * round writes nothing, reads nothing at the other store, and starts no
  * comparison. It also asks for the znodes that are not in quarantine because
- * `include` leaves them out, but that may hide included keys. */
+ * `include` leaves them out, but that may hide included keys.
+ *
+ * The same rounds ask the target for the keys of read/left_behind.h. When one
+ * is gone, the route compares both stores, which ends its entry. */
 #ifndef KV_UPKEEP_HIDDEN_H
 #define KV_UPKEEP_HIDDEN_H
 

@@ -92,7 +92,7 @@ bool missed_in_listing(const struct route_env *env,
 static bool is_explained(const struct state_quarantined *entry,
 			 struct sighting seen)
 {
-	if (entry->cause != STATE_CAUSE_UNFIT) {
+	if (!state_is_unfit(entry->cause)) {
 		return true;
 	}
 	if (entry->class == STATE_CLASS_NAME) {

@@ -62,7 +62,8 @@ static enum state_class class_of(const struct route_env *env,
 	    it->cause == STATE_CAUSE_UNSAVED) {
 		return STATE_CLASS_OTHER;
 	}
-	if (store_has_refused_name(env->target, it->key)) {
+	if (it->cause == STATE_CAUSE_LEFT_BEHIND ||
+	    store_has_refused_name(env->target, it->key)) {
 		return STATE_CLASS_NAME;
 	}
 	if (it->cause == STATE_CAUSE_SOURCE_HIDDEN ||
@@ -75,14 +76,17 @@ static enum state_class class_of(const struct route_env *env,
 		   : STATE_CLASS_SIZE;
 }
 
-/* A reason that names a file is logged once for all of its keys. */
+/* A reason that names a file or a pattern is logged once for all of its keys.
+ */
 static struct slice logged_as(const struct route_env *env,
 			      const struct state_quarantined *q)
 {
 	bool names_file = q->cause == STATE_CAUSE_SOURCE_HIDDEN &&
 			  store_hiding_keys(env->source) != NULL;
+	bool names_pattern = q->cause == STATE_CAUSE_LEFT_BEHIND ||
+			     q->cause == STATE_CAUSE_OMITTED;
 
-	return names_file ? slice_str("") : q->key;
+	return names_file || names_pattern ? slice_str("") : q->key;
 }
 
 /* Is the entry worth a line in the log? Keys that wait for room have been
@@ -262,7 +266,7 @@ static bool is_left_to_scan(const struct apply *a, const struct batch_item *it)
 	bool precedes_scan = a->role == ROLE_SETTLES && a->park == NULL &&
 			     a->env->pos.cp.hold.reconciling;
 
-	return precedes_scan && it->cause == STATE_CAUSE_UNFIT;
+	return precedes_scan && state_is_unfit(it->cause);
 }
 
 /* Adds to the commit all that an item which is done has to save. */

@@ -35,4 +35,18 @@ static inline size_t utf8_encode(uint32_t c, uint8_t to[UTF8_LENGTH_MAX])
 	return n < 0 ? 0 : (size_t)n;
 }
 
+/* The length of the character that `s` begins with. 0: it is not UTF-8, or a
+ * terminal would obey it: a control character or a bidirectional mark. */
+static inline size_t utf8_printable(struct slice s)
+{
+	uint32_t c;
+	size_t n = utf8_decode(s, &c);
+
+	return c < 0x20 || IN(0x7f, c, 0x9f) || c == 0x61c ||
+		       IN(0x200e, c, 0x200f) || IN(0x2028, c, 0x202e) ||
+		       IN(0x2066, c, 0x2069)
+		   ? 0
+		   : n;
+}
+
 #endif /* KV_UTF8_H */

@@ -1,0 +1,23 @@
+/* left_behind.h: decides which of the target's keys are listed because the
+ * route leaves them out, although the user may expect them to be up to date or
+ * gone.
+ *
+ * Such a key is neither written nor deleted. Every comparison puts it into the
+ * quarantine, and keeps its row, if it has one. So it is listed until the cause
+ * has ended or the target lacks it, and is mirrored again without a conflict. A
+ * following route asks the target for it (upkeep/rights/hidden.h). */
+#ifndef KV_LEFT_BEHIND_H
+#define KV_LEFT_BEHIND_H
+
+#include "agent/read/merge/merge.h"
+
+/* Sets `refused` and `cause` if the key is to be listed. The text is in the
+ * arena. PRE: item->outside. */
+void left_behind_check(const struct merge_params *p, struct merge_item *item,
+		       struct arena *arena);
+
+/* Can the route have such keys at all? */
+bool left_behind_is_possible(const struct conf_route *conf,
+			     const struct store *source);
+
+#endif /* KV_LEFT_BEHIND_H */
