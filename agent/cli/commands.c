@@ -424,8 +424,8 @@ static void usage_all(FILE *f)
 			 "etcd://HOST:2379/PREFIX, zk://HOST:2181/PREFIX,\n"
 			 "consul://HOST:8500/PREFIX, sqlite:FILE or "
 			 "dir:FOLDER. A source can also be\n"
-			 "file:PATH, which is an export or a YAML, JSON or "
-			 "properties file.\n\n"
+			 "file:PATH, which is an export or a YAML, JSON, "
+			 "properties or .env file.\n\n"
 			 "Run `kvmirror COMMAND --help` for examples, options "
 			 "and exit codes.\n");
 }

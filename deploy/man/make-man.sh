@@ -22,7 +22,7 @@ kvmirror \- keeps copies of key\-value stores up to date
 .SH DESCRIPTION
 kvmirror copies keys from one key\-value store to another and keeps the copy up to
 date. It works between etcd, ZooKeeper, Consul, SQLite files and folders, in any direction.
-It also loads exports, and YAML, JSON and properties files.
+It also loads exports, and YAML, JSON, properties and .env files.
 MAN
 	part ../../man/kvmirror.md 'Example'
 	part commands.md 'Commands'

@@ -49,7 +49,7 @@ static const struct option_row options[] = {
     {"strip", OPTION_STR, NULL, NULL, false,
      "extensions to remove from the names of files, such as txt,conf"},
     {"expand", OPTION_STR, NULL, NULL, false,
-     "formats of the files to turn into keys: any of yaml,json,properties"},
+     "formats of the files to turn into keys: any of yaml,json,properties,env"},
     {"lists", OPTION_ENUM, "json", "json|numbered", false,
      "whether a list is one key with JSON, or has a key for each item"},
     {"hidden", OPTION_ENUM, "copy", "copy|skip", false,

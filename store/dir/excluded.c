@@ -275,6 +275,7 @@ static bool search_at(const struct search *s, struct slice top,
 		    join(top, slice_str(extension->text), bytes);
 
 		if ((extension->expands || top.n == s->key.n) &&
+		    shape_can_have(s->x->shape, top, extension) &&
 		    is_in_file(s, name, extension)) {
 			(void)slice_print(slice_of(name.p + 1, name.n - 1),
 					  path, SLICE_PRINT_MAX);

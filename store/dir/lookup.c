@@ -135,7 +135,8 @@ static void try_extension(struct lookup *l, const struct extension *x)
 {
 	char name[NAME_MAX + 1];
 
-	if (!shape_file_name(l->segment, x, name)) {
+	if (!shape_can_have(&l->f->shape, l->segment, x) ||
+	    !shape_file_name(l->segment, x, name)) {
 		return;
 	}
 	look_for_file(l, name);

@@ -12,6 +12,8 @@ static const struct {
     {"yaml", {".yml", true, DOCUMENT_YAML}},
     {"json", {".json", true, DOCUMENT_JSON}},
     {"properties", {".properties", true, DOCUMENT_PROPERTIES}},
+    {"env", {".env", true, DOCUMENT_ENV}},
+    {"env", {"", true, DOCUMENT_ENV}},
 };
 
 static const struct extension *find(const struct shape *s, struct slice text)
@@ -56,7 +58,8 @@ static int add_expanded(struct shape *s, struct slice word, struct kv_err *err)
 		return kv_fail(
 		    err, KV_BAD_ARGUMENT,
 		    "dir: option expand: \"%s\" is not a format; use yaml (for "
-		    ".yaml and .yml), json or properties, separated by commas",
+		    ".yaml and .yml), json, properties or env, separated by "
+		    "commas",
 		    slice_print(word, shown, sizeof shown));
 	}
 	return rv;
@@ -112,16 +115,48 @@ bool shape_is_plain(const struct shape *s)
 	return !s->trims && !s->skips_hidden && s->n_extensions == 0;
 }
 
+/* Is the name or path that of a file .env or .env.SOMETHING, but not one such
+ * as .env.json? */
+static bool is_dot_env(struct slice name)
+{
+	const uint8_t *slash = memrchr(name.p, '/', name.n);
+	enum document_format format;
+
+	if (slash != NULL) {
+		name =
+		    slice_of(slash + 1, name.n - (size_t)(slash + 1 - name.p));
+	}
+	if (!slice_eq(name, slice_str(".env")) &&
+	    !slice_starts(name, slice_str(".env."))) {
+		return false;
+	}
+	return document_named(name, &format) && format == DOCUMENT_ENV;
+}
+
 const struct extension *shape_extension_of(const struct shape *s,
 					   struct slice name)
 {
 	const uint8_t *dot = name.n == 0 ? NULL : memrchr(name.p, '.', name.n);
+	const struct extension *x = NULL;
 
-	/* ".conf" is a hidden file without an extension. */
-	if (dot == NULL || dot == name.p || dot[-1] == '/') {
+	if (dot == NULL) {
 		return NULL;
 	}
-	return find(s, slice_of(dot, name.n - (size_t)(dot - name.p)));
+	/* ".conf" is a hidden file without an extension. */
+	if (dot != name.p && dot[-1] != '/') {
+		x = find(s, slice_of(dot, name.n - (size_t)(dot - name.p)));
+	}
+	if (x != NULL) {
+		return x;
+	}
+	x = find(s, slice_str(""));
+	return x != NULL && is_dot_env(name) ? x : NULL;
+}
+
+bool shape_can_have(const struct shape *s, struct slice stem,
+		    const struct extension *x)
+{
+	return x->text[0] != '\0' || shape_extension_of(s, stem) == x;
 }
 
 struct slice shape_stem(const struct shape *s, struct slice name)

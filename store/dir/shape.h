@@ -9,7 +9,8 @@
 #define SHAPE_EXTENSIONS_MAX 64
 #define SHAPE_EXTENSION_BYTES 32
 
-/* An extension that is not part of a key's name. */
+/* An extension that is not part of a key's name. The empty one stands for the
+ * files .env and .env.*, which are expanded below their whole names. */
 struct extension {
 	char text[SHAPE_EXTENSION_BYTES + 2]; /* with its dot */
 	bool expands;
@@ -33,6 +34,9 @@ bool shape_is_plain(const struct shape *s);
 /* The extension that a file with this name or path loses, or NULL. */
 const struct extension *shape_extension_of(const struct shape *s,
 					   struct slice name);
+/* Would a file with this stem, or path to it, count as having the extension? */
+bool shape_can_have(const struct shape *s, struct slice stem,
+		    const struct extension *x);
 /* The name or path without that extension. */
 struct slice shape_stem(const struct shape *s, struct slice name);
 /* Writes the name of the file that has `stem` and the extension, which may be

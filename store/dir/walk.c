@@ -346,7 +346,9 @@ static int try_names(struct dir_walk *w, const struct level *in)
 	int rv = list_if_present(w, in, ".git");
 
 	for (size_t i = 0; rv == KV_OK && i < shape->n_extensions; i++) {
-		rv = try_name(w, in, &shape->extensions[i]);
+		if (shape->extensions[i].text[0] != '\0') {
+			rv = try_name(w, in, &shape->extensions[i]);
+		}
 	}
 	return rv == KV_OK ? try_name(w, in, NULL) : rv;
 }

@@ -10,6 +10,28 @@ static int by_key(const void *a, const void *b)
 	return slice_cmp(x->key, y->key);
 }
 
+static int by_key_and_line(const void *a, const void *b)
+{
+	const struct document_pair *x = a, *y = b;
+	int order = by_key(x, y);
+
+	return order != 0 ? order : (x->line > y->line) - (x->line < y->line);
+}
+
+/* Of the sorted pairs with one key, only the last one stays. */
+static void drop_overridden(struct document *d)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < d->n; i++) {
+		if (i + 1 == d->n ||
+		    by_key(&d->pairs[i], &d->pairs[i + 1]) != 0) {
+			d->pairs[n++] = d->pairs[i];
+		}
+	}
+	d->n = n;
+}
+
 /* The first pair whose key is not greater than the one before it, or NULL. */
 static const struct document_pair *out_of_order(const struct document *d)
 {
@@ -29,7 +51,10 @@ static void sort_pairs(struct doc_reader *r)
 	if (!doc_ok(r) || out_of_order(d) == NULL) {
 		return; /* exports are usually sorted */
 	}
-	qsort(d->pairs, d->n, sizeof *d->pairs, by_key);
+	qsort(d->pairs, d->n, sizeof *d->pairs, by_key_and_line);
+	if (d->format == DOCUMENT_ENV) {
+		drop_overridden(d); /* as in a shell */
+	}
 	twin = out_of_order(d);
 	if (twin != NULL) {
 		doc_refuse_duplicate(r, twin->key, twin[-1].line, twin->line);
@@ -51,6 +76,9 @@ static void read_pairs(struct doc_reader *r, enum document_format format)
 		break;
 	case DOCUMENT_PROPERTIES:
 		doc_read_properties(r);
+		break;
+	case DOCUMENT_ENV:
+		doc_read_env(r);
 		break;
 	case DOCUMENT_CONSUL:
 	case DOCUMENT_ETCD:

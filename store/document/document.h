@@ -14,6 +14,7 @@ enum document_format {
 	DOCUMENT_YAML,
 	DOCUMENT_JSON,
 	DOCUMENT_PROPERTIES,
+	DOCUMENT_ENV,
 	/* Exports */
 	DOCUMENT_CONSUL,
 	DOCUMENT_ETCD,
@@ -74,11 +75,15 @@ int document_parse(enum document_format format, enum document_lists lists,
 		   enum document_names names, struct slice text,
 		   struct document *out, struct kv_err *err) KV_MUSTCHECK;
 
+/* The format that a file's name or path shows, if any. The file may still turn
+ * out to be an export. */
+bool document_named(struct slice name, enum document_format *format);
+
 /* Chooses the format of a file by its text and its name, which may be NULL.
  * KV_BAD_ARGUMENT: that is not possible, or the text is invalid. KV_NO_MEMORY.
  */
-int document_guess(const char *name, struct slice text,
-		   enum document_format *format,
+int document_guess(const char *name, enum document_lists lists,
+		   struct slice text, enum document_format *format,
 		   struct kv_err *err) KV_MUSTCHECK;
 
 /* Logs what the document has lost among the names that begin with `tree`. */

@@ -2,9 +2,12 @@
  * `kvmirror store tree --json`, and the answer of Consul's /v1/kv. See
  * reader.h.
  *
- * Unknown fields are refused. etcd omits an empty value and an empty list of
- * keys, so a damaged name would otherwise erase data. */
+ * Consul's entries are read as `consul kv import` reads them, because people
+ * also write them by hand. In the other formats, unknown fields are refused.
+ * etcd omits an empty value and an empty list of keys, so a damaged name would
+ * otherwise erase data. */
 #include <inttypes.h>
+#include <strings.h>
 
 #include "store/base/text/base64.h"
 #include "store/base/text/decimal.h"
@@ -24,10 +27,7 @@ static const struct {
     [DOCUMENT_KVMIRROR] = {"kvmirror store tree --json",
 			   {"key", "value", "index", "version", "version_b",
 			    "key_b64", "attrs", "unreadable"}},
-    [DOCUMENT_CONSUL_API] = {"curl .../v1/kv/?recurse",
-			     {"Key", "Flags", "Value", "Session", "LockIndex",
-			      "CreateIndex", "ModifyIndex", "Namespace",
-			      "Partition"}},
+    [DOCUMENT_CONSUL_API] = {.command = "curl .../v1/kv/?recurse"},
 };
 
 struct dump {
@@ -91,6 +91,21 @@ static struct slice copied(struct dump *d, const struct doc_node *n)
 	return doc_keep(d->r, &d->r->out->arena, text_of(d, n));
 }
 
+/* The result may be in r->value. */
+static struct slice without_line_ends(struct doc_reader *r, struct slice text)
+{
+	if (memchr(text.p, '\n', text.n) == NULL &&
+	    memchr(text.p, '\r', text.n) == NULL) {
+		return text;
+	}
+	r->value.n = 0;
+	while (text.n > 0) {
+		doc_append(r, &r->value, doc_take_line(&text));
+	}
+	return doc_bytes(&r->value);
+}
+
+/* The text may be wrapped, as the program base64 writes it. */
 static struct slice decoded(struct dump *d, const struct doc_node *n)
 {
 	struct slice bytes = slice_str("");
@@ -99,8 +114,8 @@ static struct slice decoded(struct dump *d, const struct doc_node *n)
 	if (n == NULL) {
 		return bytes;
 	}
-	status = base64_decode(text_of(d, n), BASE64_STANDARD,
-			       &d->r->out->arena, &bytes);
+	status = base64_decode(without_line_ends(d->r, text_of(d, n)),
+			       BASE64_STANDARD, &d->r->out->arena, &bytes);
 	if (status == KV_NO_MEMORY) {
 		doc_no_memory(d->r);
 	} else if (status != KV_OK) {
@@ -127,23 +142,36 @@ static bool truth_of(struct dump *d, const struct doc_node *n)
 	return n != NULL && doc_is(n->text, "true");
 }
 
+const struct doc_node *doc_consul_field(const struct doc_node *entry,
+					const char *name)
+{
+	const struct doc_node *last = NULL;
+	size_t length = strlen(name);
+
+	for (const struct doc_node *n = entry->first; n != NULL; n = n->next) {
+		if (n->kind != DOC_NULL && n->name.n == length &&
+		    strncasecmp((const char *)n->name.p, name, length) == 0) {
+			last = n;
+		}
+	}
+	return last;
+}
+
+/* The API's answer does not show whether a session deletes its keys when it
+ * ends, so every key that is held counts as leased. */
 static void consul_pair(struct dump *d, const struct doc_node *entry,
 			struct document_pair *pair)
 {
-	pair->key = copied(d, required(d, entry, "key"));
-	pair->value = decoded(d, required(d, entry, "value"));
-	pair->flags = number_of(d, field(entry, "flags"));
-}
+	const struct doc_node *key = doc_consul_field(entry, "key");
 
-/* The answer does not show whether a session deletes its keys when it ends, so
- * every key that is held counts as leased. */
-static void consul_api_pair(struct dump *d, const struct doc_node *entry,
-			    struct document_pair *pair)
-{
-	pair->key = copied(d, required(d, entry, "Key"));
-	pair->value = decoded(d, required(d, entry, "Value"));
-	pair->flags = number_of(d, field(entry, "Flags"));
-	pair->leased = text_of(d, field(entry, "Session")).n > 0;
+	if (key == NULL) {
+		refuse_field(d, slice_str("key"), "is missing");
+	}
+	pair->key = copied(d, key);
+	pair->value = decoded(d, doc_consul_field(entry, "value"));
+	pair->flags = number_of(d, doc_consul_field(entry, "flags"));
+	pair->leased = d->format == DOCUMENT_CONSUL_API &&
+		       text_of(d, field(entry, "Session")).n > 0;
 }
 
 static void etcd_pair(struct dump *d, const struct doc_node *entry,
@@ -195,6 +223,9 @@ static void check_fields(struct dump *d, const struct doc_node *entry)
 			   "not the output of `%s`: expected a JSON object",
 			   tools[d->format].command);
 	}
+	if (document_is_from_consul(d->format)) {
+		return;
+	}
 	for (const struct doc_node *n = entry->first; n != NULL; n = n->next) {
 		if (!doc_is_one_of(n->name, tools[d->format].fields)) {
 			refuse_field(d, n->name, "is unknown");
@@ -214,10 +245,8 @@ static void read_entry(struct dump *d)
 	}
 	r->line = pair.line = entry->line;
 	check_fields(d, entry);
-	if (d->format == DOCUMENT_CONSUL) {
+	if (document_is_from_consul(d->format)) {
 		consul_pair(d, entry, &pair);
-	} else if (d->format == DOCUMENT_CONSUL_API) {
-		consul_api_pair(d, entry, &pair);
 	} else if (d->format == DOCUMENT_ETCD) {
 		etcd_pair(d, entry, &pair);
 	} else {

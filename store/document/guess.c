@@ -2,9 +2,10 @@
  * whatever the file is called. For other files the extension decides, and then
  * the text.
  *
- * A format is never chosen because another one has failed. Almost any text is
- * valid as properties, and a damaged export that is expanded would replace
- * every key in the target. */
+ * A format is never chosen because another one has failed: a damaged export
+ * that is expanded would replace every key in the target. Properties and
+ * environment files are known only by their names, because the same lines are
+ * valid in both, and mean different values. */
 #include <strings.h>
 
 #include "store/base/text/base64.h"
@@ -15,21 +16,50 @@ enum { UNKNOWN = -1, MAYBE_EXPORT = -2 };
 
 static const char *const v2_indexes[] = {"createdIndex", "modifiedIndex", NULL};
 
-static int by_extension(const char *name)
+static bool has_at(struct slice name, size_t at, const char *part)
 {
-	const char *dot = name == NULL ? NULL : strrchr(name, '.');
+	size_t n = strlen(part);
 
-	if (dot == NULL) {
+	return at + n <= name.n &&
+	       strncasecmp((const char *)name.p + at, part, n) == 0;
+}
+
+bool document_named(struct slice name, enum document_format *format)
+{
+	static const struct {
+		const char *text;
+		enum document_format format;
+	} extensions[] = {{".yaml", DOCUMENT_YAML},
+			  {".yml", DOCUMENT_YAML},
+			  {".json", DOCUMENT_JSON},
+			  {".properties", DOCUMENT_PROPERTIES},
+			  {".env", DOCUMENT_ENV}};
+	size_t base = name.n;
+
+	for (size_t i = 0; i < KV_COUNT(extensions); i++) {
+		size_t n = strlen(extensions[i].text);
+
+		if (n <= name.n &&
+		    has_at(name, name.n - n, extensions[i].text)) {
+			*format = extensions[i].format;
+			return true;
+		}
+	}
+	while (base > 0 && name.p[base - 1] != '/') {
+		base--;
+	}
+	*format = DOCUMENT_ENV;
+	return has_at(name, base, ".env.");
+}
+
+static int by_name(const char *name)
+{
+	enum document_format format;
+
+	if (name == NULL || !document_named(slice_str(name), &format)) {
 		return UNKNOWN;
 	}
-	if (strcasecmp(dot, ".yaml") == 0 || strcasecmp(dot, ".yml") == 0) {
-		return DOCUMENT_YAML;
-	}
-	if (strcasecmp(dot, ".json") == 0) {
-		return DOCUMENT_JSON;
-	}
-	return strcasecmp(dot, ".properties") == 0 ? DOCUMENT_PROPERTIES
-						   : UNKNOWN;
+	return (int)format;
 }
 
 /* One byte may be wrong, so that a damaged export is still recognized, and then
@@ -103,21 +133,24 @@ static bool has_only_fields_of(const struct doc_node *map,
 	return has_only(map, doc_export_fields(format));
 }
 
+static bool decode(struct doc_reader *r, const struct doc_node *n,
+		   struct slice *bytes)
+{
+	int status = base64_decode(n->text, BASE64_STANDARD, &r->nodes, bytes);
+
+	if (status == KV_NO_MEMORY) {
+		doc_no_memory(r);
+	}
+	return status == KV_OK;
+}
+
 static bool has_base64(struct doc_reader *r, const struct doc_node *map,
 		       const char *name)
 {
 	const struct doc_node *n = find(map, name, DOC_STRING);
 	struct slice bytes;
-	int status;
 
-	if (n == NULL) {
-		return false;
-	}
-	status = base64_decode(n->text, BASE64_STANDARD, &r->nodes, &bytes);
-	if (status == KV_NO_MEMORY) {
-		doc_no_memory(r);
-	}
-	return status == KV_OK;
+	return n != NULL && decode(r, n, &bytes);
 }
 
 /* Of which export is this an entry? DOCUMENT_JSON: of none. */
@@ -166,6 +199,53 @@ static int by_entry(struct doc_reader *r, const struct doc_node *entry,
 	return DOCUMENT_JSON;
 }
 
+/* Has the entry a key for `consul kv import`, which needs no other field? A key
+ * that begins with a slash, plainly or in base64, is kvmirror's or etcd's. */
+static bool has_consul_key(struct doc_reader *r, const struct doc_node *entry)
+{
+	const struct doc_node *key = doc_consul_field(entry, "key");
+	struct slice bytes;
+
+	if (key == NULL || key->kind != DOC_STRING) {
+		return false;
+	}
+	if (decode(r, key, &bytes) && doc_at(bytes, 0, "/") &&
+	    slice_is_utf8(bytes)) {
+		return false;
+	}
+	return !doc_at(key->text, 0, "/") && !doc_is(key->text, ".");
+}
+
+static bool has_consul_value(struct doc_reader *r, const struct doc_node *entry)
+{
+	const struct doc_node *value = doc_consul_field(entry, "value");
+	struct slice bytes;
+
+	if (value == NULL) {
+		return true;
+	}
+	return value->kind == DOC_STRING &&
+	       (decode(r, value, &bytes) ||
+		memchr(value->text.p, '\n', value->text.n) != NULL);
+}
+
+/* A list gives keys only if it is an export, or is numbered. So only with
+ * lists=numbered can a hand-written entry for Consul mean something else. */
+static int by_item(struct doc_reader *r, const struct doc_node *entry)
+{
+	int format = by_entry(r, entry, true);
+	bool is_certain =
+	    format >= DOCUMENT_CONSUL && format != DOCUMENT_KVMIRROR;
+
+	if (is_certain || !has_consul_key(r, entry)) {
+		return format;
+	}
+	if (r->lists != DOCUMENT_LISTS_NUMBERED) {
+		return DOCUMENT_CONSUL;
+	}
+	return has_consul_value(r, entry) ? MAYBE_EXPORT : format;
+}
+
 /* Reads a list up to the first entry of an export. UNKNOWN: it is empty. */
 static int by_list(struct doc_reader *r)
 {
@@ -173,8 +253,7 @@ static int by_list(struct doc_reader *r)
 
 	for (size_t i = 0; doc_json_next(r, DOC_LIST, i); i++) {
 		const struct doc_node *entry = doc_json_value(r, 1);
-		int format =
-		    entry == NULL ? DOCUMENT_JSON : by_entry(r, entry, true);
+		int format = entry == NULL ? DOCUMENT_JSON : by_item(r, entry);
 
 		if (format >= DOCUMENT_CONSUL) {
 			return format;
@@ -422,56 +501,40 @@ static int choose(struct doc_reader *r, int named)
 	if (is_error_message(r->rest)) {
 		return UNKNOWN;
 	}
-	if (doc_resembles_properties(r->rest)) {
-		return DOCUMENT_PROPERTIES;
-	}
 	return resembles_yaml(r->rest) ? DOCUMENT_YAML : UNKNOWN;
-}
-
-static int choose_by_name_and_text(struct doc_reader *r, const char *name)
-{
-	const struct doc_lookalike *lookalike = NULL;
-	struct slice text = r->rest;
-	int named = by_extension(name), chosen = choose(r, named);
-
-	if (named == UNKNOWN && name != NULL && r->err.status != KV_NO_MEMORY) {
-		lookalike = doc_lookalike_of(name);
-	}
-	if (lookalike != NULL &&
-	    (chosen == DOCUMENT_PROPERTIES || chosen == UNKNOWN)) {
-		doc_check_lookalike(r, lookalike, text);
-	}
-	return chosen;
 }
 
 /* Only the name can say so. A text that begins like JSON may be an export. */
 static bool is_yaml_in_utf16(const char *name, struct slice text)
 {
-	return doc_is_utf16(text) && by_extension(name) == DOCUMENT_YAML &&
+	return doc_is_utf16(text) && by_name(name) == DOCUMENT_YAML &&
 	       !doc_at(text, 2, "[{") && !doc_at(text, 3, "[{");
 }
 
-int document_guess(const char *name, struct slice text,
-		   enum document_format *format, struct kv_err *err)
+int document_guess(const char *name, enum document_lists lists,
+		   struct slice text, enum document_format *format,
+		   struct kv_err *err)
 {
-	struct doc_reader r = {0};
+	struct doc_reader r = {.lists = lists};
 	int chosen = UNKNOWN;
 
 	if (is_yaml_in_utf16(name, text)) {
 		chosen = DOCUMENT_YAML;
 	} else if (doc_open(&r, text)) {
-		chosen = choose_by_name_and_text(&r, name);
+		chosen = choose(&r, by_name(name));
 	}
 	r.line = 1;
 	if (chosen == UNKNOWN) {
-		doc_refuse(&r, "cannot tell the format of the file; set "
-			       "format= to yaml, json or properties");
+		doc_refuse(&r, "cannot tell the format of the file; add "
+			       "format=env to its URI if it has a shell's "
+			       "NAME=VALUE lines, format=properties if it is "
+			       "for Java, or format=yaml or format=json");
 	} else if (chosen == MAYBE_EXPORT) {
 		doc_refuse(&r,
 			   "the file may be an edited or damaged export; set "
 			   "format= to consul, consul-api, etcd, etcd-v2 or "
 			   "kvmirror if it is an export, and else to yaml, "
-			   "json or properties");
+			   "json, properties or env");
 	} else {
 		*format = (enum document_format)chosen;
 	}

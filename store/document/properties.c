@@ -78,17 +78,49 @@ static void add_property(struct doc_reader *r, struct slice line)
 	doc_add_setting(r, doc_bytes(&r->value));
 }
 
+/* Does the line begin another section, as Spring Boot reads it? Beside a
+ * comment with the same sign, it is only a decoration. */
+static bool is_separator(struct slice before, struct slice line,
+			 struct slice rest)
+{
+	struct slice sign, after = take_unindented_line(&rest);
+
+	if (!slice_starts(line, slice_str("#---")) &&
+	    !slice_starts(line, slice_str("!---"))) {
+		return false;
+	}
+	sign = doc_take(&line, 1);
+	doc_take(&line, strlen("---"));
+	doc_skip(&line, BLANKS);
+	return line.n == 0 && !slice_starts(before, sign) &&
+	       !slice_starts(after, sign);
+}
+
 void doc_read_properties(struct doc_reader *r)
 {
 	struct doc_buffer joined = {0};
+	struct slice line = {0};
+	uint32_t separator =
+	    0; /* the line that has ended a section with keys */
 
 	for (uint32_t number = 1; r->rest.n > 0 && doc_ok(r); number++) {
-		struct slice line = take_unindented_line(&r->rest);
+		struct slice before = line, whole = doc_take_line(&r->rest);
 
-		if (joined.n == 0) {
-			if (!begins_property(line)) {
-				continue;
+		line = whole;
+		doc_skip(&line, BLANKS);
+		if (joined.n == 0 && !begins_property(line)) {
+			if (r->out->n > 0 &&
+			    is_separator(before, whole, r->rest)) {
+				separator = number;
 			}
+			continue;
+		}
+		if (separator != 0) {
+			r->line = separator;
+			doc_refuse(r, "a second section, as Spring Boot reads "
+				      "this line; give each section a file, or "
+				      "remove the line to merge them");
+		} else if (joined.n == 0) {
 			r->line = number;
 		}
 		doc_append(r, &joined, line);
@@ -110,27 +142,4 @@ void doc_read_properties(struct doc_reader *r)
 	if (r->out->n == 0) {
 		doc_refuse_empty(r);
 	}
-}
-
-bool doc_resembles_properties(struct slice text)
-{
-	bool continued = false;
-
-	while (text.n > 0) {
-		struct slice line = take_unindented_line(&text);
-
-		if (continued) {
-			continued = is_continued(line);
-		} else if (begins_property(line)) {
-			struct slice name;
-
-			continued = is_continued(line);
-			name = take_name(&line);
-			if (name.n == 0 || doc_at(name, 0, "\"'{[<") ||
-			    doc_is(name, "-") || !doc_at(line, 0, "=")) {
-				return false;
-			}
-		}
-	}
-	return true;
 }

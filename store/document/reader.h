@@ -5,10 +5,10 @@
  *   node.c          builds nodes: limits, duplicate names and merge keys
  *   expand.c        nodes to pairs
  *   properties.c    text to pairs
+ *   env.c           likewise
  *   export.c        JSON to pairs, with the nodes of one entry at a time
  *   etcd_v2.c       likewise, for the tree of etcd's v2 API
  *   guess.c         chooses the format
- *   lookalike.c     refuses .env, TOML and the like, where properties differ
  *
  * The reader keeps the first error. After it, nothing is added to buffers or to
  * the document, and every loop ends. Errors never quote a value. */
@@ -177,18 +177,6 @@ enum doc_kind doc_json_kind(struct slice word);
  */
 struct slice doc_json_take_literal(struct slice *s);
 
-/* ---- lookalike.c ---- */
-
-struct doc_lookalike;
-
-/* The format that any extension of the file shows, as in prod.env.local; or
- * NULL. */
-const struct doc_lookalike *doc_lookalike_of(const char *path);
-/* Refuses the first line that properties would read differently. This replaces
- * an earlier error. */
-void doc_check_lookalike(struct doc_reader *r,
-			 const struct doc_lookalike *format, struct slice text);
-
 /* ---- the other files ---- */
 
 /* Does it begin with a BOM of UTF-16? libyaml reads such a text by itself. */
@@ -198,13 +186,16 @@ struct doc_node *doc_read_yaml(struct doc_reader *r);
 /* Does nothing after an error. */
 void doc_expand(struct doc_reader *r, const struct doc_node *root);
 void doc_read_properties(struct doc_reader *r);
-/* Does every property in the text have the form NAME=VALUE? */
-bool doc_resembles_properties(struct slice text);
+void doc_read_env(struct doc_reader *r);
 void doc_read_export(struct doc_reader *r, enum document_format format);
 /* The fields that an entry may have. The list ends with NULL. */
 const char *const *doc_export_fields(enum document_format format);
+/* The member that `consul kv import` takes for this field: the last one that
+ * has the name in any case, and is not null. NULL: there is none. */
+const struct doc_node *doc_consul_field(const struct doc_node *entry,
+					const char *name);
 void doc_read_etcd_v2(struct doc_reader *r);
-/* Likewise for a node of that dump. */
+/* The fields that a node of that dump may have. */
 extern const char *const doc_etcd_v2_fields[];
 
 #endif /* KV_DOCUMENT_READER_H */

@@ -18,9 +18,7 @@ struct yaml {
 	struct doc_reader *r;
 	yaml_parser_t parser;
 	yaml_event_t event;
-	struct slice unread;
-	struct slice missing_newline; /* follows it */
-	void *anchors;		      /* a tree of tsearch */
+	void *anchors; /* a tree of tsearch */
 	size_t alias_bytes;
 };
 
@@ -40,20 +38,6 @@ static bool tag_in(const yaml_char_t *tag, const char *const *names)
 {
 	return slice_starts(text_of(tag), slice_str(STANDARD_TAG)) &&
 	       doc_is_one_of(text_of(tag + strlen(STANDARD_TAG)), names);
-}
-
-/* Feeds libyaml. It adds a missing final newline, so that the value of a last
- * `|` block does not depend on the editor. */
-static int feed(void *ctx, unsigned char *to, size_t cap, size_t *n)
-{
-	struct yaml *y = ctx;
-
-	if (y->unread.n == 0) {
-		y->unread = doc_take(&y->missing_newline, y->missing_newline.n);
-	}
-	*n = KV_MIN(cap, y->unread.n);
-	memcpy(to, doc_take(&y->unread, *n).p, *n);
-	return 1;
 }
 
 static void parser_failed(struct yaml *y)
@@ -378,21 +362,9 @@ bool doc_is_utf16(struct slice text)
 	       slice_starts(text, slice_str("\xfe\xff"));
 }
 
-/* In the text's encoding; empty if the text ends with it. */
-static struct slice missing_newline(struct slice text)
-{
-	struct slice newline = slice_str("\n");
-
-	if (doc_is_utf16(text)) {
-		newline = slice_of(text.p[0] == 0xff ? "\n\0" : "\0\n", 2);
-	}
-	doc_take(&text, text.n - newline.n);
-	return slice_eq(text, newline) ? slice_str("") : newline;
-}
-
 struct doc_node *doc_read_yaml(struct doc_reader *r)
 {
-	struct yaml y = {.r = r, .unread = r->rest};
+	struct yaml y = {.r = r};
 	struct doc_node *root;
 
 	if (!yaml_parser_initialize(&y.parser)) {
@@ -400,8 +372,7 @@ struct doc_node *doc_read_yaml(struct doc_reader *r)
 		return NULL;
 	}
 	limit_directives(r);
-	y.missing_newline = missing_newline(r->rest);
-	yaml_parser_set_input(&y.parser, feed, &y);
+	yaml_parser_set_input_string(&y.parser, r->rest.p, r->rest.n);
 	root = read_documents(&y);
 	yaml_event_delete(&y.event);
 	yaml_parser_delete(&y.parser);

@@ -4,7 +4,6 @@
 #include "store/file/file.h"
 
 #include <errno.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "store/base/files/path.h"
@@ -39,8 +38,8 @@ struct file {
 
 static const struct option_row options[] = {
     {"format", OPTION_ENUM, "auto",
-     "auto|consul|consul-api|etcd|etcd-v2|kvmirror|yaml|json|properties", false,
-     "format of the file"},
+     "auto|consul|consul-api|etcd|etcd-v2|kvmirror|yaml|json|properties|env",
+     false, "format of the file"},
     {"lists", OPTION_ENUM, "json", "json|numbered", false,
      "whether a list is one key with JSON, or has a key for each item"},
     {"raw_prefix", OPTION_STR, NULL, NULL, false,
@@ -317,6 +316,7 @@ static int read_format(const struct uri *u, struct file_keys *k,
 	    [DOCUMENT_YAML] = "yaml",
 	    [DOCUMENT_JSON] = "json",
 	    [DOCUMENT_PROPERTIES] = "properties",
+	    [DOCUMENT_ENV] = "env",
 	    [DOCUMENT_CONSUL] = "consul",
 	    [DOCUMENT_ETCD] = "etcd",
 	    [DOCUMENT_KVMIRROR] = "kvmirror",
@@ -353,19 +353,14 @@ static int read_lists(const struct uri *u, struct file_keys *k,
 /* A route must know this before the file is read. */
 static bool may_have_flags(const struct file_keys *k, const char *path)
 {
-	static const char *const without[] = {".yaml", ".yml", ".properties"};
-	const char *extension = strrchr(path, '.');
+	enum document_format named;
 
 	if (k->has_format) {
 		return document_is_from_consul(k->format) ||
 		       k->format == DOCUMENT_KVMIRROR;
 	}
-	for (size_t i = 0; extension != NULL && i < KV_COUNT(without); i++) {
-		if (strcasecmp(extension, without[i]) == 0) {
-			return false;
-		}
-	}
-	return true;
+	return !document_named(slice_str(path), &named) ||
+	       named == DOCUMENT_JSON;
 }
 
 /* A snapshot has a table of its own. */

@@ -116,7 +116,7 @@ int file_keys_parse(struct file_keys *k, struct slice text, struct kv_err *err)
 
 	document_free(&k->document);
 	if (!k->has_format) {
-		rv = document_guess(path, text, &k->format, err);
+		rv = document_guess(path, k->lists, text, &k->format, err);
 	}
 	if (rv == KV_OK) {
 		rv = document_parse(k->format, k->lists, DOCUMENT_NAMES_FULL,

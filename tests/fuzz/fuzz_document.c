@@ -46,14 +46,16 @@ static void parse_as(enum document_format f, enum document_lists lists,
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 {
-	static const char *const names[] = {NULL, "a.env", "a.toml", "a.ini"};
+	static const char *const names[] = {NULL, ".env", "a.yml", "a.json"};
 	struct slice text = slice_of(p, n);
 	enum document_format f;
 
 	for (size_t i = 0; i < KV_COUNT(names); i++) {
-		FUZZ_CHECK(document_guess(names[i], text, &f, NULL) !=
-			   KV_NO_MEMORY);
+		FUZZ_CHECK(document_guess(names[i], DOCUMENT_LISTS_JSON, text,
+					  &f, NULL) != KV_NO_MEMORY);
 	}
+	FUZZ_CHECK(document_guess(NULL, DOCUMENT_LISTS_NUMBERED, text, &f,
+				  NULL) != KV_NO_MEMORY);
 	for (f = DOCUMENT_YAML; f <= DOCUMENT_ETCD_V2; f++) {
 		parse_as(f, DOCUMENT_LISTS_JSON, text);
 	}

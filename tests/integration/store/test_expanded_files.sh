@@ -64,5 +64,8 @@ check "an include beside it" kvmirror inspect "$DIR" --include '/web/**'
 check "an excluded file" kvmirror inspect "$DIR" --exclude bad.yml
 check "without expand" kvmirror inspect dir:repo
 echo 'PASSWORD="a"' >prod.env
-refuse "another format" 1 kvmirror inspect file:prod.env
+equal "an environment file" a "$(kvmirror store get file:prod.env /PASSWORD)"
+refuse "a pipe does not show the format" 1 kvmirror inspect file:- <prod.env
+said_like "format=env.*format=properties"
+equal "format=env" a "$(kvmirror store get 'file:-?format=env' /PASSWORD <prod.env)"
 equal "format=properties" '"a"' "$(kvmirror store get 'file:prod.env?format=properties' /PASSWORD)"

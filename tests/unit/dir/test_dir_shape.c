@@ -89,6 +89,27 @@ static void files_are_expanded(void **state)
 	assert_tree(w, "/host=a");
 }
 
+static void environment_files_are_expanded_on_request(void **state)
+{
+	struct world *w = *state;
+
+	sh(w,
+	   "cd d; printf \"A='1'\" | tee .env .env.local .env.json a.env >b");
+	open_dir(w, "d?expand=yaml,properties", 0);
+	assert_key(w, "/a.env", "A='1'");
+	assert_key(w, "/.env/A", "-");
+	open_dir(w, "d?expand=env", 0);
+	assert_tree(
+	    w, "/.env.json=A='1' /.env.local/A=1 /.env/A=1 /a/A=1 /b=A='1'");
+	assert_key(w, "/.env/A", "1");
+	assert_key(w, "/.env", "-");
+	assert_key(w, "/b/A", "-");
+	open_dir(w, "d?prefix=/.env.local&expand=env", 0);
+	assert_tree(w, "/A=1");
+	open_dir(w, "d?expand=env&hidden=skip", 0);
+	assert_tree(w, "/a/A=1 /b=A='1'");
+}
+
 static void only_changed_keys_are_reported(void **state)
 {
 	struct world *w = *state;
@@ -258,6 +279,7 @@ int main(void)
 	    in_a_folder(only_files_lose_their_extension),
 	    in_a_folder(hidden_names_are_skipped_below_the_prefix),
 	    in_a_folder(files_are_expanded),
+	    in_a_folder(environment_files_are_expanded_on_request),
 	    in_a_folder(only_changed_keys_are_reported),
 	    in_a_folder(a_bad_file_deletes_nothing),
 	    in_a_folder(neither_of_two_files_with_one_key_is_used),

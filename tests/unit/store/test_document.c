@@ -19,7 +19,6 @@
 #define J "a.json"
 #define P "a.properties"
 #define ENV "prod.env"
-#define TOML "a.toml"
 
 /* From the output of Consul 1.8 and etcdctl 3.4. */
 #define CONSUL                                           \
@@ -58,7 +57,7 @@ static const struct row {
     {Y, "---\na: {}\nb: []\n---", "/b=[];"},
     {Y, "- a", "=[`a`];"},
     {Y, "{a/b: 1, '': 2, '<<': 3}", "/=2;/<<=3;/a/b=1;"},
-    {Y, "a: |\n x\n y", "/a=x%0Ay%0A;"},
+    {Y, "a: |\n x\n y\nb: 1", "/a=x%0Ay%0A;/b=1;"},
     {Y, "a: &x 1\nb: &x 2\n*x : *x", "/2=2;/a=1;/b=2;"},
     {Y, "d: &d {a: 1, m: {x: 1}}\n<<: [*d, {a: 2, b: 2}]\nm: {y: 3}",
      "/a=1;/b=2;/d/a=1;/d/m/x=1;/m/y=3;"},
@@ -68,7 +67,8 @@ static const struct row {
     {P, "#c\\\n a.b = 1 \nc:x\\\n  #y\nd\ne\\ f \\t\\ud83d\\ude00",
      "/a.b=1 ;/c=x#y;/d=;/e f=%09%F0%9F%98%80;"},
     {P, "a=\xd0\x9f\xc3\xbc", "/a=%D0%9F%C3%BC;"},
-    {NULL, "a=b: c", "/a=b: c;"},
+    {P, "#---\na=1\n#---\n# c\n#---\nb=2\n #---\n#----\nc=\\\n#---\n\n!---",
+     "/a=1;/b=2;/c=#---;"},
     {NULL, "# c\na: b=c", "/a=b=c;"},
     {NULL, CONSUL, "d/<=%00%FF%0A flags 18446744073709551615;"},
     {Y, "[{`flags`:0,`key`:`d/`,`value`:null}]", "d/=;"},
@@ -83,11 +83,15 @@ static const struct row {
      ".= attrs x;/a=1;/%FF= unreadable;"},
     {NULL, "[" TREE "]", "/a=1;"},
     {NULL, "{`key`:`a`,`value`:`test`}", "/key=a;/value=test;"},
-    {NULL, "[{`key`:`a`,`value`:`b`}]", "=[{`key`:`a`,`value`:`b`}];"},
+    {J, "[{`key`:`a`,`value`:`MQ==`},{`key`:`b`}]", "a=1;b=;"},
+    {NULL, "[{`key`:`a`,`flags`:null,`value`:null,`note`:[{}]}]", "a=;"},
+    {NULL, "[{`KEY`:`a`,`Flags`:7,`Value`:`M\\r\\nQ=\\n=\\n`}]",
+     "a=1 flags 7;"},
+    {NULL, "[{`key`:`a`,`Key`:`b`,`KEY`:null}]", "b=;"},
+    {NULL, "[{`key`:`a`,`value`:`MQ==`,`index`:1,`version`:1}]", "a=1;"},
     {NULL, "{`header`:{`revision`:1},`kvs`:[1]}",
      "/header/revision=1;/kvs=[1];"},
     {NULL, CONSUL_API, "d/= flags 7 leased;"},
-    {NULL, "[{`Key`:`Name`,`Value`:`a`}]", "=[{`Key`:`Name`,`Value`:`a`}];"},
     {NULL, V2("`dir`:true"), ""},
     {Y, V2("`key`:`/\\u003c`,`value`:``," INDEXES), "/<=;"},
     {NULL, V2_ROOT(V2_KEY("/b", "`ttl`:5,") "," V2_KEY("/a", "")),
@@ -106,11 +110,17 @@ static const struct row {
      "/a=1;/action=get;/node/dir=true;"},
     {NULL, "{`errorCode`:1,`message`:`a`}", "/errorCode=1;/message=a;"},
     {Y, "{`action`: get, node: 1}", "/action=get;/node=1;"},
-    {ENV, "# c\nA=a b#c$\n\n B = {`a`:1}\nC=", "/A=a b#c$;/B={`a`:1};/C=;"},
+    {ENV, "# c\nA=a b#c$\n\n B = f(x) -y=1  # c\nC=\nD= # c\nE=#e\na.b-c/d=a~",
+     "/A=a b#c$;/B=f(x) -y=1;/C=;/D=;/E=#e;/a.b-c/d=a~;"},
+    {".env", "export A=`a #b` # c\nexport=1\nexport B = 'a\\bc$d`'",
+     "/A=a #b;/B=a\\bc$d`;/export=1;"},
+    {"a/.env.local", "A=`a\n# b\\\nc`\nB='\n'", "/A=a%0A# bc;/B=%0A;"},
+    {"A.ENV", "A=`\\`\\\\n\\$a\\d$`", "/A=`\\n$a\\d$;"},
+    {ENV, "A='it'\\''s'\nB='it'`'`'s'", "/A=it's;/B=it's;"},
+    {ENV, "B=1\nA=2\nB=3\nB=", "/A=2;/B=;"},
     {ENV, "{`a`:`b`}", "/a=b;"},
-    {TOML, "a = -1.5\nb-c = true", "/a=-1.5;/b-c=true;"},
+    {".env.yml", "a: 'b'", "/a=b;"},
     {"a.env.properties", "a='b'", "/a='b';"},
-    {"a.env/environment", "a='b'", "/a='b';"},
 };
 
 static const struct row bad[] = {
@@ -148,7 +158,11 @@ static const struct row bad[] = {
     {J, "{}\n{}", "line 2: not JSON"},
     {NULL, "<html>", "cannot tell"},
     {NULL, "Warning: " TREE, "damaged export"},
-    {NULL, "[{`key`:`a`,`value`:`MQ==`}]", "set format="},
+    {NULL, "[{`key`:`/a`,`value`:`MQ==`}]", "set format="},
+    {NULL, "[{`key`:`L2E=`,`value`:`MQ==`}]", "set format="},
+    {NULL, "[{`key`:`a`,`value`:`SECRET`}]", "not base64"},
+    {NULL, "[{`key`:`a`},\n{`value`:``}]", "line 2: not the output"},
+    {NULL, "[{`key`:`a`},\n{`Key`:`a`}]", "line 2: duplicate"},
     {NULL, "[{`key`:`a`,`flags`:0,`value`:`SECRET`}]", "not base64"},
     {NULL, "[{`key`:`a`,`flags`:18446744073709551616,`value`:``}]", "64-bit"},
     {NULL, "{" HEADER "," KVS "}]}", "--keys-only"},
@@ -158,8 +172,6 @@ static const struct row bad[] = {
     {NULL, "{`key`:`/a`,`index`:2,`version`:2}", "store list"},
     {NULL, TREE "\n" TREE, "line 2: duplicate"},
     {NULL, "rpc error: ACL not found", "cannot tell"},
-    {NULL, "[{`LockIndex`:0,`Key`:`a`,`CreateIndex`:9,`ModifyIndex`:9}]",
-     "'Value' is missing"},
     {J, "{`errorCode`:100,`message`:`Key not found`,`cause`:`/a`,`index`:1}",
      "error 100"},
     {J,
@@ -178,25 +190,32 @@ static const struct row bad[] = {
     {J, V2_ROOT(V2_KEY("/a", "`value`:`2`,")), "repeated"},
     {J, V2_ROOT("{`key`:`/a`,`dir`:true,`nodex`:[]}"), "unknown"},
     {J, V2_ROOT(V2_KEY("/a", "") "," V2_KEY("/a", "")), "duplicate"},
-    {ENV, "A=1\nB='SECRET'", "line 2: by its name the file is an env"},
-    {".env", "A=`SECRET`", "format=properties"},
-    {".env-prod", "A='SECRET'", "the quotes"},
-    {"a/.env.production", "export A=SECRET", "'export'"},
-    {"A.ENV", "A=SECRET # c", "the comment"},
-    {ENV, "A= # c", "the comment"},
-    {ENV, "A=SECRET\\n", "the backslash"},
-    {ENV, "A=SECRET ", "the blanks"},
-    {ENV, "A=${SECRET}", "'$'"},
-    {ENV, "A=1\nSECRET", "line 2"},
-    {ENV, "!A=1", "this line"},
-    {TOML, "a = `SECRET`", "the quotes"},
-    {TOML, "[db]\na = 1", "the section"},
-    {TOML, "a.b = 1", "the name"},
-    {TOML, "a = [1, 2]", "the value"},
-    {"a.auto.tfvars", "a = null", "the value"},
-    {"a.tfvars", "a = 1 // c", "the value"},
-    {"a.ini", "a = 1 ; c", "the comment"},
-    {"a.ini", "a = 1\n  b = 2", "the indentation"},
+    {P, "a=1\n#---\nb=2", "line 2: a second section"},
+    {P, "a=1\n# c\n!--- \n\na=2", "line 3: a second section"},
+    {NULL, "A=SECRET", "format=env"},
+    {"app.conf", "A=SECRET", "format=properties"},
+    {".env.d/a", "A=SECRET", "cannot tell"},
+    {".envrc", "A=SECRET", "cannot tell"},
+    {"a.toml", "a = 1", "cannot tell"},
+    {ENV, "# c", "empty"},
+    {ENV, "A='\n'\nB=${SECRET}", "line 3: a shell would expand the '$'"},
+    {ENV, "A=`a\n$SECRET`", "line 2: a shell would expand the '$'"},
+    {ENV, "A=~/SECRET", "the '~'"},
+    {ENV, "A=SECRET:~", "the '~'"},
+    {ENV, "A=SECRET\\n", "the '\\'"},
+    {ENV, "A=SECRET;B=1", "the ';'"},
+    {ENV, "A=(SECRET)", "the '('"},
+    {ENV, "A=`SECRET\\n`", "an escape such as"},
+    {ENV, "A={`SECRET`:1}", "quotes inside"},
+    {ENV, "A=`a `SECRET``", "after the closing quote"},
+    {ENV, "A='SECRET'#c", "after the closing quote"},
+    {ENV, "A='SECRET''s'", "after the closing quote"},
+    {ENV, "A=1\nB='SECRET\nC=1", "line 2: the quote is never closed"},
+    {ENV, "A=SECRET B=1", "at the space"},
+    {ENV, "A= B=1", "at the space"},
+    {ENV, "export A=a SECRET", "at the space"},
+    {ENV, "A=1\nSECRET", "line 2: expected NAME=VALUE"},
+    {ENV, "A: SECRET", "expected NAME=VALUE"},
 };
 
 static const struct row numbered[] = {
@@ -207,6 +226,7 @@ static const struct row numbered[] = {
     {Y, "{a: {b: ~}, c: [~, x], d: [~]}", "/a=true;/c/1=x;/d=;"},
     {J, "{}", ""},
     {Y, "a:", ""},
+    {J, "[{\"Key\":\"a\",\"Value\":\"b\"}]", "/0/Key=a;/0/Value=b;"},
     {Y, "a/0: x\na: [y]", "line 2: duplicate name '/a/0', first in line 1"},
 };
 
@@ -267,7 +287,7 @@ static struct result load_with(enum document_lists lists, const char *name,
 	struct kv_err err = {0};
 	FILE *f = fmemopen(r.text, sizeof r.text, "w");
 
-	r.status = document_guess(name, text, &r.format, &err);
+	r.status = document_guess(name, lists, text, &r.format, &err);
 	if (r.status == KV_OK) {
 		r.status = document_parse(
 		    r.format, lists, DOCUMENT_NAMES_RELATIVE, text, &d, &err);
@@ -346,6 +366,29 @@ static void test_numbered_lists(void **state KV_UNUSED)
 			      slice_str(numbered[i].text));
 
 		assert_string_equal(r.text, numbered[i].result);
+	}
+}
+
+static void test_numbered_list_that_consul_imports(void **state KV_UNUSED)
+{
+	struct result r = load_with(DOCUMENT_LISTS_NUMBERED, J,
+				    slice_str("[{\"key\":\"a\",\"b\":1}]"));
+
+	assert_non_null(strstr(r.text, "set format="));
+}
+
+static void test_last_block_of_yaml(void **state KV_UNUSED)
+{
+	static const char *const rows[][2] = {
+	    {"a: |\n x\n y", "/a=x%0Ay;"}, {"a: |\n x\n", "/a=x%0A;"},
+	    {"a: >\n x\n y", "/a=x y;"},   {"a: >\n x\n y\n", "/a=x y%0A;"},
+	    {"a: |+\n x", "/a=x;"},	   {"a: |+\n x\n\n", "/a=x%0A%0A;"},
+	    {"a: |-\n x", "/a=x;"},	   {"a: |-\n x\n", "/a=x;"}};
+
+	for (size_t i = 0; i < KV_COUNT(rows); i++) {
+		struct result r = load(Y, slice_str(rows[i][0]));
+
+		assert_string_equal(r.text, rows[i][1]);
 	}
 }
 
@@ -523,6 +566,8 @@ int main(void)
 	    cmocka_unit_test(test_keys),
 	    cmocka_unit_test(test_utf16),
 	    cmocka_unit_test(test_numbered_lists),
+	    cmocka_unit_test(test_numbered_list_that_consul_imports),
+	    cmocka_unit_test(test_last_block_of_yaml),
 	    cmocka_unit_test(test_errors),
 	    cmocka_unit_test(test_no_memory),
 	    cmocka_unit_test(test_damaged_exports),
