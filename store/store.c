@@ -376,12 +376,6 @@ uint64_t store_session_limit(const struct store *st)
 	return st->session_limit;
 }
 
-bool store_does_not_parse(const struct store *st, struct slice key)
-{
-	return st->impl != NULL && st->ops->does_not_parse != NULL &&
-	       st->ops->does_not_parse(st, key);
-}
-
 const struct slice_map *store_hiding_keys(const struct store *st)
 {
 	return st->hiding_keys;

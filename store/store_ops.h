@@ -350,7 +350,6 @@ struct store_ops {
 	/* unreadable.h */
 	const char *(*why_unreadable)(const struct store *st, struct slice key);
 	const char *(*why_hiding)(const struct store *st);
-	bool (*does_not_parse)(const struct store *st, struct slice key);
 	/* source.h */
 	void (*take_acls_from)(struct store *copy,
 			       struct store_original original);

@@ -140,9 +140,6 @@ static void add_pair(struct forecast *f, const struct store_pair *p)
 		return;
 	}
 	f->keys++;
-	if (p->unreadable && store_does_not_parse(f->source, p->key)) {
-		f->has_invalid_file = true;
-	}
 	if (forecast_is_kubernetes(p)) {
 		f->is_kubernetes = true;
 	}
@@ -168,8 +165,6 @@ static void add_node(struct forecast *f, const struct store_node *node)
 
 	if (forecast_is_unlisted(f->conf, node)) {
 		finding_add_key(&f->seen[FINDING_UNLISTED], node->key);
-		f->has_invalid_file |=
-		    store_does_not_parse(f->source, node->key);
 	}
 	if (node->is_hidden && passes) {
 		finding_add_key(&f->seen[FINDING_HIDDEN], node->key);

@@ -17,9 +17,9 @@
 static bool fails(const struct forecast *f, enum finding_kind kind)
 {
 	if (f->target == NULL) {
-		/* No target could get the keys of such a file. */
-		return f->has_invalid_file &&
-		       (kind == FINDING_UNREADABLE || kind == FINDING_UNLISTED);
+		/* No target could get such keys. */
+		return kind == FINDING_UNREADABLE || kind == FINDING_UNLISTED ||
+		       kind == FINDING_LEFT_OUT;
 	}
 	if (kind == FINDING_EMPTY || kind == FINDING_DOUBLED) {
 		return false;

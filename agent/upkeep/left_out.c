@@ -48,11 +48,17 @@ static void explain(struct left_out *b, struct slice first)
 		n = snprintf(b->text + at, sizeof b->text - at,
 			     "only names that begin with '/' are copied");
 	} else if (u->prefix_n > 0) {
+		n = snprintf(b->text + at, sizeof b->text - at,
+			     "to include such keys, replace the prefix with "
+			     "?raw_prefix=%s/%s",
+			     u->prefix + 1,
+			     b->has_no_target
+				 ? ""
+				 : ", in both URIs if the target is etcd");
+	} else if (b->has_no_target) {
 		n = snprintf(
 		    b->text + at, sizeof b->text - at,
-		    "to include such keys, replace the prefix with "
-		    "?raw_prefix=%s/, in both URIs if the target is etcd",
-		    u->prefix + 1);
+		    "to include such keys, add ?raw_prefix= to the URI");
 	} else {
 		n = snprintf(
 		    b->text + at, sizeof b->text - at,

@@ -1,6 +1,6 @@
 /* left_out.h: finds keys that a reader may expect of a source's URI, but that
  * the URI leaves out: names that do not begin with '/', and the value of the
- * prefix itself. The route, `diff` and `store` warn of them.
+ * prefix itself. The route, `diff` and `store` report them.
  *
  *   a scan of the source begins --> left_out_begin: reads the prefix's value
  *   the scan has ended          --> left_out_find: reads the names --> done
@@ -13,6 +13,7 @@
 #include "store/store.h"
 
 struct left_out {
+	bool has_no_target; /* [in] the advice is for a single URI */
 	/* Results. */
 	uint64_t names;		    /* how many names are left out */
 	char text[KV_ERR_TEXT_MAX]; /* an example, and how to include them */

@@ -68,8 +68,10 @@ static int dir_check_key(const struct store *st, struct slice key,
 	       n = store_is_prefix_key(key) ? 0 : key.n;
 	char stored[PATH_MAX], path[PATH_MAX], shown[SLICE_PRINT_MAX];
 
-	if (st->only_source != NULL) {
-		return KV_OK; /* the key need not be a file's name */
+	/* The key need not be a file's name. Or it may stand for a file beyond
+	 * the limits, which a listing has reported as unreadable. */
+	if (st->only_source != NULL || (st->flags & STORE_AS_SOURCE) != 0) {
+		return KV_OK;
 	}
 	if (prefix + n <= sizeof stored) {
 		memcpy(stored, st->uri->prefix, prefix);
@@ -472,7 +474,6 @@ const struct store_ops store_dir_ops = {
     .same_path = dir_place_same,
     .tree_path = dir_place_tree,
     .why_unreadable = relist_why_unreadable,
-    .does_not_parse = relist_does_not_parse,
     .exclude_files = exclude_files,
     .find_excluded_file = find_excluded_file,
     .visit_excluded_files = visit_excluded_files,

@@ -248,8 +248,7 @@ static bool deliver_key(const struct found_key *k, const struct store *st,
 		    out, key,
 		    (struct relist_unreadable){
 			.why = why,
-			.hides_keys = k->file->may_have_keys_below,
-			.does_not_parse = k->file->does_not_parse});
+			.hides_keys = k->file->may_have_keys_below});
 	}
 	if (k->file->why != NULL) {
 		return true;

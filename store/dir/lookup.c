@@ -18,7 +18,8 @@ struct lookup {
 
 	/* The segment that is being looked at, and the folder for it. */
 	struct slice segment;
-	size_t end; /* of the segment in `key` */
+	size_t end;	/* of the segment in `key` */
+	unsigned depth; /* 1 for the first segment */
 	int at;
 	struct dir_entry folder;
 
@@ -47,6 +48,7 @@ static void look(struct lookup *l, const char *name)
 	memcpy(l->e.path, l->folder.path, strlen(l->folder.path) + 1);
 	l->e.behind_link = l->folder.behind_link;
 	entry_look(l->f, l->at, name, &l->e);
+	entry_refuse(&l->e, name_exceeds_limits(l->depth, l->end));
 }
 
 /* Looks at the file of this name, or the one beside its folder. */
@@ -177,7 +179,13 @@ static int try_segment(struct lookup *l)
 	char name[NAME_MAX + 1];
 	int fd = -1;
 
-	for (size_t i = 0; i < shape->n_extensions; i++) {
+	if (name_is_invalid(l->segment, name)) {
+		look(l, name);
+		if (l->e.kind == ENTRY_UNREADABLE) {
+			note_unreadable(l);
+		}
+	}
+	for (size_t i = 0; i < shape->n_extensions && l->end < PATH_MAX; i++) {
 		if (is_last(l) || shape->extensions[i].expands) {
 			try_extension(l, &shape->extensions[i]);
 		}
@@ -207,6 +215,7 @@ static void find(struct lookup *l)
 {
 	l->at = l->f->fd;
 	l->end = 0;
+	l->depth = 0;
 	l->folder.path[0] = '\0';
 	l->folder.behind_link = false;
 	l->e.kind = ENTRY_MISSING;
@@ -217,7 +226,8 @@ static void find(struct lookup *l)
 
 		l->segment = name_segment_after(l->key, l->end);
 		l->end += 1 + l->segment.n;
-		below = l->end < PATH_MAX ? try_segment(l) : -1;
+		l->depth++;
+		below = try_segment(l);
 		if (l->at != l->f->fd) {
 			(void)close(l->at);
 		}

@@ -114,6 +114,8 @@ enum name_kind name_to_segment(const char *name, uint8_t segment[NAME_MAX],
 	s.n -= beside ? strlen(NAME_BESIDE) : 0;
 	if (beside &&
 	    (s.n == 0 || is_left_out(s) || slice_ends(s, NAME_BESIDE))) {
+		*n = strlen(name);
+		memcpy(segment, name, *n);
 		return NAME_IS_INVALID;
 	}
 	if (!unwrap(s, segment, n) || !needs_escape(slice_of(segment, *n))) {
@@ -121,6 +123,31 @@ enum name_kind name_to_segment(const char *name, uint8_t segment[NAME_MAX],
 		*n = s.n;
 	}
 	return beside ? NAME_IS_BESIDE : NAME_IS_SEGMENT;
+}
+
+bool name_is_invalid(struct slice segment, char name[NAME_MAX + 1])
+{
+	uint8_t spelled[NAME_MAX];
+	size_t n = 0;
+
+	if (!slice_ends(segment, NAME_BESIDE) || segment.n > NAME_MAX) {
+		return false;
+	}
+	memcpy(name, segment.p, segment.n);
+	name[segment.n] = '\0';
+	return name_to_segment(name, spelled, &n) == NAME_IS_INVALID &&
+	       n == segment.n;
+}
+
+const char *name_exceeds_limits(unsigned depth, size_t key_n)
+{
+	if (depth > NAME_DEPTH_MAX) {
+		return "it is more than 256 levels deep; move or exclude it";
+	}
+	if (key_n + sizeof NAME_BESIDE > PATH_MAX) {
+		return "the path is too long; move or exclude it";
+	}
+	return NULL;
 }
 
 bool name_of_key(struct slice key, char path[PATH_MAX])
@@ -161,7 +188,7 @@ size_t name_to_key(const char *path, uint8_t key[PATH_MAX])
 
 		memcpy(name, path, KV_MIN(length, NAME_MAX));
 		kind = name_to_segment(name, segment, &segment_n);
-		if (kind == NAME_IS_LEFT_OUT || kind == NAME_IS_INVALID ||
+		if (kind == NAME_IS_LEFT_OUT || length == 0 ||
 		    n + 1 + segment_n >= PATH_MAX) {
 			return 0;
 		}

@@ -38,10 +38,19 @@ enum name_kind {
 /* Writes the name of a segment. False: it would be too long. */
 bool name_of_segment(struct slice segment, char name[NAME_MAX + 1]);
 
-/* Says what a name in a folder means. For the first two kinds, it writes the
- * *n bytes of the segment. */
+/* Says what a name in a folder means. Unless it is left out, it writes the *n
+ * bytes of the segment. An invalid name is reported as the key that it spells.
+ */
 enum name_kind name_to_segment(const char *name, uint8_t segment[NAME_MAX],
 			       size_t *n);
+
+/* Is the segment, taken as a name, NAME_IS_INVALID? Then it writes that name.
+ */
+bool name_is_invalid(struct slice segment, char name[NAME_MAX + 1]);
+
+/* Why a key of so many segments and bytes has no file; NULL: it may have one.
+ */
+const char *name_exceeds_limits(unsigned depth, size_t key_n);
 
 /* Writes the path of a stored key, relative to the folder. False: it, or a
  * name in it, would be too long, or it has too many segments. */

@@ -9,6 +9,7 @@
 
 #include "store/base/hash.h"
 #include "store/dir/busy.h"
+#include "store/dir/names.h"
 
 /* How often something is read if it changes meanwhile. */
 #define TRIES 3
@@ -85,6 +86,22 @@ static bool follow(const struct folder *f, struct dir_entry *e)
 	return true;
 }
 
+/* Only a file that has the value of a key may end in NAME_BESIDE. */
+static bool is_misnamed(const char *name, const struct stat *sb)
+{
+	char copy[NAME_MAX + 1];
+
+	return slice_ends(slice_str(name), NAME_BESIDE) &&
+	       (S_ISDIR(sb->st_mode) || name_is_invalid(slice_str(name), copy));
+}
+
+void entry_refuse(struct dir_entry *e, const char *why)
+{
+	if (why != NULL && (e->kind == ENTRY_FILE || e->kind == ENTRY_FOLDER)) {
+		refuse(e, why);
+	}
+}
+
 void entry_look(const struct folder *f, int at, const char *name,
 		struct dir_entry *e)
 {
@@ -108,7 +125,9 @@ void entry_look(const struct folder *f, int at, const char *name,
 	if (e->is_link && !follow(f, e)) {
 		return;
 	}
-	if (S_ISDIR(e->sb.st_mode)) {
+	if (is_misnamed(name, &e->sb)) {
+		refuse(e, "no key has this name; rename it");
+	} else if (S_ISDIR(e->sb.st_mode)) {
 		e->kind = ENTRY_FOLDER;
 		e->behind_link = e->behind_link || e->is_link;
 		if (faccessat(at, name, R_OK | X_OK, AT_EACCESS) != 0) {

@@ -30,6 +30,8 @@ struct dir_entry {
  * and e->behind_link is set as it was for that folder. */
 void entry_look(const struct folder *f, int at, const char *name,
 		struct dir_entry *e);
+/* Makes a file or a folder ENTRY_UNREADABLE, unless `why` is NULL. */
+void entry_refuse(struct dir_entry *e, const char *why);
 /* Both are true for a link that leads nowhere. */
 bool entry_may_be_file(const struct dir_entry *e);
 bool entry_may_be_folder(const struct dir_entry *e);

@@ -73,13 +73,6 @@ static const char *path_in(struct dir_walk *w, const struct level *in,
 	return w->shown;
 }
 
-static int report(struct dir_walk *w, const struct level *in, const char *name,
-		  const char *why)
-{
-	found_log_unread(w->st, path_in(w, in, name), why);
-	return KV_OK;
-}
-
 static int no_memory(const struct dir_walk *w)
 {
 	return folder_fail(w->f, "list", "", ENOMEM, w->err);
@@ -131,8 +124,9 @@ static bool is_beside(struct dir_walk *w, const struct level *in,
 		tidy(w, in, plain);
 	} else if (w->e.kind == ENTRY_FILE &&
 		   faccessat(in->fd, name, F_OK, 0) == 0) {
-		(void)report(w, in, name,
-			     "the file without " NAME_BESIDE " has its key");
+		found_log_unread(w->st, path_in(w, in, name),
+				 "the file without " NAME_BESIDE
+				 " has its key");
 	}
 	return w->e.kind != ENTRY_FILE && w->e.kind != ENTRY_UNREADABLE;
 }
@@ -279,24 +273,15 @@ static int list_name(struct dir_walk *w, const struct level *in,
 	if (kind == NAME_IS_LEFT_OUT || is_skipped(w, in, name)) {
 		return pass_left_out(w, in, name);
 	}
-	if (kind == NAME_IS_INVALID) {
-		return report(w, in, name, "no key has this name; rename it");
-	}
 	if (!is_relevant(w, key) &&
 	    !is_relevant(w, shape_stem(&w->f->shape, key))) {
 		return KV_OK;
-	}
-	if (in->depth >= NAME_DEPTH_MAX ||
-	    key.n + sizeof NAME_BESIDE > PATH_MAX) {
-		return report(w, in, name, "the path is too long");
 	}
 	if (kind == NAME_IS_BESIDE && !is_beside(w, in, name)) {
 		return KV_OK;
 	}
 	look(w, in, name);
-	if (kind == NAME_IS_BESIDE && w->e.kind == ENTRY_FOLDER) {
-		return report(w, in, name, "no key has this name; rename it");
-	}
+	entry_refuse(&w->e, name_exceeds_limits(in->depth + 1, key.n));
 	return list_entry(w, in, name, key);
 }
 
@@ -344,7 +329,12 @@ static int try_names(struct dir_walk *w, const struct level *in)
 {
 	const struct shape *shape = &w->f->shape;
 	int rv = list_if_present(w, in, ".git");
+	char name[NAME_MAX + 1];
 
+	if (rv == KV_OK &&
+	    name_is_invalid(name_segment_after(w->scope, in->key_n), name)) {
+		rv = list_if_present(w, in, name);
+	}
 	for (size_t i = 0; rv == KV_OK && i < shape->n_extensions; i++) {
 		if (shape->extensions[i].text[0] != '\0') {
 			rv = try_name(w, in, &shape->extensions[i]);

@@ -143,9 +143,8 @@ int store_backup_flags(const struct store_registry *r, const char *source,
 	if (are_valid && rv == KV_OK && store_keeps_backups(from.st)) {
 		rv = set_flags(&to, &from,
 			       is_once ? RESTORES_FILE : FOLLOWS_FILE, err);
-		from.flags |= STORE_AS_SOURCE;
 	}
-	*source_flags |= from.flags;
+	*source_flags |= from.flags | STORE_AS_SOURCE;
 	*target_flags |= to.flags;
 	store_forget(from.st);
 	store_forget(to.st);

@@ -15,9 +15,6 @@ const char *store_why_unreadable(const struct store *st, struct slice key);
  * NULL. */
 const char *store_why_hiding(const struct store *st);
 
-/* Does this unreadable key stand for a file with invalid content? */
-bool store_does_not_parse(const struct store *st, struct slice key);
-
 /* The keys that are unreadable now, and probably have keys below them. NULL:
  * only a scan shows them (page_nodes.h). */
 const struct slice_map *store_hiding_keys(const struct store *st);

@@ -116,7 +116,6 @@ bool relist_add_unreadable(struct relist_listing *l, struct slice key,
 	}
 	e = l->keys.at[l->keys.n - 1];
 	e->hides_keys = reason.hides_keys;
-	e->does_not_parse = reason.does_not_parse;
 	e->why = kv_strdup(reason.why);
 	return e->why != NULL;
 }

@@ -10,10 +10,9 @@
 void relist_set_unsure(struct relist *r, bool is_unsure);
 
 /* These answer the calls of store/internal/unreadable.h from what
- * relist_add_unreadable() gets. The first two are for struct store_ops, and the
- * last one is for st->hiding_keys. */
+ * relist_add_unreadable() gets. The first is for struct store_ops, and the
+ * second is for st->hiding_keys. */
 const char *relist_why_unreadable(const struct store *st, struct slice key);
-bool relist_does_not_parse(const struct store *st, struct slice key);
 const struct slice_map *relist_hiding_keys(const struct relist *r);
 
 /* ---- for `list`, on the worker ---- */
@@ -27,9 +26,8 @@ void relist_set_partial(struct relist_listing *l);
 bool relist_cover(struct relist_listing *l, struct slice key) KV_MUSTCHECK;
 
 struct relist_unreadable {
-	const char *why;     /* it is copied */
-	bool hides_keys;     /* there are probably keys below it */
-	bool does_not_parse; /* see store_does_not_parse() */
+	const char *why; /* it is copied */
+	bool hides_keys; /* there are probably keys below it */
 };
 
 /* Like relist_add() with a version of all zeros. */

@@ -26,7 +26,7 @@ struct relist_entry {
 	bool was_refused;
 	/* It is readable again, with the value that it had before. */
 	bool is_restored;
-	bool hides_keys, does_not_parse; /* see struct relist_unreadable */
+	bool hides_keys; /* see struct relist_unreadable */
 	/* It has been unreadable from the start, so the table lacks the keys
 	 * that were below it. */
 	bool is_blind;

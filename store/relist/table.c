@@ -77,7 +77,6 @@ static void update(struct relist *r, struct relist_entry *e,
 	e->version = seen->version;
 	e->gone = seen->gone;
 	e->hides_keys = seen->hides_keys;
-	e->does_not_parse = seen->does_not_parse;
 	kv_free(e->why);
 	e->why = seen->why;
 	seen->why = NULL;
@@ -301,14 +300,6 @@ const char *relist_why_unreadable(const struct store *st, struct slice key)
 		key = key_of(e);
 	}
 	return e->why;
-}
-
-bool relist_does_not_parse(const struct store *st, struct slice key)
-{
-	const struct relist *r = *(struct relist **)st->impl;
-	const struct relist_entry *e = entries_find(&r->table, key);
-
-	return e != NULL && e->does_not_parse;
 }
 
 const struct slice_map *relist_hiding_keys(const struct relist *r)

@@ -1,9 +1,6 @@
 /* call_scan.c: `kvmirror store list` and `tree`: prints keys page by page. */
-#include <inttypes.h>
-
 #include "agent/cli/store/store_call.h"
 #include "agent/cli/store/store_print.h"
-#include "store/base/text/shown.h"
 #include "store/internal/paging.h"
 
 static void print_pair(struct cli_call *c, const struct store_pair *p,
@@ -30,52 +27,21 @@ static void print_pair(struct cli_call *c, const struct store_pair *p,
 	out_text(&c->out, "\n");
 }
 
-static void end_scan(struct cli_call *c)
+static void end_scan(struct left_out *b)
 {
-	int code = c->has_explained ? CLI_DIFFERENT : CLI_OK;
+	struct cli_call *c = kv_container_of(b, struct cli_call, left_out);
+	int code;
 
-	if (c->unreadable > 0) {
-		code =
-		    cli_complain(CLI_DIFFERENT,
-				 "store %s: %" PRIu64
-				 " %s not readable, nor is anything below; use "
-				 "credentials with read access",
-				 c->row->name, c->unreadable,
-				 plural(c->unreadable, "key is", "keys are"));
+	call_answered(c, &b->scan.err);
+	code = call_report_left_out(c);
+	if (c->scan.err.status != KV_OK) {
+		call_end_failed(c, &c->scan.err);
+		return;
 	}
 	if (c->args->format != NULL) {
 		code = export_end(&c->exported, &c->out, code);
 	}
 	call_end(c, code);
-}
-
-static void left_out_cb(struct left_out *b)
-{
-	struct cli_call *c = kv_container_of(b, struct cli_call, left_out);
-
-	call_answered(c, &b->scan.err);
-	if (b->names > 0) {
-		out_flush(&c->out);
-		(void)cli_complain(CLI_OK, "store %s: %s", c->row->name,
-				   b->text);
-	}
-	if (c->scan.err.status != KV_OK) {
-		call_end_failed(c, &c->scan.err);
-	} else {
-		end_scan(c);
-	}
-}
-
-/* All pages are printed. Warns of names without a leading slash, unless the
- * user has asked for one directory and found it. */
-static void find_left_out(struct cli_call *c, bool is_empty)
-{
-	if (c->key.n > 1 && !is_empty) {
-		end_scan(c);
-		return;
-	}
-	c->outstanding = &c->left_out.scan.req;
-	left_out_count(&c->left_out, c->store, is_empty, left_out_cb);
 }
 
 static void scan_cb(struct store_scan *req)
@@ -89,7 +55,7 @@ static void scan_cb(struct store_scan *req)
 	call_answered(c, &req->err);
 	if (req->err.status == KV_KEY_NOT_FOUND && !c->timed_out) {
 		if (!call_try_other_name(c)) {
-			find_left_out(c, true);
+			call_count_left_out(c, true, end_scan);
 		}
 		return;
 	}
@@ -114,9 +80,9 @@ static void scan_cb(struct store_scan *req)
 		return;
 	}
 	if (!out_ok(&c->out)) {
-		end_scan(c);
+		end_scan(&c->left_out);
 	} else if (!more) {
-		find_left_out(c, absent);
+		call_count_left_out(c, absent, end_scan);
 	} else {
 		call_submit(c);
 	}

@@ -44,6 +44,14 @@ static void print_single(struct cli_call *c)
 	out_json(&c->out, object);
 }
 
+static void end_recursive_delete(struct left_out *b)
+{
+	struct cli_call *c = kv_container_of(b, struct cli_call, left_out);
+
+	call_answered(c, &b->scan.err);
+	call_end(c, call_report_left_out(c));
+}
+
 static void single_cb(struct store_single *req)
 {
 	struct cli_call *c = kv_container_of(req, struct cli_call, single);
@@ -59,7 +67,11 @@ static void single_cb(struct store_single *req)
 		return;
 	}
 	print_single(c);
-	call_end(c, missing ? CLI_DIFFERENT : CLI_OK);
+	if (c->row->kind == CALL_DELETE && c->args->recursive) {
+		call_count_left_out(c, false, end_recursive_delete);
+	} else {
+		call_end(c, missing ? CLI_DIFFERENT : CLI_OK);
+	}
 }
 
 typedef int (*single_fn)(struct store *st, struct store_single *req);

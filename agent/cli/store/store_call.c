@@ -21,7 +21,7 @@ void call_end(struct cli_call *c, int code)
 	PRE(!c->ended);
 	c->ended = true;
 	stop_progress(c);
-	c->code = code;
+	c->code = KV_MAX(c->code, code);
 	sched_timer_stop(&c->retry);
 	sched_timer_stop(&c->deadline);
 	if (c->watch != NULL) {

@@ -63,7 +63,7 @@ struct cli_call {
 				at the last deadline */
 	uint64_t unreadable; /* pairs that were shown without their value */
 	bool begun;	     /* a watch has answered */
-	bool has_explained;  /* a name was not UTF-8 */
+	bool has_explained;  /* why a key is unreadable */
 	struct left_out left_out;
 	struct store_req *outstanding;
 	struct backoff backoff;
@@ -76,7 +76,7 @@ struct cli_call {
 	bool stopped; /* by a signal */
 	int signum;   /* that has interrupted a write, or 0 */
 	bool ended;
-	int code;
+	int code; /* the worst so far */
 };
 
 /* Opens the store, and runs the loop until the call has ended. */
@@ -96,6 +96,14 @@ bool call_try_other_name(struct cli_call *c);
 /* Ends the command with this exit code, or with this error. */
 void call_end(struct cli_call *c, int code);
 void call_end_failed(struct cli_call *c, const struct kv_err *err);
+
+/* Counts the names without a leading slash, and then calls `done`. `is_empty`:
+ * the call has found no key. */
+void call_count_left_out(struct cli_call *c, bool is_empty,
+			 void (*done)(struct left_out *b));
+/* Says which keys a call about a tree has not reached. Returns the exit code.
+ */
+int call_report_left_out(struct cli_call *c);
 
 /* For call_row.submit, in call_single.c, call_scan.c and call_watch.c. False:
  * nothing was sent, and `err` says why. */

@@ -11,6 +11,7 @@
 #ifndef KV_CONSUL_IMPL_H
 #define KV_CONSUL_IMPL_H
 
+#include "store/base/hash.h"
 #include "store/base/slice_map.h"
 #include "store/consul/client/consul_http.h"
 #include "store/consul/client/consul_txn.h"
@@ -78,6 +79,8 @@ struct consul {
 	/* Of the latest list of the whole tree that did not wait, and so had
 	 * the token's present rights: see consul_list_hides_keys(). */
 	bool hides_keys;
+	/* The directory whose list was the latest to hide keys, or zeros. */
+	struct kv_hash hiding_dir;
 	/* session calls that no request waits for */
 	struct list locks;
 	struct sched_timer locks_end; /* how long closing waits for them */

@@ -48,6 +48,7 @@ const char *consul_why_unreadable(const struct store *st, struct slice key)
 {
 	const struct consul *c = consul_of(st);
 	struct arena scratch = {0};
+	struct kv_hash hash = kv_hash(key);
 	bool is_refused = false;
 
 	if (c->refused.n > 0) {
@@ -58,6 +59,9 @@ const char *consul_why_unreadable(const struct store *st, struct slice key)
 	}
 	if (is_refused) {
 		return STORE_REFUSED_REASON;
+	}
+	if (kv_hash_eq(&hash, &c->hiding_dir)) {
+		return HIDING_REASON;
 	}
 	return store_is_garbled(key) ? STORE_GARBLED_REASON : NULL;
 }

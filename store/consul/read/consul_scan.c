@@ -337,6 +337,8 @@ static void on_listed(struct http_call *call)
 	l->listed_ms = sched_now(s->c->st->sched);
 	if (s->req->dir.n == 0) {
 		s->c->hides_keys = consul_list_hides_keys(s->c, call, l->dir);
+	} else if (consul_list_hides_keys(s->c, call, l->dir)) {
+		s->c->hiding_dir = kv_hash(s->req->dir);
 	}
 	http_call_reset(call);
 	names_sort(&l->names);

@@ -50,6 +50,13 @@ done
 said 'unreadable /'
 key_is sqlite:once.db /c v || fail "the other keys were not copied"
 
+for dir in / /app; do
+	refuse "store tree $dir" 1 "$KVMIRROR" store tree "$(through_relay /)" "$dir"
+	said "$ADVICE"
+	said /app/c
+done
+check "store tree of a key" "$KVMIRROR" store tree "$APP" /c
+
 note "an empty list can hide keys, too"
 deny_only app/a app/b app/c app/secret/
 refuse "sync" 1 "$KVMIRROR" sync "$APP" sqlite:empty.db --stateless

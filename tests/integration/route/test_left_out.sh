@@ -38,13 +38,25 @@ ectl e put zeta 1 >/dev/null
 store_put e /app/x 1
 
 for call in list tree; do
-	exits_saying "store $call" 0 "4 keys are left out" store $call "$E"
-	exits_saying "store $call, a prefix" 0 "raw_prefix=traefik/" store $call "$E/traefik"
+	exits_saying "store $call" 1 "4 keys are left out" store $call "$E"
+	exits_saying "store $call, a prefix" 1 "raw_prefix=traefik/" store $call "$E/traefik"
 	exits_saying "store $call, no such directory" 1 "left out" store $call "$E" /traefik
 	exits_saying "store $call, a directory" 0 "" store $call "$E" /app
 	exits_saying "store $call, confirmed" 0 "" store $call "$E?prefix=/"
 	exits_saying "store $call, raw" 0 "" store $call "$E?raw_prefix=traefik/"
+	equal "store $call, the other keys" /app/x "$("$KVMIRROR" store $call "$E" 2>/dev/null | cut -f 1)"
+	exits_saying "store $call, one key" 0 "" store $call "$E" /app/x
 done
+exits_saying "an export" 1 "add ?raw_prefix= to the URI" store tree "$E" --format consul
+exits_saying "JSON" 1 "4 keys are left out" store tree "$E" --json
+exits_saying "a watch" 1 "4 keys are left out" store watch "$E" --index 1 --count 1
+exits_saying "a watch, confirmed" 0 "" store watch "$E?prefix=/" --index 1 --count 1
+exits_saying "the history" 1 "are left out" store history "$E"
+exits_saying "the history, confirmed" 0 "" store history "$E?prefix=/"
+exits_saying "a recursive delete" 1 "4 keys are left out" store delete "$E" / --recursive
+store_put e /app/x 1
+refuse "inspect" 1 "$KVMIRROR" inspect "$E"
+said "4 keys are left out"
 exits_saying "planned" 1 "4 keys are left out" sync "$E" "sqlite:$T/all.db" --dry-run
 exits_saying "whole store" 1 "4 keys are left out" sync "$E" "sqlite:$T/all.db"
 exits_saying "whole store" 1 "for example traefik/http/1: to include such keys" \

@@ -244,7 +244,7 @@ static void odd_files_are_left_out_or_reported(void **state)
 	    w, "/a=1 /fifo= /git= /in=1 /loop= /out= /up= /x/y/x= /y/x/y=");
 }
 
-static void names_of_no_key_are_left_out(void **state)
+static void names_of_no_key_are_unreadable(void **state)
 {
 	struct world *w = *state;
 	struct store_page *page;
@@ -253,14 +253,24 @@ static void names_of_no_key_are_left_out(void **state)
 	      "for p in 1 2 3 4 5 6 7 8; do mkfifo $p; touch $p%value; done; "
 	      "deep=$(printf 'x/%.0s' $(seq 256)); mkdir -p $deep; "
 	      "touch $deep/k");
+	open_dir(w, "d", STORE_AS_SOURCE);
 	page = world_scan(w, &(struct store_scan){.names_only = true});
 	assert_non_null(page);
-	assert_int_equal(page->n, 8);
+	assert_int_equal(page->n, 11); /* the FIFOs come first */
+	assert_true(slice_eq(page->pairs[8].key, slice_str("/b")));
+	assert_true(slice_eq(page->pairs[9].key, slice_str("/s/%value")));
+	assert_int_equal(page->pairs[10].key.n, 2 * 257);
 	for (size_t i = 0; i < page->n; i++) {
-		assert_true(page->pairs[i].unreadable); /* the FIFOs */
+		struct store_page *named = world_scan(
+		    w, &(struct store_scan){.keys = &page->pairs[i].key,
+					    .n_keys = 1});
+
+		assert_true(page->pairs[i].unreadable);
+		assert_non_null(named);
+		assert_true(named->n == 1 && named->pairs[0].unreadable);
+		store_page_free(named);
 	}
 	store_page_free(page);
-	sh(w, "[ -e d/b%value/k ]");
 }
 
 static void an_unreadable_prefix_is_not_an_empty_one(void **state)
@@ -486,7 +496,7 @@ int main(void)
 	    in_a_folder(nothing_is_written_through_a_link),
 	    in_a_folder(an_edit_that_keeps_size_and_time_is_noticed),
 	    in_a_folder(odd_files_are_left_out_or_reported),
-	    in_a_folder(names_of_no_key_are_left_out),
+	    in_a_folder(names_of_no_key_are_unreadable),
 	    in_a_folder(an_unreadable_prefix_is_not_an_empty_one),
 	    in_a_folder(a_huge_file_is_neither_absent_nor_replaced),
 	    in_a_folder(denied_files_are_unreadable),
