@@ -177,6 +177,22 @@ char *state_path_of_restores(void)
 	return path;
 }
 
+bool state_path_of_restores_is_writable(void)
+{
+	char *path = state_path_of_restores(), *slash;
+	int errnum = ENOENT;
+
+	/* The nearest directory that exists decides. */
+	while (path != NULL && errnum == ENOENT &&
+	       (slash = strrchr(path, '/')) != NULL) {
+		slash[1] = '\0';
+		errnum = access(path, W_OK | X_OK) == 0 ? 0 : errno;
+		slash[0] = '\0';
+	}
+	kv_free(path);
+	return errnum == 0;
+}
+
 char *state_path_named(const char *conf_path, const char *state)
 {
 	const char *slash = strrchr(conf_path, '/');

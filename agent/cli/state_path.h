@@ -45,5 +45,7 @@ int state_path_of_conf(const char *conf_path, bool seeks, char **out,
 /* A restore from a view has no state file. It names its saved files after this
  * path in the default folder. For kv_free; NULL: there is no such folder. */
 char *state_path_of_restores(void) KV_MUSTCHECK;
+/* Could files be created beside that path? Creates nothing. */
+bool state_path_of_restores_is_writable(void);
 
 #endif /* KV_STATE_PATH_H */

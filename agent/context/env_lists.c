@@ -73,21 +73,10 @@ void env_count_no_room(struct route_env *env, int status, const char *what,
 	}
 }
 
-void env_explain_unsaved(const char *why, struct kv_err *err)
-{
-	(void)kv_fail(err, KV_NO_SPACE,
-		      ENV_UNSAVED ": %.330s; free some space, shorten "
-				  "keep_replaced, or set it to off to replace "
-				  "values without saving them",
-		      why);
-}
-
-void env_count_unsaved(struct route_env *env, const char *why,
-		       struct kv_err *reason)
+void env_count_unsaved(struct route_env *env, const struct kv_err *reason)
 {
 	uint64_t n = env_log_due(env, &env->logged.no_room, 1);
 
-	env_explain_unsaved(why, reason);
 	env->counts.no_room++;
 	count_error(&env->counts, reason, sched_wall(env->sched));
 	note_lack_of_room(env);

@@ -213,6 +213,18 @@ void agent_load(struct agent *a, struct agent_load *load)
 	job_submit(a->worker, &load->job, load_work, load_done);
 }
 
+static bool saves_to_default_folder(const struct agent_params *p)
+{
+	const char *other = p->saves_beside;
+
+	if (p->state_path == NULL || other == NULL) {
+		return p->state_path == NULL;
+	}
+	return slice_starts(
+	    slice_str(p->state_path),
+	    slice_of(other, (size_t)(strrchr(other, '/') - other) + 1));
+}
+
 int agent_open(const struct agent_params *p, struct agent **out,
 	       struct kv_err *err)
 {
@@ -233,7 +245,7 @@ int agent_open(const struct agent_params *p, struct agent **out,
 		    .registry = p->registry,
 		    .state =
 			p->state_path != NULL ? p->state_path : p->saves_beside,
-		    .is_optional = !has_file};
+		    .is_in_default_folder = saves_to_default_folder(p)};
 	}
 	list_init(&a->routes);
 	list_init(&a->closing);

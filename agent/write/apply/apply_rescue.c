@@ -59,11 +59,9 @@ static enum replaced_occasion occasion_of(const struct route_env *env,
 
 static void leave_unwritten(struct apply *a, struct batch_item *it)
 {
-	struct kv_err reason;
-
-	env_count_unsaved(a->env, a->rescue.err.text, &reason);
+	env_count_unsaved(a->env, &a->rescue.err);
 	it->conflict = false; /* it is decided when the key is tried again */
-	apply_refuse(a, it, STATE_CAUSE_UNSAVED, reason.text);
+	apply_refuse(a, it, STATE_CAUSE_UNSAVED, a->rescue.err.text);
 }
 
 static void rescued_cb(struct replaced_request *q)

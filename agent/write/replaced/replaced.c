@@ -48,7 +48,6 @@ struct replaced {
 	struct list queue; /* of struct replaced_request */
 	struct file files[REPLACED_OCCASIONS];
 	uint64_t newest_ms; /* of their names, except for routine files */
-	bool gave_up;	    /* see replaced_place.is_optional */
 	struct kv_err err;  /* of the last group that was not routine */
 	struct tally tallies[TALLY_KINDS];
 	struct env_log_limit overridden;
@@ -341,6 +340,28 @@ static void take_group(struct replaced *r)
 	} while (first != NULL && fits_group(r, request_of(first)));
 }
 
+static const char *remedy_for(const struct replaced *r, int status)
+{
+	if (r->place.is_in_default_folder) {
+		return "set XDG_STATE_HOME to a writable directory with room";
+	}
+	return status == KV_NO_SPACE
+		   ? "free some space, shorten keep_replaced"
+		   : "make the directory of the state file writable";
+}
+
+static void explain_failure(const struct replaced *r, const struct kv_err *why,
+			    struct kv_err *out)
+{
+	(void)kv_fail(out, KV_NO_SPACE,
+		      ENV_UNSAVED ": %.320s; %s, or %s to replace values "
+				  "without saving them",
+		      why->text, remedy_for(r, why->status),
+		      conf_is_from_file(r->env->conf)
+			  ? "set `keep_replaced: off`"
+			  : "add --keep-replaced off");
+}
+
 /* The applies go on in a task of their own, so `r` stays valid. */
 static void answer_group(struct replaced *r, const struct kv_err *err)
 {
@@ -349,7 +370,10 @@ static void answer_group(struct replaced *r, const struct kv_err *err)
 
 	r->activity = IDLE;
 	if (r->occasion != REPLACED_ROUTINE) {
-		r->err = answer = *err;
+		if (err->status != KV_OK) {
+			explain_failure(r, err, &answer);
+		}
+		r->err = answer;
 	} else if (err->status != KV_OK) {
 		count_skipped(r, r->n, err->text);
 	}
@@ -358,22 +382,6 @@ static void answer_group(struct replaced *r, const struct kv_err *err)
 		request_of(first)->done(request_of(first));
 	}
 	scope_timer_start(&r->scope, &r->idle, IDLE_MS, close_file, r);
-}
-
-/* The values cannot be saved, for a reason other than the size of the files. */
-static void fail_group(struct replaced *r, const struct kv_err *err)
-{
-	bool has_no_file = r->env->counts.saved_values == 0;
-
-	if (!r->place.is_optional || !has_no_file) {
-		answer_group(r, err);
-		return;
-	}
-	r->gave_up = true;
-	LOG_WARN("replaced values are not saved",
-		 LOG_S("route", r->env->conf->name),
-		 LOG_S("reason", err->text));
-	answer_group(r, &(struct kv_err){0});
 }
 
 /* ---- MEASURES ---- */
@@ -510,7 +518,7 @@ static void begin_save(struct replaced *r)
 	struct kv_err err = {0};
 
 	if (open_file(r, &err) != KV_OK) {
-		fail_group(r, &err);
+		answer_group(r, &err);
 		return;
 	}
 	r->activity = SAVES;
@@ -533,7 +541,7 @@ static void conclude_measure(struct replaced *r)
 	struct kv_err err = {0};
 
 	if (r->measure_err.status != KV_OK) {
-		fail_group(r, &r->measure_err);
+		answer_group(r, &r->measure_err);
 	} else if (is_space_short(r) && r->store != NULL) {
 		begin_close(r);
 	} else if (r->room >= r->bytes) {
@@ -608,7 +616,7 @@ static void conclude_save(struct replaced *r)
 
 	if (s->err.status != KV_OK) {
 		close_file(r);
-		fail_group(r, &s->err);
+		answer_group(r, &s->err);
 		return;
 	}
 	POINT("apply.rescued");
@@ -630,9 +638,7 @@ static void begin_group(struct replaced *r)
 {
 	scope_timer_stop(&r->idle);
 	take_group(r);
-	if (r->gave_up) {
-		answer_group(r, &(struct kv_err){0});
-	} else if (r->store != NULL && r->bytes <= r->room) {
+	if (r->store != NULL && r->bytes <= r->room) {
 		begin_save(r);
 	} else {
 		begin_measure(r);
@@ -697,7 +703,7 @@ void replaced_close(struct replaced *r)
 
 bool replaced_is_on(const struct replaced *r)
 {
-	return r != NULL && !r->gave_up && conf_keep_ms(r->env->conf) != 0;
+	return r != NULL && conf_keep_ms(r->env->conf) != 0;
 }
 
 void replaced_save(struct replaced *r, struct replaced_request *q)

@@ -26,8 +26,7 @@ struct replaced_place {
 	/* The files are named after this state file, which need not exist.
 	 * NULL: there is no directory for them. */
 	const char *state;
-	/* If they cannot be created, the route warns and goes on. */
-	bool is_optional;
+	bool is_in_default_folder; /* so XDG_STATE_HOME chooses it */
 };
 
 /* What shares a file. */
@@ -66,7 +65,8 @@ bool replaced_is_on(const struct replaced *r);
 void replaced_save(struct replaced *r, struct replaced_request *q);
 /* The next values of this occasion get a new file. NULL is allowed. */
 void replaced_end(struct replaced *r, enum replaced_occasion occasion);
-/* Why the last values could not be saved; NULL: they could, or `r` is NULL. */
+/* Why the last values could not be saved, and what to do. NULL: they could, or
+ * `r` is NULL. */
 const char *replaced_trouble(const struct replaced *r);
 
 /* The route's argument for saved_file_is_forgotten(). */

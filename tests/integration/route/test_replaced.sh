@@ -402,9 +402,23 @@ check "restore" restore_r2
 grep -qF "$XDG_STATE_HOME/kvmirror/" "$T/check.out" || fail "its file: $(cat "$T/check.out")"
 paste_command "$(last_line)"
 equal "undone" present "$(store_get e /restored/k)"
-XDG_STATE_HOME=/dev/null/none check "without a directory" restore_r2
-grep -q 'replaced values are not saved' "$T/check.out" || fail "no warning: $(cat "$T/check.out")"
-equal "it goes on" past "$(store_get e /restored/k)"
+
+note "without a directory, only the keys that need no save are written"
+check "a second key" kvmirror store put 'sqlite:history.db?history=1d' /new past
+store_put e /restored/extra present
+homeless() {
+	XDG_STATE_HOME=/dev/null/none kvmirror "$1" "sqlite:history.db$2" "$(store_uri e /restored)" "${@:3}"
+}
+for command in 'sync ?at=r3 --dry-run' 'sync ?at=r3 --delete all' 'sync ?prefix=/ --stateless' 'diff ?prefix=/ --repair'; do
+	read -ra words <<<"$command"
+	refuse "$command" 1 homeless "${words[@]}"
+	said 'set XDG_STATE_HOME to a writable directory'
+	said 'add --keep-replaced off'
+done
+equal "the target" $'/extra present\n/k present\n/new past' "$(store_dump e /restored)"
+check "nothing to save" homeless sync '?at=r3' --include /new
+check "as advised" homeless sync '?at=r3' --delete all --keep-replaced off
+equal "the target" $'/k past\n/new past' "$(store_dump e /restored)"
 
 note "a backup is not restored below its own place"
 store_put z /nested top
