@@ -39,9 +39,9 @@ const struct conf_setting conf_settings[] = {
 		 "of the keys, are missing from the source (default: more "
 		 "than 50 keys and more than 20%; 100% never holds)"},
 	{"allow_empty", "allow-empty", CONF_CHOICE, AT(allow_empty),
-	 .words = no_yes, .flags = CONF_LIVE | CONF_SYNC_ONLY,
-	 .help = "succeed even if the source has no keys and has never had any;"
-		 " the limits on deletes still apply"},
+	 .words = no_yes, .flags = CONF_LIVE,
+	 .help = "accept a source that has no keys and has never had any; the "
+		 "limits on deletes still apply"},
 	{"max_writes", "max-writes", CONF_KEY_RATE, AT(max_writes),
 	 .flags = CONF_LIVE | CONF_SYNC_ONLY, .arg = "N",
 	 .help = "write at most N keys per second to the target; see --limit"

@@ -10,6 +10,7 @@
 #include "agent/admin/page.h"
 #include "agent/cutover/cutover_advice.h"
 #include "agent/process/recent.h"
+#include "agent/rules/advice/ways_out.h"
 #include "conf/suggest.h"
 #include "store/base/job.h"
 #include "store/base/text/decimal.h"
@@ -146,6 +147,59 @@ static void answer_behind(const struct api_call *c,
 	api_json(c->q, 503, object);
 }
 
+/* Has a person yet to decide on the held deletes? Otherwise the route is about
+ * to judge them, or to apply them. */
+static bool awaits_decision(const struct agent_route *r, const json_t *route)
+{
+	const json_t *command = json_object_get(route, "command");
+	struct route_status st;
+
+	agent_status(r, &st);
+	return json_text_of(route, "held")[0] != '\0' && !st.judges_deletes &&
+	       strcmp(json_text_of(command, "name"), "release") != 0;
+}
+
+/* Only the member `reason` tells `kvmirror wait` not to ask again. */
+static void answer_held(const struct api_call *c, json_t *route)
+{
+	static const char *const members[] = {"phase", "held_keys",
+					      "quarantine", "advice"};
+	json_t *object = json_object();
+	char *text = kv_asprintf(
+	    "%s has not caught up: %s; see kvmirror status %s%s --list held",
+	    c->route, json_text_of(route, "held"), ROUTE_WORD(c->route),
+	    suggest_options());
+
+	json_add_text(object, "error", text);
+	json_add_text(object, "reason", wait_reason_name(WAIT_DELETES_HELD));
+	for (size_t i = 0; i < KV_COUNT(members); i++) {
+		(void)json_object_set(object, members[i],
+				      json_object_get(route, members[i]));
+	}
+	api_json(c->q, 503, object);
+	kv_free(text);
+}
+
+/* The route has dealt with all changes, but it may have held deletes back. */
+static void answer_up_to_date(struct api_call *c)
+{
+	struct agent_route *r = api_route(c);
+	json_t *route;
+
+	if (r == NULL) {
+		return;
+	}
+	route = report_route(c->api->agent, r, &c->api->process);
+	if (json_number_of(route, "held_keys") == 0) {
+		api_json(c->q, 200, json_incref(route));
+	} else if (awaits_decision(r, route)) {
+		answer_held(c, route);
+	} else {
+		api_error(c->q, 503, "%s still has deletes to apply", c->route);
+	}
+	json_decref(route);
+}
+
 void api_synced(struct api_call *c)
 {
 	static const struct duration_bounds bounds = {.max_ms = LAG_MAX_MS};
@@ -188,8 +242,7 @@ void api_synced(struct api_call *c)
 		       ? st.refused == 0 &&
 			     agent_has_as_of(r, lag + api_waited_ms(c), &why)
 		       : is_within_lag(&st, lag)) {
-		api_json(c->q, 200,
-			 report_route(c->api->agent, r, &c->api->process));
+		api_after_journals(c, answer_up_to_date);
 	} else if (why != NULL && api_waited_ms(c) < STANDBY_MS) {
 		api_ask_again(c);
 	} else if (why != NULL) {

@@ -171,8 +171,8 @@ static const struct cli_option own_options[] = {
 	 "lock: how long the lock remains if kvmirror is killed (default "
 	 "15s)"},
 	{"json", 0, NULL,
-	 SYNC | INSPECT | DIFF | STATUS | CTL | CUTOVER | FAILOVER | REFILL | STORE |
-	 BACKENDS | VERSION,
+	 SYNC | INSPECT | DIFF | STATUS | CTL | WAIT | CUTOVER | FAILOVER | REFILL |
+	 STORE | BACKENDS | VERSION,
 	 KIND_FLAG,
 	 AT(json), "print results as JSON"},
 	{"quiet", 'q', NULL, SYNC, KIND_FLAG, AT(quiet),

@@ -39,7 +39,8 @@ static const struct cli_command commands[] = {
 	 "state without the deletes of the last ten minutes.\n",
 	 .exit_codes =
 	 "  0  all keys were copied\n"
-	 "  1  keys or routes were left out, or deletes or a conflict need your decision\n"
+	 "  1  keys or routes were left out, the source has never had a key, or deletes\n"
+	 "     or a conflict need your decision\n"
 	 "  2  invalid command line or configuration\n"
 	 "  3  a store or the state file failed, or the copy was interrupted\n"},
 	{"inspect", INSPECT, 1, 2, cmd_inspect,
@@ -57,7 +58,7 @@ static const struct cli_command commands[] = {
 	 "change, and what TARGET already has.\n",
 	 .exit_codes =
 	 "  0  success\n"
-	 "  1  some keys would not arrive at TARGET; without it, a file does not parse\n"
+	 "  1  some keys would not arrive at TARGET; without it, some cannot be read\n"
 	 "  2  invalid command line\n"
 	 "  3  a store failed\n"},
 	{"init", INIT, 2, 2, cmd_init,
@@ -179,11 +180,11 @@ static const struct cli_command commands[] = {
 	 "command started. If the agent is still starting, it waits for that too.\n"
 	 "ROUTE is optional if the agent runs only one route.\n"
 	 "\n"
-	 "It does not wait for deletes that are held for your decision: it exits with 0\n"
-	 "although those keys are still at the target. `kvmirror status` shows them.\n",
+	 "If deletes are held for your decision, it says so and exits with 1, without\n"
+	 "waiting for --timeout. It does not wait for quarantined keys.\n",
 	 .exit_codes =
-	 "  0  the route has caught up, even if deletes are held\n"
-	 "  1  the route did not catch up within --timeout\n"
+	 "  0  the route has caught up\n"
+	 "  1  deletes are held, or the route did not catch up within --timeout\n"
 	 "  2  invalid command line, or no such route\n"
 	 "  3  no agent answered, or the route was cut over or has failed over\n"},
 	{"cutover", CUTOVER, 1, CLI_ARGS_MAX, cmd_cutover,
@@ -295,7 +296,7 @@ static const struct cli_command commands[] = {
 	 "terminal. get, exists, list and tree also accept a KEY in that form.\n",
 	 .exit_codes =
 	 "  0  success; `lock` exits with the code of COMMAND instead\n"
-	 "  1  no such key, some keys are unreadable, or the lock is taken\n"
+	 "  1  no such key, some keys were left out, or the lock is taken\n"
 	 "  2  invalid command line\n"
 	 "  3  the store failed, or the lock was lost\n"},
 	{"backends", BACKENDS, 0, 0, cmd_backends,

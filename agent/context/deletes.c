@@ -2,9 +2,12 @@
  * the target. */
 #include "agent/context/deletes.h"
 
+#include <stdio.h>
+
 #include "agent/context/position.h"
 #include "agent/rules/content.h"
 #include "agent/rules/fuse.h"
+#include "agent/rules/no_keys.h"
 #include "store/base/log.h"
 #include "store/internal/directories.h"
 
@@ -159,6 +162,22 @@ static enum state_hold_cause judge_load(const struct route_env *env,
 	return fuse_judge(&in, reason, cap);
 }
 
+/* Would `delete: all` empty the target for a source that the pass refuses? A
+ * pass that resumes has no scan, and knows the empty source from its hold. */
+static bool is_for_refused_source(const struct route_env *env,
+				  const struct delete_load *load,
+				  const struct state_hold *hold)
+{
+	bool was_empty = hold->cause == STATE_HOLD_EMPTY && !hold->reconciling;
+
+	if (load->foreign == 0 || !refuses_no_keys(env->conf)) {
+		return false;
+	}
+	return (load->source_empty || was_empty) &&
+	       !has_had_keys(&env->pos.cp.counters,
+			     env->lists.keys + env->lists.quarantine);
+}
+
 /* A replay's deletes would pass. It would not have deleted revived keys. */
 static enum state_hold_cause ask_fuse(const struct route_env *env,
 				      const struct delete_load *load,
@@ -166,6 +185,14 @@ static enum state_hold_cause ask_fuse(const struct route_env *env,
 				      const struct state_hold *hold,
 				      char *reason, size_t cap)
 {
+	if (is_for_refused_source(env, load, hold)) {
+		(void)snprintf(reason, cap,
+			       "the source has never had a key to copy, so the "
+			       "target's keys are not deleted; " NO_KEYS_ADVICE
+			       ", or accept that with %s",
+			       allow_empty_text(env->conf));
+		return STATE_HOLD_EMPTY;
+	}
 	if (env->fuse.replaces_replay && hold->cause != STATE_HOLD_REVIVED) {
 		return STATE_HOLD_NONE;
 	}

@@ -151,6 +151,8 @@ struct route_status {
 	/* It has yet to look for changes that rights may have hidden. With
 	 * `owes_audit`, keys are known to have been hidden. */
 	bool looks_for_hidden, owes_audit;
+	bool judges_deletes;  /* `held` may be out of date */
+	bool source_is_empty; /* the last scan found no key to copy */
 	struct verify_status verify;
 	const char *counters_behind; /* see counters.behind; or NULL */
 	uint64_t reconciled_ms; /* when the last reconcile ended; 0: unknown */

@@ -260,6 +260,9 @@ void route_status(const struct route *r, struct route_status *out)
 	out->written_bytes = r->env.counts.written_bytes;
 	out->source_index = KV_MAX(r->lag.source_index, out->seen);
 	out->lag_ms = reported_lag_ms(r);
+	out->source_is_empty =
+	    r->held.source_empty && !r->seed.emptiness.has_parent;
+	out->judges_deletes = held_is_judging(&r->held);
 	out->held_for = r->held.why;
 	if (r->env.lists.held > 0) {
 		out->hold_began_ms = r->env.pos.cp.hold.began_ms;

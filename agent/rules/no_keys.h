@@ -1,8 +1,10 @@
 /* no_keys.h: recognizes a route that has never had a key. Its prefix is
- * probably mistyped, yet each of its runs succeeds. */
+ * probably mistyped. A single pass refuses it, and an agent warns, because the
+ * keys may still come. */
 #ifndef KV_NO_KEYS_H
 #define KV_NO_KEYS_H
 
+#include "conf/conf.h"
 #include "state/state.h"
 
 #define NO_KEYS_ADVICE \
@@ -21,6 +23,19 @@
 static inline bool has_had_keys(const struct state_counters *c, uint64_t keys)
 {
 	return keys + c->puts + c->adopted + c->conflicts + c->released > 0;
+}
+
+/* A reverse route reads a tree that a switch has chosen, so it is not mistyped.
+ */
+static inline bool refuses_no_keys(const struct conf_route *conf)
+{
+	return (conf->is_once || conf->is_file_pass) && !conf->way_back &&
+	       conf->allow_empty == CONF_ALLOW_EMPTY_NO;
+}
+
+static inline const char *allow_empty_text(const struct conf_route *conf)
+{
+	return conf_is_from_file(conf) ? "`allow_empty: yes`" : "--allow-empty";
 }
 
 #endif /* KV_NO_KEYS_H */

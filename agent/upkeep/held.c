@@ -453,6 +453,12 @@ void held_begin(struct held *h)
 	judge(h);
 }
 
+bool held_is_judging(const struct held *h)
+{
+	return h->u->env->lists.held != h->judged ||
+	       scope_job_is_pending(&h->job) || scope_is_pending(&h->reading);
+}
+
 bool held_maybe_judge(struct held *h)
 {
 	struct upkeep *u = h->u;

@@ -77,6 +77,9 @@ void held_begin(struct held *h);
  * that the watch has read is saved, because a list of the source may add more.
  * True: the watch must read nothing more until the next call. */
 bool held_maybe_judge(struct held *h);
+/* Is a verdict on the deletes that wait, or their application, still to come?
+ */
+bool held_is_judging(const struct held *h);
 /* Makes held_maybe_judge judge them in any case, as after a release. */
 void held_judge_again(struct held *h);
 

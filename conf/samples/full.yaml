@@ -67,6 +67,10 @@ routes:
     # and more than 50 keys, or when the source is empty.
     max_delete: 20%
 
+    # `sync -c` exits with 1 if the source has never had a key, because its
+    # prefix is probably mistyped. `yes` accepts such a source. Default: no.
+    allow_empty: no
+
     # Rate limits: keys per second and bytes per second written to the target.
     # max_bytes also limits reading from the source, and accepts k, M and G
     # (powers of 1024). Default: no limit. A reload or `kvmirror ctl limit`

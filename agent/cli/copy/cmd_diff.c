@@ -455,6 +455,7 @@ static void warn_of_no_keys(const struct job *j)
 	bool is_in_sum = !j->different && progress_has_terminal();
 
 	if (j->source_has_keys || j->left_out.names > 0 || is_in_sum ||
+	    j->conf->allow_empty == CONF_ALLOW_EMPTY_YES ||
 	    state_shows_keys(j)) {
 		return;
 	}

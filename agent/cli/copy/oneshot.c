@@ -179,6 +179,7 @@ static int report_restore(const struct oneshot *o)
 	    .deletes = o->planned_deletes + st->counters.deletes,
 	    .copies_counters_back =
 		o->args->is_stateless && o->conf.counters == CONF_COUNTERS_KEEP,
+	    .allows_empty = o->conf.allow_empty == CONF_ALLOW_EMPTY_YES,
 	    .undeleted = o->deletes_all ? st->foreign : 0};
 
 	return restore_report(&r);

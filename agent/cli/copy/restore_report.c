@@ -227,13 +227,13 @@ int restore_report(const struct restore_report *r)
 	if (r->puts > 0 && (restored->is_backup || wants_remarks(r))) {
 		tell_missing_attributes(r);
 	}
-	if (st->held == NULL && r->args->restores &&
+	if (st->held == NULL && r->args->restores && !r->allows_empty &&
 	    restored->matches + r->deletes == 0) {
 		return cli_complain(
 		    CLI_DIFFERENT,
 		    "%s: nothing to restore: no key of revision %" PRIu64
 		    " matches; check at=, the prefix and the filters, where "
-		    "only ** matches a /",
+		    "only ** matches a /, or accept that with --allow-empty",
 		    r->command, st->past.revision);
 	}
 	if (restored->has_counters) {

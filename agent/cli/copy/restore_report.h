@@ -12,7 +12,8 @@ struct restore_report {
 	const struct route_status *status; /* the last one */
 	uint64_t puts, deletes;		   /* done, or planned by a dry run */
 	bool copies_counters_back;	   /* from a ZooKeeper */
-	uint64_t undeleted;		   /* in spite of --delete all */
+	bool allows_empty;
+	uint64_t undeleted; /* in spite of --delete all */
 };
 
 /* Prints nothing unless the route was a restore. Returns the exit code. */

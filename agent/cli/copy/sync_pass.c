@@ -4,12 +4,14 @@
 #include <inttypes.h>
 
 #include "agent/cli/copy/restore_report.h"
+#include "agent/cli/state_path.h"
 #include "agent/cli/status/status_int.h"
 #include "agent/cli/summary.h"
 #include "agent/cutover/cutover_keys.h"
 #include "agent/report/replaced.h"
 #include "agent/report/report.h"
 #include "agent/route/health.h"
+#include "agent/rules/no_keys.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
 #include "store/base/text/time_text.h"
@@ -215,7 +217,17 @@ static int report_plan(struct sync_pass *s)
 		return cli_complain(CLI_DIFFERENT, "%s: held: %s", s->label,
 				    st->held);
 	}
-	if (st->would_save > 0 && !s->args->quiet && !s->args->json) {
+	if (st->would_save > 0 && s->args->is_stateless &&
+	    !state_path_of_restores_is_writable()) {
+		code = cli_complain(
+		    CLI_DIFFERENT,
+		    "%s: %s of the target cannot be saved, and would stay; set "
+		    "XDG_STATE_HOME to a writable directory, or add "
+		    "--keep-replaced off to replace values without saving them",
+		    s->label,
+		    summary_count(keys, sizeof keys, st->would_save, "value",
+				  "values"));
+	} else if (st->would_save > 0 && !s->args->quiet && !s->args->json) {
 		(void)cli_complain(
 		    CLI_OK, "%s: %s of the target would be saved and replaced",
 		    s->label,
@@ -276,15 +288,37 @@ static void warn_of_prefix_value(const struct sync_pass *s)
 	}
 }
 
-/* A restore, and keys that the URI leaves out, have more exact messages. */
-static void warn_of_no_keys(const struct sync_pass *s)
+/* Has the route never had a key to copy, and must the pass fail for that? */
+static bool lacks_keys(const struct sync_pass *s)
 {
 	const struct route_status *st = &s->shot.last;
-	const char *warning = route_no_keys_warning(st);
 
-	if (warning != NULL && !s->args->restores && st->left_out == 0) {
-		(void)cli_complain(CLI_OK, "%s: %s", s->label, warning);
+	if (!refuses_no_keys(&s->shot.conf) || st->restored.matches > 0) {
+		return false; /* a restore may bring back only directories */
 	}
+	if (s->args->dry_run) {
+		return st->source_is_empty &&
+		       !has_had_keys(&st->counters, st->keys + st->quarantine);
+	}
+	return route_no_keys_warning(st) != NULL;
+}
+
+/* Returns the exit code, which was `code` so far. */
+static int report_no_keys(const struct sync_pass *s, int code)
+{
+	const struct route_status *st = &s->shot.last;
+	/* These have more exact messages. */
+	bool is_explained =
+	    code != CLI_OK && (s->args->restores || st->left_out > 0);
+
+	if (!lacks_keys(s) || is_explained) {
+		return code;
+	}
+	return cli_complain(
+	    CLI_DIFFERENT, "%s: %s; to accept an empty source, use %s",
+	    s->label,
+	    st->foreign > 0 ? ONLY_TARGET_KEYS_WARNING : NO_KEYS_WARNING,
+	    allow_empty_text(&s->shot.conf));
 }
 
 /* Says which keys the source's URI leaves out. Returns the exit code, which was
@@ -307,6 +341,9 @@ static int report_held(const struct sync_pass *s)
 	int code = cli_complain(CLI_DIFFERENT, "%s: held: %s", s->label,
 				reason == NULL ? "reason unknown" : reason);
 
+	if (s->shot.last.held_for == WAIT_DELETES_HELD && lacks_keys(s)) {
+		return code; /* the reason has the only remedies */
+	}
 	status_print_advice(&err, s->shot.advice);
 	if (s->file != NULL) {
 		(void)cli_complain(
@@ -367,10 +404,10 @@ static int report_done(struct sync_pass *s)
 
 	announce_result(&s->announce, st);
 	if (s->args->dry_run) {
-		return report_left_out(s, report_plan(s));
+		code = report_left_out(s, report_plan(s));
+		return st->held != NULL ? code : report_no_keys(s, code);
 	}
 	warn_of_prefix_value(s);
-	warn_of_no_keys(s);
 	oneshot_warn(&s->shot);
 	if (st->held != NULL || st->phase == ROUTE_HELD) {
 		(void)oneshot_report(&s->shot);
@@ -381,6 +418,7 @@ static int report_done(struct sync_pass *s)
 		return report_held(s);
 	}
 	code = report_left_out(s, report_not_copied(s));
+	code = report_no_keys(s, code);
 	report_index(s, st->end_index);
 	return code;
 }

@@ -4,6 +4,8 @@
  *        ^                                |
  *        `------- a short pause <---------'  503, or nobody answers
  *
+ * A 503 for held deletes ends the command, because they wait for a person.
+ *
  * Without --lag, the lag to ask for is the time since the command started. That
  * needs no common clock, and holds across a restart of the agent.
  */
@@ -12,9 +14,11 @@
 #include "agent/cli/admin_client.h"
 #include "agent/cli/clock.h"
 #include "agent/cli/progress.h"
+#include "agent/cli/status/status_int.h"
 #include "agent/cli/status/status_members.h"
 #include "agent/cli/summary.h"
 #include "agent/cli/waiting.h"
+#include "agent/rules/advice/ways_out.h"
 #include "store/base/text/duration.h"
 
 /* The pause between two questions grows to this. */
@@ -31,9 +35,15 @@ struct wait {
 	bool said_down, said_no_agent;
 	struct kv_err err; /* why it still waits */
 	bool reached;	   /* an agent has answered the last question */
-	bool is_retrying;  /* that answer has the phase BACKOFF */
+	json_t *answer;	   /* the route's status, or a refusal; or NULL */
 	bool saw_ready;	   /* /readyz has succeeded */
 };
+
+static bool holds_deletes(const struct wait *w)
+{
+	return wait_reason_named(word(w->answer, "reason")) ==
+	       WAIT_DELETES_HELD;
+}
 
 /* Can the answer become another without a change of the command line? An agent
  * that is starting does not know its routes yet, so only a question after
@@ -49,7 +59,8 @@ static bool may_change(struct wait *w, struct admin_client *c, int status)
 		    admin_client_get(c, "/readyz", NULL, &err) == KV_OK;
 		return !was_ready || !w->saw_ready;
 	}
-	return status == KV_NOT_REACHABLE || status == KV_TIMED_OUT;
+	return !holds_deletes(w) &&
+	       (status == KV_NOT_REACHABLE || status == KV_TIMED_OUT);
 }
 
 static bool should_copy(const json_t *route)
@@ -122,7 +133,7 @@ static int get_synced(struct wait *w, struct admin_client *c)
 	(void)snprintf(lag, sizeof(lag), "%" PRIu64 "ms", lag_ms);
 	path = admin_with(path, "lag", slice_str(lag));
 	c->timeout_ms = answer_ms(w);
-	status = admin_client_get(c, path, NULL, &w->err);
+	status = admin_client_get(c, path, &w->answer, &w->err);
 	kv_free(path);
 	return status;
 }
@@ -134,6 +145,8 @@ static int ask(struct wait *w, bool *again)
 	int status;
 
 	kv_err_clear(&w->err);
+	json_decref(w->answer);
+	w->answer = NULL;
 	status = admin_client_find(&c, w->cli, w->args, &w->err);
 	if (status == KV_OK && w->route == NULL) {
 		status = find_route(w, &c);
@@ -142,7 +155,9 @@ static int ask(struct wait *w, bool *again)
 		status = get_synced(w, &c);
 	}
 	w->reached = c.code != 0;
-	w->is_retrying = is_phase(c.refusal, "BACKOFF");
+	if (status != KV_OK) {
+		w->answer = json_incref(c.refusal);
+	}
 	*again = may_change(w, &c, status);
 	admin_client_close(&c);
 	return status;
@@ -152,7 +167,8 @@ static int ask(struct wait *w, bool *again)
  * to start, so only a terminal shows that. */
 static void say_why(struct wait *w)
 {
-	bool is_down = w->reached ? w->is_retrying : w->args->admin != NULL;
+	bool is_down = w->reached ? is_phase(w->answer, "BACKOFF")
+				  : w->args->admin != NULL;
 
 	if (is_down) {
 		waiting_say(w->err.text, &w->said_down);
@@ -182,47 +198,68 @@ static int wait_for_route(struct wait *w)
 }
 
 /* Also names the keys that the command does not wait for. */
-static void say_caught_up(struct wait *w, struct out *o)
+static void say_caught_up(const struct wait *w, struct out *o)
 {
-	char *path = admin_route_path(w->route, NULL);
+	uint64_t quarantine = number(w->answer, "quarantine");
 	char part[SUMMARY_MAX];
-	struct admin_client c = {0};
-	json_t *route = NULL;
-	int status = admin_client_find(&c, w->cli, w->args, &w->err);
 
-	c.timeout_ms = ANSWER_MIN_MS;
-	if (status != KV_OK ||
-	    admin_client_get(&c, path, &route, &w->err) != KV_OK) {
-		route = NULL;
-	}
 	if (w->args->lag_ms == 0) {
 		out_text(o, "%s has caught up", w->route);
 	} else {
 		out_text(o, "%s is at most %s behind", w->route,
 			 duration_text(w->args->lag_ms, part));
 	}
-	if (number(route, "held_keys") > 0) {
-		out_text(o, "; %s for your decision",
-			 summary_count(part, sizeof part,
-				       number(route, "held_keys"),
-				       "delete waits", "deletes wait"));
-	}
-	if (number(route, "quarantine") > 0) {
+	if (quarantine > 0) {
 		out_text(o, "; %s could not be copied",
-			 summary_count(part, sizeof part,
-				       number(route, "quarantine"), "key",
+			 summary_count(part, sizeof part, quarantine, "key",
 				       "keys"));
 	}
 	out_text(o, ".\n");
-	json_decref(route);
-	admin_client_close(&c);
-	kv_free(path);
+}
+
+/* Returns the exit code. */
+static int report_failure(struct wait *w)
+{
+	struct out err = {.f = stderr};
+	char time[DURATION_TEXT_MAX];
+
+	if (holds_deletes(w)) {
+		(void)cli_complain(CLI_DIFFERENT, "%s",
+				   word(w->answer, "error"));
+		status_print_advice(&err, json_object_get(w->answer, "advice"));
+		return CLI_DIFFERENT;
+	}
+	if (!w->reached || w->err.status != KV_TIMED_OUT) {
+		return cli_error(&w->err);
+	}
+	(void)kv_wrap(&w->err, "timed out after %s",
+		      duration_text(w->args->timeout_ms, time));
+	(void)cli_error(&w->err);
+	return CLI_DIFFERENT;
+}
+
+static void print_json(const struct wait *w, struct out *o)
+{
+	static const char *const members[] = {"reason", "held_keys",
+					      "quarantine", "advice"};
+	bool has_caught_up = w->err.status == KV_OK;
+	json_t *object = json_object();
+
+	json_add_text(object, "route", w->route);
+	json_add_bool(object, "caught_up", has_caught_up);
+	json_add_text(object, "error", has_caught_up ? NULL : w->err.text);
+	for (size_t i = 0; i < KV_COUNT(members); i++) {
+		json_t *value = json_object_get(w->answer, members[i]);
+
+		(void)json_object_set(object, members[i],
+				      value != NULL ? value : json_null());
+	}
+	out_json(o, object);
 }
 
 int cmd_wait(const struct cli *cli, struct cli_args *args)
 {
 	struct wait w = {.cli = cli, .args = args, .start_ms = cli_now_ms()};
-	char time[DURATION_TEXT_MAX];
 	int code = CLI_OK;
 	struct out o;
 
@@ -232,17 +269,14 @@ int cmd_wait(const struct cli *cli, struct cli_args *args)
 	}
 	w.end_ms = w.start_ms + args->timeout_ms;
 	if (wait_for_route(&w) != KV_OK) {
-		bool late = w.reached && w.err.status == KV_TIMED_OUT;
-
-		if (late) {
-			(void)kv_wrap(&w.err, "timed out after %s",
-				      duration_text(args->timeout_ms, time));
-		}
-		code = cli_error(&w.err);
-		code = late ? CLI_DIFFERENT : code;
-	} else if (o.terminal) {
+		code = report_failure(&w);
+	}
+	if (args->json) {
+		print_json(&w, &o);
+	} else if (code == CLI_OK && o.terminal) {
 		say_caught_up(&w, &o);
 	}
+	json_decref(w.answer);
 	kv_free(w.route);
 	return out_finish(&o, code);
 }

@@ -230,6 +230,12 @@ line() {
 has_line() { [ -n "$(line "$1")" ]; }
 await 60 has_line app
 await 60 has_line "it's 2"
+for how in --timeout --lag; do
+	expect_error "wait $how" 1 "the deletes are held" wait app -c c.yaml "$how" 1h --json
+	grep -q "kvmirror ctl release app" err || fail "wait gives no advice: $(cat err)"
+	jq -e '.caught_up == false and .reason == "deletes_held" and .held_keys >= 80' out >/dev/null ||
+		fail "wait --json: $(cat out)"
+done
 run_expecting "pause" 0 ctl pause app -c c.yaml
 run_expecting "status" 0 status -c c.yaml
 out_has "the worst first" "needs attention: it's 2 (HELD), app (PAUSED)"
@@ -239,7 +245,8 @@ expect_only_error "no ID" 2 "expected the ID" ctl release app --hold app -c c.ya
 equals "sqlite:$T/b.db" /m/80 x || fail "the wrong hold was released"
 eval "run_expecting 'the line of status' 0 $(line "it's 2")"
 key_80_is_gone() { ! "$KVMIRROR" store get "sqlite:$T/$1.db" /m/80 >/dev/null 2>&1; }
-await 60 key_80_is_gone c
+run_expecting "wait after the release" 0 wait "it's 2" -c c.yaml
+key_80_is_gone c || fail "wait returned before the deletes were applied"
 key_80_is_gone b && fail "the other route's deletes were released"
 proc_stop agent || fail "agent: $(tail -n 3 agent.log)"
 

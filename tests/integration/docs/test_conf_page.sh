@@ -111,7 +111,7 @@ routes:
 YAML
 fits_schema sync sync -c "$T/run.yaml"
 proc_start agent "$KVMIRROR" run -c "$T/run.yaml"
-check "wait" "$KVMIRROR" wait -c "$T/run.yaml" --timeout 60
+fits_schema wait wait -c "$T/run.yaml" --timeout 60
 fits_schema switch failover app -c "$T/run.yaml" --force --dry-run --timeout 60
 refuse "--all with a healthy source" 1 "$KVMIRROR" failover --all -c "$T/run.yaml" --json --timeout 60
 said '"routes":'

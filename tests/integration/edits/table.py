@@ -103,6 +103,7 @@ EDITS = [
     *setting("include", "/*"),
     *setting("exclude", "/tmp/**"),
     *setting("max_delete", "10"),
+    *setting("allow_empty", "yes"),
     *setting("max_writes", "1000"),
     *setting("max_bytes", "2M"),
     *setting("limit", "all", given={"max_writes": "1000"}),

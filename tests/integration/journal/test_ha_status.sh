@@ -94,6 +94,10 @@ said "needs a person"
 said "--hold $(conf_shows a .hold | tr -d '"')"
 check "held keys" "$KVMIRROR" status -c b.yaml --list held
 said /k6
+for agent in a b; do
+	refuse "wait at $agent" 1 "$KVMIRROR" wait -c $agent.yaml --timeout 1h
+	said "ctl release"
+done
 check "no alert" has_metric b 'health{route="app",level="fine"} 1'
 
 note "the state file alone does not look like a leader's"

@@ -51,8 +51,8 @@ dir             | delete: owned | &hidden=copy&trim=yes
 $SOURCES        | rollback: strict"
 
 # What needs no row. `counters` is at the end of this test, and `prefer` and `cut`
-# do not apply to a route that runs one way.
-NO_POLICY='name source target counters prefer cut'
+# do not apply to a route that runs one way, nor `allow_empty` to one that has keys.
+NO_POLICY='name source target counters prefer cut allow_empty'
 # These options select a tree, or say how to reach, parse or write it.
 NO_POLICY+=' prefix raw_prefix at dc namespace partition base_path reader'
 NO_POLICY+=' ca cert key server_name insecure_skip_verify user password token digest sasl'
