@@ -110,8 +110,8 @@ const struct conf_setting conf_settings[] = {
 	{"exclude", "exclude", CONF_GLOBS, AT(exclude),
 	 .count = offsetof(struct conf_route, n_exclude),
 	 .flags = CONF_RECONCILES, .arg = "GLOB",
-	 .help = "exclude matching keys, even if they match --include; can "
-		 "be repeated"},
+	 .help = "exclude matching keys and the keys below them, even if they "
+		 "match --include; can be repeated"},
 	{0}
 };
 /* clang-format on */

@@ -7,7 +7,6 @@
 #include "agent/cli/announce.h"
 #include "agent/cli/cli.h"
 #include "agent/cli/cli_int.h"
-#include "agent/cli/edits/slips.h"
 #include "agent/cli/edits/sync_file.h"
 #include "agent/cli/state_path.h"
 #include "agent/context/text/topic.h"
@@ -112,7 +111,6 @@ static int check_uris(const struct cli *cli, const char *path,
 	const enum cli_use uses[] = {CLI_FOLLOWS, CLI_WRITES};
 	int status = KV_OK;
 
-	slips_in_patterns(r, NULL);
 	for (size_t i = 0; i < KV_COUNT(sides) && status == KV_OK; i++) {
 		status = check_uri(cli, uris[i], uses[i], NULL, err);
 		if (status != KV_OK) {
@@ -248,9 +246,6 @@ int cli_route_of_args(const struct cli *cli, struct cli_args *args,
 	}
 	if (status != KV_OK) {
 		return status;
-	}
-	if (!has_findings) {
-		slips_in_patterns(r, NULL);
 	}
 	status = prepare_stores(cli, args, err);
 	if (status == KV_OK) {

@@ -10,7 +10,7 @@
  * A route of which only its limits changed takes them over and goes on.
  */
 #include "agent/cli/copy/earlier_sync.h"
-#include "agent/cli/edits/slips.h"
+#include "agent/cli/edits/warnings.h"
 #include "agent/cli/out.h"
 #include "agent/cli/run.h"
 #include "agent/context/text/topic.h"
@@ -344,31 +344,25 @@ static int check_switches(struct run *run, const struct conf *conf,
 	return status;
 }
 
-static bool is_edited(const struct run *run, const struct conf_route *r)
-{
-	const struct agent_route *old = agent_find(run->host.agent, r->name);
-
-	return old == NULL || !conf_route_eq(r, agent_conf(old));
-}
-
 /* Call this before the agent takes the routes of `conf`. */
 static int check_edits(struct run *run, const struct conf *conf,
 		       json_t *warnings, struct kv_err *err)
 {
 	for (size_t i = 0; i < conf->n_routes; i++) {
 		const struct conf_route *r = &conf->routes[i];
+		struct kv_err slip = {0};
 
-		if (is_edited(run, r) && slips_check(r, err) != KV_OK) {
-			return kv_wrap(err, "%s:%u: route '%s'",
-				       run->args->conf, r->line, r->name);
+		if (slips_check(r, &slip) != KV_OK) {
+			(void)kv_wrap(&slip, "the route is refused, and copies "
+					     "nothing");
+			(void)warnings_add(warnings, r->name, slip.text);
 		}
-		slips_in_patterns(&conf->routes[i], warnings);
 	}
 	return ledgers_check(&run->ledgers, conf, run->host.agent, warnings,
 			     err);
 }
 
-/* Slips were logged when the file was loaded. */
+/* A route with a slip logs that itself. */
 static void report_warnings(struct run *run, json_t *warnings)
 {
 	ledgers_log(&run->ledgers, warnings);

@@ -161,37 +161,6 @@ void filter_log_released(struct filter_log *l, struct slice key)
 	}
 }
 
-static void warn_of_pattern(const struct filter_log *l, struct pattern *p)
-{
-	char text[KV_ERR_TEXT_MAX];
-
-	if (!p->is_logged) {
-		p->is_logged = true;
-		LOG_WARN("check this pattern",
-			 LOG_S("route", l->patterns.conf->name),
-			 LOG_S("reason", pattern_warning(p, text)));
-	}
-}
-
-void filter_log_changes(struct filter_log *l, const struct store_batch *batch)
-{
-	if (l->patterns.n == 0 || l->patterns.conf->n_exclude == 0) {
-		return;
-	}
-	for (size_t i = 0; i < batch->n; i++) {
-		if (!change_is_delete(l->patterns.conf, &batch->changes[i])) {
-			pattern_use_add(&l->patterns, batch->changes[i].key,
-					batch->changes[i].value);
-		}
-	}
-	for (size_t i = 0; i < l->patterns.n; i++) {
-		if (pattern_flaw_of(&l->patterns.patterns[i]) ==
-		    PATTERN_LEAKS) {
-			warn_of_pattern(l, &l->patterns.patterns[i]);
-		}
-	}
-}
-
 void filter_log_skipped_keys(const struct route_env *env,
 			     const struct store_page *page)
 {
@@ -199,7 +168,7 @@ void filter_log_skipped_keys(const struct route_env *env,
 		return;
 	}
 	for (size_t i = 0; i < page->n; i++) {
-		if (!filter_pass(env->conf, page->pairs[i].key)) {
+		if (!filter_notices(env->conf, page->pairs[i].key)) {
 			decision_log_filtered(env, page->pairs[i].key);
 		}
 	}
@@ -221,7 +190,6 @@ void filter_log_skipped_changes(const struct route_env *env,
 	}
 }
 
-/* The other flaws were named when the settings were read. */
 static bool names_flaw(const struct filter_log *l, const struct pattern *p)
 {
 	enum pattern_flaw flaw = pattern_flaw_of(p);
@@ -236,10 +204,7 @@ static bool names_flaw(const struct filter_log *l, const struct pattern *p)
 	if (flaw == PATTERN_OMITS_BELOW || flaw == PATTERN_OMITS_TOP) {
 		return l->names_omissions;
 	}
-	if (flaw == PATTERN_UNMATCHED) {
-		return l->names_unmatched;
-	}
-	return flaw == PATTERN_LEAKS;
+	return flaw == PATTERN_UNMATCHED && l->names_unmatched;
 }
 
 void filter_log_end(struct filter_log *l)
@@ -248,10 +213,13 @@ void filter_log_end(struct filter_log *l)
 		excluded_files_count(l->source, &l->patterns, NULL);
 	}
 	for (size_t i = 0; i < l->patterns.n; i++) {
-		struct pattern *p = &l->patterns.patterns[i];
+		const struct pattern *p = &l->patterns.patterns[i];
+		char text[KV_ERR_TEXT_MAX];
 
 		if (names_flaw(l, p)) {
-			warn_of_pattern(l, p);
+			LOG_WARN("check this pattern",
+				 LOG_S("route", l->patterns.conf->name),
+				 LOG_S("reason", pattern_warning(p, text)));
 		}
 	}
 	pattern_use_free(&l->patterns);

@@ -1,5 +1,5 @@
 /* filter_log.h: warns when a route's filters do not do what they seem to, as
- * far as a scan or a watch shows that. A dry run has findings instead
+ * far as a scan shows that. A dry run has findings instead
  * (forecast.h). */
 #ifndef KV_FILTER_LOG_H
 #define KV_FILTER_LOG_H
@@ -37,8 +37,6 @@ bool filter_log_has_unlisted(const struct filter_log *l);
 /* Forgets unlisted[at]. The last one takes its place. */
 void filter_log_drop_unlisted(struct filter_log *l, size_t at);
 void filter_log_clear_unlisted(struct filter_log *l);
-/* Warns at once of a key below an excluded name. */
-void filter_log_changes(struct filter_log *l, const struct store_batch *batch);
 /* The target has the copy of a key that the filters now leave out. */
 void filter_log_released(struct filter_log *l, struct slice key);
 /* Warns when the source begins to hide keys: see store_why_hiding(). Call it

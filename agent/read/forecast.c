@@ -221,7 +221,10 @@ bool forecast_source_is_empty(const struct forecast *f)
 static enum finding_kind kind_of_refusal(const struct forecast *f,
 					 const struct merge_item *item)
 {
-	if (!state_is_unfit(item->cause)) {
+	if (item->cause == STATE_CAUSE_OMITTED) {
+		return FINDING_OMITTED;
+	}
+	if (item->cause != STATE_CAUSE_UNFIT) {
 		return FINDING_UNREADABLE;
 	}
 	if (mapping_is_nameless(item->item_key) ||

@@ -123,6 +123,8 @@ static void describe_selection(struct forecast *f)
 		 has_options ? "left out by --include or --exclude"
 			     : "excluded by the route's filter",
 		 "excluded keys are not copied");
+	add_keys(f, FINDING_OMITTED, "neither included nor excluded",
+		 "change the patterns");
 	for (size_t i = 0; i < f->patterns.n && !f->conf->way_back; i++) {
 		const struct pattern *p = &f->patterns.patterns[i];
 

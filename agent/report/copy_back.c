@@ -4,6 +4,7 @@
 #include "agent/context/text/command_text.h"
 #include "agent/cutover/prefix_acl.h"
 #include "agent/process/agent_int.h"
+#include "agent/rules/slips.h"
 #include "store/uri.h"
 
 bool copy_back_is_from_backup(const struct conf_route *conf)
@@ -45,6 +46,15 @@ static void add_option(char **line, const char *name, const char *value)
 	add_word(line, value);
 }
 
+static void add_pattern(char **line, const char *name, const char *glob,
+			const char *source)
+{
+	char *pattern = pattern_for_source(glob, source);
+
+	add_option(line, name, pattern);
+	kv_free(pattern);
+}
+
 static void add_uri(char **line, const char *uri, const char *suffix)
 {
 	char *absolute = command_uri(uri);
@@ -78,10 +88,10 @@ char *copy_back_arguments(const struct agent_route *r, bool only_missing)
 	/* The ledger of an earlier refill would make this one skip keys. */
 	add_word(&line, "--stateless");
 	for (size_t i = 0; i < conf->n_include; i++) {
-		add_option(&line, "--include", conf->include[i]);
+		add_pattern(&line, "--include", conf->include[i], conf->target);
 	}
 	for (size_t i = 0; i < conf->n_exclude; i++) {
-		add_option(&line, "--exclude", conf->exclude[i]);
+		add_pattern(&line, "--exclude", conf->exclude[i], conf->target);
 	}
 	if (conf->escape == CONF_ESCAPE_PERCENT) {
 		add_option(&line, "--escape", "percent");

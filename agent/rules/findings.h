@@ -40,6 +40,7 @@
 	X(CONFLICT,     "conflict",        false) \
 	X(TOO_LARGE,    "too_large",       true) \
 	X(BAD_NAME,     "bad_name",        true) \
+	X(OMITTED,      "not_included",    true) \
 	X(OCCUPIED,     "occupied",        true) \
 	X(DOUBLED,      "doubled_slash",   true) \
 	X(UNLISTED,     "unlisted",        true) \

@@ -47,59 +47,6 @@ static void add_patterns(struct pattern_use *u, char **globs, size_t n,
 	}
 }
 
-/* Then an exclude may name a file by its whole path, prefix included. */
-static bool excludes_files(const struct uri *u)
-{
-	return uri_option(u, "expand") != NULL ||
-	       uri_option(u, "strip") != NULL;
-}
-
-struct slice pattern_base(const struct uri *u)
-{
-	const char *raw = uri_option(u, "raw_prefix");
-	const char *prefix = raw != NULL ? raw : u->prefix;
-	struct slice base = slice_str(prefix + strspn(prefix, "/"));
-
-	while (base.n > 0 && base.p[base.n - 1] == '/') {
-		base.n--;
-	}
-	return base;
-}
-
-/* NULL: the glob does not begin with the segments of `base`. */
-static const char *glob_after(const char *glob, struct slice base)
-{
-	const char *rest;
-
-	if (base.n == 0 || glob[0] != '/' ||
-	    strncmp(glob + 1, (const char *)base.p, base.n) != 0) {
-		return NULL;
-	}
-	rest = glob + 1 + base.n;
-	if (rest[0] == '\0' || strcmp(rest, "/") == 0) {
-		return "/**";
-	}
-	return rest[0] == '/' ? rest : NULL;
-}
-
-static void note_repeated_prefixes(struct pattern_use *u)
-{
-	struct uri *source = NULL;
-
-	if (u->conf->source == NULL ||
-	    uri_parse(u->conf->source, &source, NULL) != KV_OK) {
-		return;
-	}
-	for (size_t i = 0; i < u->n; i++) {
-		struct pattern *p = &u->patterns[i];
-
-		if (!p->excludes || !excludes_files(source)) {
-			p->relative = glob_after(p->glob, pattern_base(source));
-		}
-	}
-	uri_free(source);
-}
-
 void pattern_use_init(struct pattern_use *u, const struct conf_route *conf)
 {
 	size_t n = conf->n_include + conf->n_exclude;
@@ -109,7 +56,6 @@ void pattern_use_init(struct pattern_use *u, const struct conf_route *conf)
 		u->patterns = kv_calloc(n, sizeof *u->patterns);
 		add_patterns(u, conf->include, conf->n_include, false);
 		add_patterns(u, conf->exclude, conf->n_exclude, true);
-		note_repeated_prefixes(u);
 	}
 }
 
@@ -124,26 +70,12 @@ void pattern_use_free(struct pattern_use *u)
 	*u = (struct pattern_use){0};
 }
 
-/* Is the key left out only because no include matches it? */
+/* Is the key left out only because no include matches it, and not listed?
+ */
 static bool lacks_include(const struct conf_route *conf, struct slice key)
 {
-	for (size_t i = 0; i < conf->n_exclude; i++) {
-		if (glob_excludes(conf->exclude[i], key)) {
-			return false;
-		}
-	}
-	return !filter_pass(conf, key) && !filter_is_meta(conf, key);
-}
-
-/* Is the key below the pattern, and treated as if that were not there? */
-static bool misses(const struct pattern_use *u, const struct pattern *p,
-		   struct slice key)
-{
-	if (p->below == NULL || !glob_match(p->below, key)) {
-		return false;
-	}
-	return p->excludes ? filter_pass(u->conf, key)
-			   : lacks_include(u->conf, key);
+	return !filter_notices(conf, key) && !filter_excludes(conf, key) &&
+	       !filter_is_meta(conf, key);
 }
 
 void pattern_use_note_exclude(struct pattern_use *u, const char *glob)
@@ -173,10 +105,12 @@ void pattern_use_add_match(struct pattern_use *u, struct slice key)
 static void add_to_include(const struct pattern_use *u, struct pattern *p,
 			   struct slice key, struct slice value)
 {
-	if (p->below != NULL && !p->passes_below) {
-		p->passes_below = glob_match(p->below, key) &&
-				  !glob_match(p->glob, key) &&
-				  filter_pass(u->conf, key);
+	if (p->below != NULL && glob_match(p->below, key)) {
+		p->passes_below |=
+		    !glob_match(p->glob, key) && filter_pass(u->conf, key);
+		if (p->example[0] == '\0' && lacks_include(u->conf, key)) {
+			(void)slice_print(key, p->example, sizeof p->example);
+		}
 	}
 	if (value.n == 0) {
 		return;
@@ -197,9 +131,6 @@ void pattern_use_add(struct pattern_use *u, struct slice key,
 	for (size_t i = 0; i < u->n; i++) {
 		struct pattern *p = &u->patterns[i];
 
-		if (p->example[0] == '\0' && misses(u, p, key)) {
-			(void)slice_print(key, p->example, sizeof p->example);
-		}
 		if (!p->excludes) {
 			add_to_include(u, p, key, value);
 		}
@@ -239,12 +170,6 @@ bool pattern_names_empty_folder(const struct pattern *p)
 
 enum pattern_flaw pattern_flaw_of(const struct pattern *p)
 {
-	if (p->excludes && p->example[0] != '\0') {
-		return PATTERN_LEAKS;
-	}
-	if (p->relative != NULL) {
-		return PATTERN_HAS_PREFIX;
-	}
 	if (p->omitted_top[0] != '\0') {
 		return PATTERN_OMITS_TOP;
 	}
@@ -254,40 +179,13 @@ enum pattern_flaw pattern_flaw_of(const struct pattern *p)
 	return omits_below(p) ? PATTERN_OMITS_BELOW : PATTERN_FINE;
 }
 
-/* The advice must also cover the keys below, or an exclude would still leak. */
-static void explain_prefix(const struct pattern *p, const char *setting,
-			   char text[KV_ERR_TEXT_MAX])
-{
-	char *below = glob_below(p->relative);
-	char also[170] = "";
-
-	if (below != NULL) {
-		(void)snprintf(also, sizeof also,
-			       ", and '%.130s' for the keys below it", below);
-	}
-	(void)snprintf(text, KV_ERR_TEXT_MAX,
-		       "%s '%.120s' begins with the source's prefix, but "
-		       "patterns are relative to it; write '%.120s'%s",
-		       setting, p->glob, p->relative, also);
-	kv_free(below);
-}
-
 const char *pattern_warning(const struct pattern *p, char text[KV_ERR_TEXT_MAX])
 {
 	enum pattern_flaw flaw = pattern_flaw_of(p);
 	const char *setting = p->excludes ? "exclude" : "include";
-	bool names_directory =
-	    p->example[0] != '\0' || strchr(p->glob, '*') == NULL;
 
 	PRE(flaw != PATTERN_FINE);
-	if (flaw == PATTERN_LEAKS) {
-		(void)snprintf(text, KV_ERR_TEXT_MAX,
-			       "exclude '%.130s' does not leave out the keys "
-			       "below it, such as %.130s; exclude '%.140s' too",
-			       p->glob, p->example, p->below);
-	} else if (flaw == PATTERN_HAS_PREFIX) {
-		explain_prefix(p, setting, text);
-	} else if (flaw == PATTERN_OMITS_BELOW) {
+	if (flaw == PATTERN_OMITS_BELOW) {
 		(void)snprintf(
 		    text, KV_ERR_TEXT_MAX,
 		    "include '%.130s' leaves out the keys below it, such as "
@@ -299,7 +197,7 @@ const char *pattern_warning(const struct pattern *p, char text[KV_ERR_TEXT_MAX])
 		    "include '%.130s' leaves out the value of %.130s itself; "
 		    "to copy it, include '%.130s' too",
 		    p->glob, p->omitted_top, p->top);
-	} else if (names_directory) {
+	} else if (p->example[0] != '\0') {
 		(void)snprintf(text, KV_ERR_TEXT_MAX,
 			       "%s '%.180s' matches no key of the source; "
 			       "'%.190s' matches "

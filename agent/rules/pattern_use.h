@@ -1,30 +1,24 @@
 /* pattern_use.h: finds the patterns of `include` and `exclude` that do not do
- * what they seem to: they match no key, or they name a directory but not the
- * keys in it, or the reverse. */
+ * what they seem to: they match no key, or an `include` names a directory
+ * but not the keys in it, or the reverse. */
 #ifndef KV_PATTERN_USE_H
 #define KV_PATTERN_USE_H
 
 #include "conf/conf.h"
 #include "store/base/slice.h"
-#include "store/uri.h"
 
 enum pattern_flaw {
 	PATTERN_FINE,
 	PATTERN_UNMATCHED,
-	PATTERN_HAS_PREFIX,  /* it repeats the source's prefix */
 	PATTERN_OMITS_BELOW, /* an include of a directory without its keys */
-	PATTERN_OMITS_TOP,   /* an include of those keys without its value */
-	PATTERN_LEAKS	     /* an exclude, below which keys pass */
+	PATTERN_OMITS_TOP    /* an include of those keys without its value */
 };
 
 struct pattern {
 	char *glob;
-	/* What to write for PATTERN_HAS_PREFIX, or NULL. */
-	const char *relative;
 	bool excludes;
 	bool has_matched;
-	bool is_logged; /* for the owner */
-	char *below;	/* the glob for the keys below it, or NULL */
+	char *below; /* the glob for the keys below it, or NULL */
 	char
 	    example[SLICE_PRINT_MAX]; /* such a key that it has missed, or "" */
 
@@ -41,10 +35,6 @@ struct pattern_use {
 	struct pattern *patterns;
 	size_t n;
 };
-
-/* What patterns are relative to: the URI's prefix or raw_prefix, without its
- * outer slashes. Points into the URI. */
-struct slice pattern_base(const struct uri *u);
 
 void pattern_use_init(struct pattern_use *u, const struct conf_route *conf);
 void pattern_use_free(struct pattern_use *u);

@@ -3,7 +3,6 @@
 
 #include <ctype.h>
 
-#include "agent/rules/pattern_use.h"
 #include "conf/glob.h"
 
 #define CAPITALS "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -33,6 +32,18 @@ static int refuse(struct kv_err *err, const char *why)
 }
 
 /* ---- prefixes ---- */
+
+struct slice pattern_base(const struct uri *u)
+{
+	const char *raw = uri_option(u, "raw_prefix");
+	const char *prefix = raw != NULL ? raw : u->prefix;
+	struct slice base = slice_str(prefix + strspn(prefix, "/"));
+
+	while (base.n > 0 && base.p[base.n - 1] == '/') {
+		base.n--;
+	}
+	return base;
+}
 
 static bool has_variable(const char *text)
 {
@@ -185,6 +196,78 @@ static int check_include(const char *glob, struct kv_err *err)
 	return rv;
 }
 
+/* What follows the source's prefix in a pattern that begins with it, or NULL.
+ */
+static const char *after_prefix(const char *glob, const struct uri *source)
+{
+	struct slice base = pattern_base(source);
+	const char *rest;
+
+	if (base.n == 0 || glob[0] != '/' ||
+	    !slice_starts(slice_str(glob + 1), base)) {
+		return NULL;
+	}
+	rest = glob + 1 + base.n;
+	if (rest[0] == '\0' || strcmp(rest, "/") == 0) {
+		return "/**";
+	}
+	return rest[0] == '/' ? rest : NULL;
+}
+
+char *pattern_for_source(const char *glob, const char *source)
+{
+	struct uri *u = NULL;
+	bool repeats = uri_parse(source, &u, NULL) == KV_OK &&
+		       after_prefix(glob, u) != NULL;
+
+	uri_free(u);
+	return repeats ? kv_asprintf("/\\%s", glob + 1) : kv_strdup(glob);
+}
+
+static int check_relative(const char *setting, const char *glob,
+			  const struct uri *source, struct kv_err *err)
+{
+	const char *relative = after_prefix(glob, source);
+
+	if (relative == NULL) {
+		return KV_OK;
+	}
+	return kv_fail(err, KV_BAD_ARGUMENT,
+		       "%s '%.100s' begins with the source's prefix, but "
+		       "patterns are relative to it; write '%.100s', or "
+		       "'/\\%.100s' if the path repeats below the prefix",
+		       setting, glob, relative, glob + 1);
+}
+
+/* An exclude that spells out the extension of a stripped or expanded file is
+ * also compared with its whole path (store/dir/excluded.c). */
+static bool may_name_file(const char *glob, const struct uri *source)
+{
+	const char *extension = strrchr(glob, '.');
+	bool drops_extensions = uri_option(source, "expand") != NULL ||
+				uri_option(source, "strip") != NULL;
+
+	return drops_extensions && extension != NULL &&
+	       strpbrk(extension, "/*?[") == NULL;
+}
+
+static int check_all_relative(const struct conf_route *route,
+			      const struct uri *source, struct kv_err *err)
+{
+	int rv = KV_OK;
+
+	for (size_t i = 0; i < route->n_include && rv == KV_OK; i++) {
+		rv = check_relative("include", route->include[i], source, err);
+	}
+	for (size_t i = 0; i < route->n_exclude && rv == KV_OK; i++) {
+		if (!may_name_file(route->exclude[i], source)) {
+			rv = check_relative("exclude", route->exclude[i],
+					    source, err);
+		}
+	}
+	return rv;
+}
+
 int slips_check(const struct conf_route *route, struct kv_err *err)
 {
 	struct uri *source = NULL, *target = NULL;
@@ -198,6 +281,9 @@ int slips_check(const struct conf_route *route, struct kv_err *err)
 	    (route->target == NULL ||
 	     uri_parse(route->target, &target, NULL) == KV_OK)) {
 		rv = check_uris(source, target, err);
+	}
+	if (rv == KV_OK && source != NULL) {
+		rv = check_all_relative(route, source, err);
 	}
 	uri_free(source);
 	uri_free(target);

@@ -5,10 +5,19 @@
 #define KV_RULES_SLIPS_H
 
 #include "conf/conf.h"
+#include "store/uri.h"
 
 /* Contacts no store. A reverse route passes, because it has to keep the old
  * store up to date however the original route is spelled. */
 int slips_check(const struct conf_route *route,
 		struct kv_err *err) KV_MUSTCHECK;
+
+/* What patterns are relative to: the URI's prefix or raw_prefix, without its
+ * outer slashes. Points into the URI. */
+struct slice pattern_base(const struct uri *u);
+
+/* Spells a pattern for a suggested command with this source, so that it is not
+ * refused for repeating the prefix. Free it with kv_free. */
+char *pattern_for_source(const char *glob, const char *source) KV_MUSTCHECK;
 
 #endif /* KV_RULES_SLIPS_H */

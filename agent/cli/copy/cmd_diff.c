@@ -30,6 +30,7 @@
 #include "agent/route/login_hint.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/no_keys.h"
+#include "agent/rules/slips.h"
 #include "agent/survey/survey.h"
 #include "agent/upkeep/left_out.h"
 #include "state/summary.h"
@@ -342,6 +343,9 @@ static int open_all(struct job *j)
 	int status = loop_signals(&j->loop, signums, KV_COUNT(signums),
 				  signal_cb, j, &j->err);
 
+	if (status == KV_OK) {
+		status = slips_check(j->conf, &j->err);
+	}
 	if (status == KV_OK) {
 		status = open_state(j);
 	}

@@ -7,6 +7,7 @@
 #include "agent/cli/copy/history_advice.h"
 #include "agent/context/text/command_text.h"
 #include "agent/rules/filter.h"
+#include "agent/rules/slips.h"
 #include "store/base/text/utf8.h"
 
 /* Enough to name each key of a transaction within etcd's default limit. */
@@ -26,6 +27,7 @@ struct range {
 	const struct history_name *names;
 	size_t n;
 	uint64_t revision;
+	const char *source; /* the URI of the restore */
 };
 
 struct patterns {
@@ -252,15 +254,17 @@ static void settle_keys_below(const struct range *r, struct patterns *includes,
 	}
 }
 
-static void append_options(char **words, const char *option,
-			   const struct patterns *p)
+static void append_options(const struct range *r, char **words,
+			   const char *option, const struct patterns *p)
 {
 	for (size_t i = 0; i < p->n; i++) {
-		char *before = *words, *word = command_word(p->list[i]);
+		char *pattern = pattern_for_source(p->list[i], r->source);
+		char *before = *words, *word = command_word(pattern);
 
 		*words = before == NULL
 			     ? kv_asprintf("%s %s", option, word)
 			     : kv_asprintf("%s %s %s", before, option, word);
+		kv_free(pattern);
 		kv_free(before);
 		kv_free(word);
 	}
@@ -286,11 +290,11 @@ static char *shortest_options(const struct range *r, struct slice begin)
 	 * list at all. */
 	if (can_include && (!can_exclude || wanted.n <= unwanted.n + 3)) {
 		settle_keys_below(r, &wanted, &below);
-		append_options(&words, "--include", &wanted);
-		append_options(&words, "--exclude", &below);
+		append_options(r, &words, "--include", &wanted);
+		append_options(r, &words, "--exclude", &below);
 	} else if (can_exclude) {
-		append_options(&words, "--include", &all);
-		append_options(&words, "--exclude", &unwanted);
+		append_options(r, &words, "--include", &all);
+		append_options(r, &words, "--exclude", &unwanted);
 	}
 	free_patterns(&all);
 	free_patterns(&wanted);
@@ -311,9 +315,10 @@ static struct slice printable_start(struct slice s)
 }
 
 char *history_names_select(struct history_names *names, uint64_t revision,
-			   struct slice begin, const char **why_not)
+			   struct slice begin, const char *source,
+			   const char **why_not)
 {
-	struct range r = {.revision = revision};
+	struct range r = {.revision = revision, .source = source};
 	size_t first;
 
 	if (!names->is_sorted) {

@@ -26,7 +26,7 @@ uint64_t history_names_last_put(const struct history_names *names,
  * revision. All of them start with `begin`. No change may be added afterwards.
  * Returns a new string, or NULL with a reason in *why_not. */
 char *history_names_select(struct history_names *names, uint64_t revision,
-			   struct slice begin,
+			   struct slice begin, const char *source,
 			   const char **why_not) KV_MUSTCHECK;
 /* The revision of the key's delete, if nothing has written it since; or 0.
  * Call it after history_names_select(). */

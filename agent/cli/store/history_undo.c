@@ -7,6 +7,7 @@
 
 #include "agent/context/text/command_text.h"
 #include "agent/rules/filter.h"
+#include "agent/rules/slips.h"
 
 /* Where the line of a large delete ends in the held text. */
 struct undo_place {
@@ -60,7 +61,7 @@ void history_undo_add_run(struct history_undo *u, uint64_t revision)
 static void note_own_key(struct history_undo *u, const struct undo_place *p)
 {
 	struct slice key = p->begin;
-	char *pattern, *word, *below, *below_word, *filters, *command;
+	char *plain, *pattern, *word, *below, *below_word, *filters, *command;
 	uint64_t revision;
 
 	while (key.n > 0 && key.p[key.n - 1] != '/') {
@@ -74,7 +75,9 @@ static void note_own_key(struct history_undo *u, const struct undo_place *p)
 	if (revision == 0 || revision == p->revision) {
 		return;
 	}
-	pattern = glob_of_bytes(key);
+	plain = glob_of_bytes(key);
+	pattern = pattern_for_source(plain, u->advice->uri);
+	kv_free(plain);
 	word = command_word(pattern);
 	below = glob_only_below(pattern);
 	below_word = command_word(below);
@@ -97,8 +100,8 @@ static void note_own_key(struct history_undo *u, const struct undo_place *p)
 static void print_command(struct history_undo *u, const struct undo_place *p)
 {
 	const char *why_not = NULL;
-	char *filters =
-	    history_names_select(&u->names, p->revision, p->begin, &why_not);
+	char *filters = history_names_select(&u->names, p->revision, p->begin,
+					     u->advice->uri, &why_not);
 	char *command;
 
 	if (filters == NULL) {

@@ -74,7 +74,6 @@ void follow_clear(struct follow *f)
 	sched_unpost(&f->task);
 	backlog_put_clear(&f->put);
 	follow_lanes_clear(f);
-	filter_log_clear(&f->filters);
 }
 
 void follow_flush(struct follow *f)

@@ -64,9 +64,8 @@ struct follow {
 	 * backlog. */
 	struct store_batch *pulled;
 	uint64_t pulled_ms; /* when it came in */
-	struct filter_log filters;
-	bool more; /* a transaction or a re-list is not complete: the
-		      rest comes with the next pull */
+	bool more;	    /* a transaction or a re-list is not complete: the
+			       rest comes with the next pull */
 	struct backlog_put put; /* on its way into the backlog */
 	bool put_failed;	/* follow_retry sends it again */
 

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "agent/rules/pattern_use.h"
+#include "agent/rules/slips.h"
 
 static const char *raw_prefix(const struct store *st)
 {

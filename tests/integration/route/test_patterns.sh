@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# test_patterns.sh: filters do what they look like, or a warning says what to write.
+# test_patterns.sh: filters do what they look like, or kvmirror says what to write.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 need sqlite3
 cd "$T" || exit 1
@@ -25,8 +25,7 @@ done
 
 note "an exclude without a slash"
 copy_afresh --exclude '*.key' --exclude db
-equal "keys" "/app /x.key/a" "$(copied_keys)"
-said_once "exclude '**/*.key/**' too"
+equal "keys" "/app" "$(copied_keys)"
 check "a restore spares what the backup left out" "$KVMIRROR" sync sqlite:to.db sqlite:from.db --delete all
 equal "keys" 5 "$(sqlite3 from.db 'SELECT count(*) FROM kv')"
 
@@ -34,13 +33,57 @@ note "other patterns keep their meaning"
 copy_afresh --exclude '*/tls.key' --exclude '**db' --quiet
 equal "keys" "/app /web/tls.key /x.key/a" "$(copied_keys)"
 equal "warnings" "" "$(grep 'this pattern' check.out)"
-warns "exclude '**/*secret*/**' too" --exclude '*secret*'
-for directory in /secrets /secrets/; do
-	warns "such as /secrets/db; exclude '/secrets/**' too" --exclude "$directory"
-	warns "'/secrets/**' matches the keys below" --include "$directory"
+
+note "an exclude covers the keys below it, and spares the target's own"
+for pattern in /secrets /secrets/ '*secret*' '/s*'; do
+	rm -rf to.db* state
+	put_key sqlite:to.db /secrets/own v
+	check "$pattern" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude "$pattern" --delete all
+	not_said "this pattern"
+	equal "keys" "/app /secrets/own /tls.key /web/tls.key /x.key/a" "$(copied_keys)"
 done
-copy_afresh --exclude /secrets --exclude '/secrets/**'
-equal "warnings about a whole tree" "" "$(grep 'this pattern' check.out)"
+
+note "earlier copies below it are listed until the cause is gone"
+# pass CODE OPTION...
+pass() {
+	local code=0
+	"$KVMIRROR" sync sqlite:from.db sqlite:to.db "${@:2}" >check.out 2>&1 || code=$?
+	equal "exit code of sync ${*:2}: $(cat check.out)" "$1" "$code"
+}
+copy_afresh
+put_key sqlite:from.db /secrets/db newer
+for option in --dry-run --delete=all --quiet; do
+	pass 1 --exclude /secrets "$option"
+	check "the copy stays" key_is sqlite:to.db /secrets/db v
+done
+check "status" "$KVMIRROR" status --list quarantine
+said "exclude '/secrets/**' too"
+pass 0 --conflict stop
+check "it is copied again, without a conflict" key_is sqlite:to.db /secrets/db newer
+pass 1 --exclude /secrets
+pass 0 --exclude /secrets --exclude '/secrets/**'
+pass 0
+pass 1 --exclude /secrets
+check "delete" "$KVMIRROR" store delete sqlite:to.db /secrets/db
+pass 0 --exclude /secrets
+
+note "the keys below an include without wildcards are listed"
+for pattern in /secrets /secrets/; do
+	rm -rf to.db* state
+	pass 1 --include "$pattern" --dry-run
+	pass 1 --include "$pattern" --escape percent --stateless
+	pass 1 --include "$pattern"
+	equal "keys" "" "$(copied_keys)"
+	check "status" "$KVMIRROR" status --list quarantine
+	below=$(grep -o "exclude '[^']*'" check.out | cut -d "'" -f 2)
+	said "include '$below' too"
+	refuse "diff" 1 "$KVMIRROR" diff sqlite:from.db sqlite:to.db --include "$pattern"
+	refuse "inspect" 1 "$KVMIRROR" inspect sqlite:from.db --include "$pattern"
+	said "neither included nor excluded"
+	pass 0 --include "$pattern" --include /app --exclude "$below"
+	pass 0 --include "$pattern" --include "$below"
+	equal "keys" "/app /secrets/db" "$(copied_keys)"
+done
 
 note "each pattern that matches nothing is named, at first and after a change"
 warns "'/one/**' matches no key of the source" --exclude '/one/**' --exclude /two
@@ -59,18 +102,18 @@ has_no_pattern_warning() {
 }
 for key in /teams/billing /ui/; do put_key sqlite:from.db "$key" ''; done
 for key in /teams/billing/{a,b} /ui/a /orders /orders/1; do put_key sqlite:from.db "$key" v; done
-warns "include '/teams/billing/**' too" --include /teams/billing
-warns "include '/ui/**' too" --include /ui/
+warns "include '/*/billing/**' too" --include '/*/billing'
+warns "include '/u[i]/**' too" --include '/u[i]/'
 warns "include '/teams/**' too" --include '/teams/*'
-warns "value of /orders itself; to copy it, include '/orders' too" --include '/orders/**' --include /ui/
+warns "value of /orders itself; to copy it, include '/orders' too" --include '/orders/**' --include '/u[i]/'
 equal "keys" "/orders/1 /ui/" "$(copied_keys)"
-check "the next pass" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --include '/orders/**' --include /ui/
+check "the next pass" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --include '/orders/**' --include '/u[i]/'
 not_said "/orders itself"
-said "include '/ui/**' too"
+said "include '/u[i]/**' too"
 has_no_pattern_warning --include '/*' --stateless
 has_no_pattern_warning --include '/teams/*' --stateless
 has_no_pattern_warning --include '/teams/billing/**' --include '/orders/**' --include /orders
-has_no_pattern_warning --include /teams/billing --include /teams/billing/a
+has_no_pattern_warning --include '/*/billing' --include /teams/billing/a
 has_no_pattern_warning --include /orders --exclude '/orders/**'
 
 note "a pass that lists only names does not take a value for an empty folder"
@@ -78,45 +121,36 @@ need_etcd
 etcd_start names
 NAMES=etcd://127.0.0.1:${ETCD_PORTS[names]%% *}/app
 for key in /orders /orders/1; do put_key "$NAMES" "$key" v; done
-check "the first copy" "$KVMIRROR" sync "$NAMES" sqlite:names.db --include /orders
-said_once "include '/orders/**' too"
-check "the next pass" "$KVMIRROR" sync "$NAMES" sqlite:names.db --include /orders
+check "the first copy" "$KVMIRROR" sync "$NAMES" sqlite:names.db --include '/*ders'
+said_once "include '/*ders/**' too"
+check "the next pass" "$KVMIRROR" sync "$NAMES" sqlite:names.db --include '/*ders'
 not_said "this pattern"
 
 note "a pattern that repeats the source's prefix"
 WEB='sqlite:from.db?prefix=/web'
-for dry in --dry-run --quiet; do
-	check "sync" "$KVMIRROR" sync "$WEB" sqlite:web.db --exclude /web/tls.key $dry
-	said_once "'/web/tls.key'"
-	said "write '/tls.key'"
+put_key "$WEB" /web/a v
+for command in sync diff inspect; do
+	refuse "$command" 2 "$KVMIRROR" "$command" "$WEB" sqlite:web.db --exclude /web/tls.key
+	said "write '/tls.key', or '/\web/tls.key'"
 done
-check "matching is unchanged" key_is sqlite:web.db /tls.key v
-put_key "$WEB" /secrets/password v
-check "sync" "$KVMIRROR" sync "$WEB" sqlite:leak.db --exclude /web/secrets
-mapfile -t advised < <(grep -o 'write .*' check.out | grep -o "'/[^']*'" | tr -d "'")
-check "the advice" "$KVMIRROR" sync "$WEB" sqlite:tight.db "${advised[@]/#/--exclude=}"
-refuse "the secret" 1 key_is sqlite:tight.db /secrets/password v
+refuse "the target exists" 1 test -e web.db
+check "the path repeats" "$KVMIRROR" sync "$WEB" sqlite:web.db --exclude '/\web/a'
+equal "keys" /tls.key "$("$KVMIRROR" store list sqlite:web.db)"
+refuse "an overlap" 2 "$KVMIRROR" sync "$WEB" "$WEB/web"
+said "exclude '/\web', or"
 
 # check_route_with SOURCE SETTING
 check_route_with() {
 	echo "routes: [{name: app, source: '$1', target: 'sqlite:app.db', $2}]" >run.yaml
-	check "check" "$KVMIRROR" check run.yaml
+	"$KVMIRROR" check run.yaml
 }
-check_route_with "$WEB" 'include: [/web, "/web/a/**", /website, "/[w]eb/b"]'
-said "write '/**'"
+refuse "check" 2 check_route_with "$WEB" 'include: ["/web/a/**"]'
 said "write '/a/**'"
-equal "warnings" 2 "$(grep -c 'this pattern' check.out)"
+refuse "diff -c" 2 "$KVMIRROR" diff -c run.yaml
+said "write '/a/**'"
 echo '[]' >export.json
-check_route_with 'file:export.json?raw_prefix=web/' 'exclude: [/web/a]'
+refuse "raw_prefix" 2 check_route_with 'file:export.json?raw_prefix=web/' 'exclude: [/web/a]'
 said "write '/a'"
-check_route_with sqlite:from.db 'exclude: [/, //a, /web/a]'
-not_said "this pattern"
-
-note "ctl reload shows it"
-start_here
-await 30 kv_here ctl reload
-check_route_with "$WEB" 'exclude: [/web/a]'
-check "reload" kv_here ctl reload
-said_once "write '/a'"
-stop_agent
+check "other names" check_route_with "$WEB" 'include: [/website, "/[w]eb/b"]'
+check "no prefix" check_route_with sqlite:from.db 'exclude: [/, //a, /web/a]'
 echo PASS

@@ -35,15 +35,17 @@ await 30 is_phase app FAILED
 refuse "the target exists" 1 test -e to.db
 check "a reload that leaves the route as it is" kv_here ctl reload
 
-note "a reload corrects a slip, but brings in none"
+note "a reload corrects a slip, or fails the route that has a new one"
 write_routes_excluding '/secrets/**'
 check "reload" kv_here ctl reload
 await 30 key_is sqlite:to.db /web/a v
 write_routes_excluding '/secrets/** /tmp/**'
-refuse "reload" 2 kv_here ctl reload
+check "reload" kv_here ctl reload
 said "several patterns"
+await 30 is_phase app FAILED
 put_key sqlite:from.db /web/a newer
-await 30 key_is sqlite:to.db /web/a newer
+await 30 key_is sqlite:web.db /a newer
+check "the refused route copies nothing" key_is sqlite:to.db /web/a v
 stop_agent
 
 note "a route with a slip can be failed over"

@@ -98,6 +98,42 @@ static void test_rows(void **state)
 	}
 }
 
+static void test_excludes(void **state KV_UNUSED)
+{
+	static const struct row excludes[] = {
+	    {"/a", "/a/b/c", true},
+	    {"/a", "/a/", true},
+	    {"/a", "/ab/c", false},
+	    {"/a/", "/a", true},
+	    {"/a/", "/a/b", true},
+	    {"/a/", "/ab", false},
+	    {"/a/**", "/a", false},
+	    {"/*/tmp", "/a/tmp/b", true},
+	    {"/*/tmp", "/a/b/tmp", false},
+	    {"/*/tmp/", "/a/tmp/b", true},
+	    {"/*/tmp/", "/a/tmp", false},
+	    {"**/t", "/tt/t/b", true},
+	    {"*sec*", "/a/x-sec/b", true},
+	    {"*sec*", "/se/c", false},
+	    {"**/", "/a/", true},
+	    {"**/", "/a/b", false},
+	    {"**/", "/a//b", false},
+	    {"/*/", "/a/b", false},
+	    {"/", "/", true},
+	    {"/", "/a", false},
+	    {".*", "../b.yml", false}, /* see store_globs.match */
+	};
+
+	for (size_t i = 0; i < KV_COUNT(excludes); i++) {
+		const struct row *row = &excludes[i];
+
+		if (glob_excludes(row->glob, slice_str(row->key)) !=
+		    row->match) {
+			fail_msg("'%s' on '%s'", row->glob, row->key);
+		}
+	}
+}
+
 static void test_bytes(void **state)
 {
 	(void)state;
@@ -208,17 +244,20 @@ static const struct left_out left_out[] = {
     {NULL, "/m", "/m/**", "/m/", true},
     {NULL, "/m/**", NULL, "/m/", false}, /* "/m" itself is carried */
     {NULL, "/m**", NULL, "/m/", true},
-    {NULL, "/m", "/m/*", "/m/", false},
-    {NULL, "/m", "/m/**/x", "/m/", false},
-    {NULL, "/m", "/m/?**", "/m/", false}, /* but for "/m/" */
-    {NULL, "/m", "/m/a/**", "/m/", false},
+    {NULL, "/m", NULL, "/m/", true},
+    {NULL, "/m/", NULL, "/m/a/", true},
+    {NULL, "m", NULL, "/a/m/", true},
+    {NULL, "/m", NULL, "/m", false},
+    {NULL, "**/", NULL, "/m/", false},
+    {NULL, "/m/**/x", NULL, "/m/", false},
+    {NULL, "/m/a/**", NULL, "/m/", false},
     {NULL, "/a", "/a/**", "/a/b/", true},
     {NULL, "/*/b", "/*/b/**", "/a/b/", true},
     {NULL, "/?", "/?/**", "/m/", true},
     {NULL, "/m", "/\\m/**", "/m/", true},
-    {NULL, "/m", "/m/\\**", "/m/", false},
+    {NULL, "/m\\**", NULL, "/m", false},
     {NULL, "/m", "/m/***", "/m/", true},
-    {NULL, "/m", "/m/***/*", "/m/", false},
+    {NULL, "/m/***/*", NULL, "/m/a", false},
     {NULL, "**", NULL, "/m/", true},
     {NULL, "/app**", NULL, "/app", true},
     {NULL, "/app/**", NULL, "/app", false},
@@ -305,6 +344,28 @@ static void test_left_out_is_certain(void **state)
 	assert_true(proved > 1000);
 }
 
+static void test_include_above(void **state KV_UNUSED)
+{
+	static const char *const keys[][2] = {
+	    {"/a", NULL},	{"/a/c", "/a"},	    {"/ab/c", NULL},
+	    {"/a/tmp/x", NULL}, {"/a/b", NULL},	    {"/a/b/d", "/a"},
+	    {"/a/b/c", NULL},	{"/w1/x", NULL},    {"/a/b/c/d", "/a/b/c"},
+	    {"/a/x", NULL},	{"/dir/k", "/dir/"}};
+	const char *in[] = {"/a", "/a/b/c", "/w?", "**/x", "/dir/"};
+	const char *ex = "tmp";
+	struct conf_route conf = carries(in, KV_COUNT(in), &ex, 1);
+
+	for (size_t i = 0; i < KV_COUNT(keys); i++) {
+		const char *got =
+		    filter_include_above(&conf, slice_str(keys[i][0]));
+
+		if (strcmp(got == NULL ? "" : got,
+			   keys[i][1] == NULL ? "" : keys[i][1]) != 0) {
+			fail_msg("%s", keys[i][0]);
+		}
+	}
+}
+
 /* These take an exponential matcher longer than anybody would wait. */
 static void test_no_blow_up(void **state)
 {
@@ -345,6 +406,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_rows),
+	    cmocka_unit_test(test_excludes),
+	    cmocka_unit_test(test_include_above),
 	    cmocka_unit_test(test_bytes),
 	    cmocka_unit_test(test_bad),
 	    cmocka_unit_test(test_against_slow),
