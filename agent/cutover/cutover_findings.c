@@ -248,8 +248,7 @@ void cutover_describe_compared(struct cutover *c)
 		     st.quarantine > 0 ? "quarantine" : "conflicts");
 	describe_different(c, &st);
 	/* That may have begun since the look. */
-	if (forecast_hides_wanted_keys(&c->live->conf, c->live->source,
-				       FORECAST_CUTOVER)) {
+	if (forecast_hides_wanted_keys(&c->live->conf, c->live->source)) {
 		cutover_find(c, FINDING_UNLISTED, 1, "%s",
 			     store_why_hiding(c->live->source));
 	}

@@ -478,8 +478,7 @@ static void report_unlisted(struct diff *d, const struct store_page *page)
 			(void)d->p.found(d->p.ctx, &entry);
 		}
 	}
-	if (!page->more &&
-	    forecast_hides_wanted_keys(d->p.conf, d->p.source, FORECAST_COPY)) {
+	if (!page->more && forecast_hides_wanted_keys(d->p.conf, d->p.source)) {
 		struct diff_entry tree = {
 		    .kind = DIFF_UNREADABLE,
 		    .key = slice_str("/"),

@@ -138,7 +138,7 @@ static bool may_hide_included(const struct filter_log *l,
 const char *filter_log_unlisted(const struct filter_log *l,
 				const struct route_env *env)
 {
-	if (forecast_hides_wanted_keys(env->conf, env->source, FORECAST_COPY)) {
+	if (forecast_hides_wanted_keys(env->conf, env->source)) {
 		return store_why_hiding(env->source);
 	}
 	if (may_hide_included(l, env)) {

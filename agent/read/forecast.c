@@ -112,11 +112,9 @@ bool forecast_is_unlisted(const struct conf_route *conf,
 }
 
 bool forecast_hides_wanted_keys(const struct conf_route *conf,
-				const struct store *source,
-				enum forecast_purpose purpose)
+				const struct store *source)
 {
-	/* A cutover has read the marks, so they are not what is hidden. */
-	return filter_passes_all(conf, purpose == FORECAST_CUTOVER) &&
+	return conf->n_include == 0 && conf->n_exclude == 0 &&
 	       store_why_hiding(source) != NULL;
 }
 

@@ -85,8 +85,7 @@ bool forecast_is_unlisted(const struct conf_route *conf,
 /* Does the source hide keys without naming them (store_why_hiding), and does
  * the route want every key that could be among them? */
 bool forecast_hides_wanted_keys(const struct conf_route *conf,
-				const struct store *source,
-				enum forecast_purpose purpose);
+				const struct store *source);
 bool forecast_is_kubernetes(const struct store_pair *pair);
 /* Sets the finding about clients that move between the stores, and remember an
  * etcd revision or a zxid. The indexes are those of the stores; 0: unknown. */

@@ -94,7 +94,7 @@ static void describe_hiding(struct forecast *f)
 {
 	const char *why = store_why_hiding(f->source);
 
-	if (forecast_hides_wanted_keys(f->conf, f->source, f->purpose)) {
+	if (forecast_hides_wanted_keys(f->conf, f->source)) {
 		add(f, FINDING_UNLISTED, 1, "%s", why);
 	} else if (why != NULL) {
 		add(f, FINDING_HIDDEN, 1,

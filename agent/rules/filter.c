@@ -403,19 +403,6 @@ const char *filter_include_above(const struct conf_route *route,
 		   : nearest;
 }
 
-bool filter_passes_all(const struct conf_route *route, bool but_own_meta)
-{
-	bool is_usual = route->meta_prefix == NULL ||
-			strcmp(route->meta_prefix, CONF_META_DEFAULT) == 0;
-	bool has_usual = route->meta_at[0].usual != 0;
-	bool has_own = is_usual ? has_usual : route->meta_at[0].own != 0;
-
-	if (route->n_include > 0 || route->n_exclude > 0) {
-		return false;
-	}
-	return (!has_own || but_own_meta) && (!has_usual || is_usual);
-}
-
 /* Do all keys that match the glob differ from `begin` in one of their first
  * bytes? False also where it would take more than the glob's bytes before its
  * first wildcard to tell. */

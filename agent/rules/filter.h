@@ -67,11 +67,6 @@ static inline bool filter_notices(const struct conf_route *route,
 	       filter_include_above(route, source_key) != NULL;
 }
 
-/* Does it carry every key that the source's tree may have? Not with a pattern,
- * or with a meta prefix in that tree. `but_own_meta`: the route's own does not
- * count. */
-bool filter_passes_all(const struct conf_route *route, bool but_own_meta);
-
 /* May an `include` match keys below this one, and no `exclude` name it?
  */
 bool filter_wants_below(const struct conf_route *route,

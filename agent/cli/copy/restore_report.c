@@ -80,14 +80,6 @@ static void tell_flaws(const struct restore_report *r)
 		    r->command, restored->uncovered,
 		    plural(restored->uncovered, "key is", "keys are"));
 	}
-	if (restored->uncopied > 0) {
-		(void)cli_complain(CLI_OK,
-				   "%s: warning: the backup is incomplete: it "
-				   "could not copy %" PRIu64
-				   " %s of its source",
-				   r->command, restored->uncopied,
-				   plural(restored->uncopied, "key", "keys"));
-	}
 }
 
 static void tell_directories(const struct restore_report *r)
@@ -208,10 +200,31 @@ static void tell_outcome(const struct restore_report *r)
 	}
 }
 
+static int report_incomplete(const struct restore_report *r)
+{
+	const struct restore_result *restored = &r->status->restored;
+	/* A revision is wanted as it is, even one inside a copy. */
+	int code = restored->is_by_revision ? CLI_OK : CLI_DIFFERENT;
+
+	if (restored->is_partial) {
+		return cli_complain(
+		    code,
+		    "%s: the backup had not finished its first copy, so keys, "
+		    "directories and their ACLs may be missing",
+		    r->command);
+	}
+	return cli_complain(code,
+			    "%s: the backup is incomplete: it could not copy "
+			    "%" PRIu64 " %s of its source",
+			    r->command, restored->uncopied,
+			    plural(restored->uncopied, "key", "keys"));
+}
+
 int restore_report(const struct restore_report *r)
 {
 	const struct route_status *st = r->status;
 	const struct restore_result *restored = &st->restored;
+	int code = CLI_OK;
 
 	if (r->copies_counters_back) {
 		warn_of_last_numbers(r);
@@ -242,24 +255,16 @@ int restore_report(const struct restore_report *r)
 	if (st->held == NULL && !r->args->quiet) {
 		tell_outcome(r);
 	}
-	if (restored->is_partial) {
-		/* A revision is wanted as it is, even one inside a copy. */
-		bool is_as_wanted =
-		    restored->is_by_revision && restored->unfinished == 0;
-
-		return cli_complain(
-		    is_as_wanted ? CLI_OK : CLI_DIFFERENT,
-		    "%s: the backup had not finished its first copy, so keys, "
-		    "directories and their ACLs may be missing",
-		    r->command);
+	if (restored->is_partial || restored->uncopied > 0) {
+		code = report_incomplete(r);
 	}
 	if (restored->unfinished == 0) {
-		return CLI_OK;
+		return code;
 	}
 	/* In a file that is made by hand, numbers in names may mean anything.
 	 */
 	return cli_complain(
-	    restored->is_backup ? CLI_DIFFERENT : CLI_OK,
+	    restored->is_backup ? CLI_DIFFERENT : code,
 	    "%s: %" PRIu64 " parent %s not fully restored: %s", r->command,
 	    restored->unfinished,
 	    plural(restored->unfinished, "znode is", "znodes are"),

@@ -63,15 +63,18 @@ refuse "sync" 1 "$KVMIRROR" sync "$APP" sqlite:empty.db --stateless
 said "$ADVICE"
 deny_only app/secret/
 
-note "a filter or a meta prefix could cover what is hidden"
+note "a filter could cover what is hidden"
 inspect_finds 0 'hidden warning' "$APP" sqlite:once.db --exclude '/secret/**'
 inspect_finds 0 'hidden warning' "$APP" sqlite:once.db --include /a
-inspect_finds 0 'hidden warning' "$(through_relay /)" sqlite:whole.db
 check "sync" "$KVMIRROR" sync "$APP" sqlite:once.db --exclude '/secret/**' --stateless
 said "$ADVICE"
 check "diff" "$KVMIRROR" diff "$APP" sqlite:once.db --exclude '/secret/**'
 
-note "a cutover reads the meta prefix, so that is not what is hidden"
+note "a copy of the whole store is incomplete, too"
+inspect_finds 1 'unlisted blocking' "$(through_relay /)" sqlite:whole.db
+refuse "sync" 1 "$KVMIRROR" sync "$(through_relay /)" sqlite:backup.db --stateless
+said "$ADVICE"
+check "sync with an exclude" "$KVMIRROR" sync "$(through_relay /)" sqlite:backup.db --stateless --exclude '/app/secret/**'
 cat >whole.yaml <<-END
 	state: $T/whole.state
 	routes: [{name: whole, source: "$(through_relay /)", target: "sqlite:$T/whole.db"}]

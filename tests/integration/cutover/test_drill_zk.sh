@@ -129,7 +129,7 @@ note "a backup that could not read everything"
 zk_lines "put /half/open o" "put /half/closed c" "closeoff /half/closed"
 refuse "backup" 1 "$KVMIRROR" sync "$(zk_uri z /half)" sqlite:half.db
 refuse "--delete all" 2 "$KVMIRROR" sync sqlite:half.db "$(digest_uri /half)" --delete all
-check "restore" "$KVMIRROR" sync sqlite:half.db "$(digest_uri /half)"
+refuse "restore" 1 "$KVMIRROR" sync sqlite:half.db "$(digest_uri /half)"
 said "the backup is incomplete"
 
 note "a leaf that becomes a directory is in every moment"
@@ -267,7 +267,7 @@ zk_lines "put /kept/dir/k v" "put /kept/dir/x v" "del /kept/dir/x" "put /kept/ot
 check "backup" "$KVMIRROR" sync "$(digest_uri /kept)&acls=copy" sqlite:kept.db
 "$ZKHAND" "$SERVER" other:example <<<"closeoff /kept/dir"
 refuse "backup" 1 "$KVMIRROR" sync "$(digest_uri /kept)&acls=copy" sqlite:kept.db --exclude /other
-check "restore" "$KVMIRROR" sync sqlite:kept.db "$(digest_uri /kept2)"
+refuse "restore" 1 "$KVMIRROR" sync sqlite:kept.db "$(digest_uri /kept2)"
 said "1 key is outside"
 equal "the excluded key" digest:31 "$(acl_of /kept2/other)"
 equal "the counter" 2 "$(zk_lines "next /kept2/dir")"
