@@ -50,7 +50,7 @@ append_route unstarted a
 append_route held emptied
 eval "agent_start agent ${COMMAND#kvmirror }"
 check "wait" kv_here wait first
-check "wait" kv_here wait held
+refuse "wait" 1 kv_here wait held
 first_line_is "first has caught up." wait first
 equal "another client's value stays" "/kept /taken" "$(keys_in_file first.db)"
 await 30 has_only_keys added.db /kept
@@ -59,7 +59,8 @@ check "saved values" kv_here status first --list replaced
 said /gone
 
 note "it does not empty a target"
-first_line_is "held has caught up; 1 delete waits for your decision." wait held
+refuse "wait" 1 kv_here wait held
+said "held has not caught up: the source is empty"
 first_line_is "held is not paused; it waits for your decision." ctl resume held
 first_line_is "The agent answers; 1 route needs you." health
 equal "the copy" /only "$(keys_in_file held.db)"

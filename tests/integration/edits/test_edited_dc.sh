@@ -43,7 +43,7 @@ expect_other_tree "removed" two app second
 expect_other_tree "another value" two "app?dc=dc1" second
 
 note "and the same one, without proof"
-check "first copy" sync_in_consul empty nothing third
+check "first copy" sync_in_consul empty nothing third --allow-empty
 expect_other_tree "an empty ledger" empty "nothing?dc=dc1" third
 check "first copy" sync_in_consul busy busy fourth
 check "put" put_through_agent dc1 busy/beat 2

@@ -36,7 +36,7 @@ a_wrong_uri_gets_the_right_one() {
 	check "put" ectl e put "/conf/it's me" 1
 	check "save" ectl e snapshot save names.db
 	for uri in "$(etcd_uri e /bare)" "$(etcd_uri e)" 'file:names.db?prefix=/bare'; do
-		run_expecting "no slash" 0 store history "$uri"
+		run_expecting "no slash" 1 store history "$uri"
 		refuse "there are changes" 1 grep "no changes" err
 		paste_listing err "are left out"
 		out_has "the key" "/db"

@@ -331,7 +331,10 @@ class Group:
                 case.is_in_doubt = bool(self.agent.statuses()[case.name]["doubt"])
             if case.is_in_doubt:
                 return None
-            fault = check_exit(self.agent.command("wait", case.name, "--timeout", f"{timeout_s}s"))
+            done = self.agent.command("wait", case.name, "--timeout", f"{timeout_s}s", "--json")
+            if done.returncode == 1 and json.loads(done.stdout)["reason"] == "deletes_held":
+                return None  # check_hold() judges that
+            fault = check_exit(done)
             if not fault or not case.row.may_doubt or time.monotonic() > deadline:
                 return fault
 

@@ -62,7 +62,7 @@ check "to etcd" kvmirror sync "$FILE" "$E/app"
 said "drops the Flags of 1 key"
 said "the prefix itself is left out"
 check "to a backup" kvmirror sync file:below.json sqlite:backup.db
-check "another prefix" kvmirror sync 'file:consul.json?prefix=/ap' "$E/none"
+refuse "another prefix" 1 kvmirror sync 'file:consul.json?prefix=/ap' "$E/none"
 said "no key of the file is below the prefix"
 head -n -1 consul.json >short.json
 refuse "cut short" 1 kvmirror sync file:short.json "$E/short"
