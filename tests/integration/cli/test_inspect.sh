@@ -128,7 +128,7 @@ check "etcd" inspect sqlite:odd.db "$(etcd_uri a /odd)"
 refuse "without a login" 1 inspect "$(zk_uri z /app)" "$ETCD" --json
 [[ $(inspect_findings) == *"unreadable 1 /a/secret"* ]] || fail "findings: $(inspect_findings)"
 check "put" ectl b put bare v
-check "a name without a slash" inspect "$(etcd_uri b '')"
+refuse "a name without a slash" 1 inspect "$(etcd_uri b '')"
 said "raw_prefix"
 refuse "with a target" 1 inspect "$(etcd_uri b '')" sqlite:new.db
 check "put" "$KVMIRROR" store put sqlite:long.db "/$(printf %0300d 1)" v

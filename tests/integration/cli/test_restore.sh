@@ -37,7 +37,7 @@ equal "JSON" 5 "$(grep '^{"index' check.out | jq .at.revision)"
 equal "r5 after r3" "/a=2 /b=1" "$(live)"
 restore_view r2 --delete all --dry-run
 said_like '^plan: 1 key to copy .*, 1 key to delete'
-restore_view r2 --exclude /a --delete all --max-delete 100%
+restore_view r2 --exclude /a --delete all --max-delete 100% --allow-empty
 equal "r2 with a filter" "/a=2" "$(live)"
 restore_view "$("$KVMIRROR" store history sqlite:b.db /b | head -n 1 | cut -f 1)"
 equal "a time from the history" "/a=1 /b=1" "$(live)"
@@ -52,9 +52,12 @@ note "--delete all"
 fill_series live.db /new/ 100
 restore_view r5 --delete all
 equal "many newer keys" "/a=2" "$(live)"
-refuse "an empty view" 1 "$KVMIRROR" sync 'sqlite:b.db?at=r1' sqlite:live.db --delete all
+refuse "an empty view" 1 "$KVMIRROR" sync 'sqlite:b.db?at=r1' sqlite:live.db --delete all --max-delete 100%
+said --allow-empty
+refuse "an accepted one" 1 "$KVMIRROR" sync 'sqlite:b.db?at=r1' sqlite:live.db --delete all --allow-empty
 said_like '--max-delete 100%'
-restore_view r1 --delete all --max-delete 100%
+restore_view r1 --allow-empty
+restore_view r1 --delete all --max-delete 100% --allow-empty
 equal "emptied" "" "$(live)"
 
 note "where a view makes no sense"

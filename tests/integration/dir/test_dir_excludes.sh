@@ -42,7 +42,7 @@ done
 check "two patterns" "$KVMIRROR" sync 'dir:outer?expand=yaml&prefix=/in' sqlite:two.db \
 	--exclude secrets.yml --exclude '/in/secret*'
 grep -q "matches no key" check.out || fail "a pattern that excludes nothing counts as used"
-SOURCE="$SOURCE&prefix=/secrets/db" with_excludes sync inside.db
+SOURCE="$SOURCE&prefix=/secrets/db" with_excludes sync inside.db --allow-empty
 equal "a prefix inside the file" "" "$(names_in_file inside.db)"
 
 note "earlier copies stay, and the keys of other files are still deleted"

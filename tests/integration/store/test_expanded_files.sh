@@ -48,8 +48,8 @@ note "inspect without a target"
 DIR='dir:repo?expand=yaml'
 check "valid files" kvmirror inspect "$DIR"
 ln -s nowhere repo/link.yml
-check "a file that cannot be read" kvmirror inspect "$DIR"
-said_like 'warning: .* unreadable'
+refuse "a file that cannot be read" 1 kvmirror inspect "$DIR"
+said_like 'blocking: .* unreadable'
 refuse "the same at the prefix" 3 kvmirror inspect "$DIR&prefix=/link"
 rm repo/link.yml
 echo 'a: [' >repo/bad.yml
