@@ -26,6 +26,7 @@
 #include "store/history.h"
 #include "store/store.h"
 
+struct export_keys;
 struct roster;
 struct slice_map;
 struct store_backup;
@@ -345,6 +346,13 @@ struct store_ops {
 	int (*peek)(const struct store *st, struct store_peek *peek,
 		    struct kv_err *err);
 	unsigned kept; /* enum store_kept: what a backup keeps by default */
+	/* export.h */
+	bool (*check_exports)(struct store *st,
+			      int (*check)(const struct export_keys *keys,
+					   const char *target,
+					   struct kv_err *err),
+			      const char *target);
+	bool (*is_export)(const struct store *st);
 	/* revalidate.h */
 	int (*revalidate)(struct store *st, struct store_revalidate *req);
 	/* unreadable.h */

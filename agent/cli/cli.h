@@ -35,7 +35,9 @@ struct cli_args {
 	struct conf_route route; /* --conflict, --include ... */
 	bool route_given;	 /* at least one of these was given */
 	bool restores;		 /* SOURCE is a view of the past */
-	/* --stateless, or SOURCE is such a view, or a pipe without --state. The
+	bool
+	    loads_export; /* SOURCE is an export or a backup, without --state */
+	/* --stateless, one of those two, or a pipe without --state. The
 	 * ledger of an earlier run would make this one delete what that one
 	 * wrote. */
 	bool is_stateless;

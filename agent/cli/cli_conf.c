@@ -19,6 +19,7 @@
 #include "conf/suggest.h"
 #include "store/base/files/input.h"
 #include "store/history.h"
+#include "store/internal/export.h"
 #include "store/internal/source.h"
 #include "store/uri.h"
 
@@ -74,6 +75,22 @@ int cli_prepare_store(const struct cli *cli, const char *uri, enum cli_use use,
 	return status;
 }
 
+/* Notes what kind of source a single pass has. An export is often replaced by
+ * an unrelated or older one under the same name. */
+static void note_source(const struct store *named, struct cli_args *args)
+{
+	bool has_default_state = args->state == NULL && !args->is_stateless;
+	bool copies = args->command->bit == SYNC || args->repair;
+
+	args->restores = store_is_past(named);
+	if (args->restores || (has_default_state && store_is_stream(named))) {
+		args->is_stateless = true;
+	} else if (has_default_state && copies) {
+		args->is_stateless = args->loads_export =
+		    store_is_export(named);
+	}
+}
+
 /* Checks one URI of a route. `once` is given for the source of a single pass.
  * Only that may be a view of the past, which is then noted there. */
 static int check_uri(const struct cli *cli, const char *uri, enum cli_use use,
@@ -86,10 +103,7 @@ static int check_uri(const struct cli *cli, const char *uri, enum cli_use use,
 		status = check_use(named, use, err);
 	}
 	if (status == KV_OK && once != NULL) {
-		once->restores = store_is_past(named);
-		once->is_stateless |=
-		    once->restores ||
-		    (store_is_stream(named) && once->state == NULL);
+		note_source(named, once);
 	} else if (status == KV_OK && store_is_past(named)) {
 		status = kv_fail(
 		    err, KV_BAD_ARGUMENT,
@@ -283,12 +297,12 @@ int cli_state_path(const struct cli *cli, const struct cli_args *args,
 	if (args->is_stateless) {
 		*out = NULL;
 		if (args->owned) {
-			return kv_fail(err, KV_BAD_ARGUMENT,
-				       "diff: %s has no state file; "
-				       "remove --owned",
-				       args->restores
-					   ? "a view (at=) or a snapshot"
-					   : "a pipe");
+			return kv_fail(
+			    err, KV_BAD_ARGUMENT, "diff: %s; remove --owned",
+			    args->restores
+				? "a view (at=) or a snapshot has no state file"
+				: "a pipe, an export or a backup has no state "
+				  "file without --state");
 		}
 		if (args->state != NULL) {
 			LOG_WARN("--state is ignored: a view (at=) has no "

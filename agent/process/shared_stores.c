@@ -2,6 +2,7 @@
 #include "agent/process/shared_stores.h"
 
 #include "agent/read/excluded_files.h"
+#include "agent/read/prefix/nesting.h"
 #include "store/base/hash.h"
 #include "store/base/mem.h"
 
@@ -80,7 +81,8 @@ static struct source *find(struct sources *s, const struct uri *uri,
 static bool must_be_private(const struct conf_route *route,
 			    const struct store *st)
 {
-	return route != NULL && excluded_files_apply(route, st);
+	return route != NULL && (excluded_files_apply(route, st) ||
+				 nesting_guard_applies(route, st));
 }
 
 /* `route` may be NULL. */
@@ -114,6 +116,7 @@ static int get(struct sources *s, const struct store_registry *registry,
 	if (must_be_private(route, src->store)) {
 		src->is_private = true;
 		excluded_files_hide(route, src->store);
+		nesting_guard(route, src->store);
 	}
 	src->flags = flags;
 	src->users = 1;

@@ -7,7 +7,6 @@
 
 #include <stdio.h>
 
-#include "agent/read/prefix/nesting.h"
 #include "agent/read/switch/adopt.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
@@ -295,9 +294,6 @@ static void on_source_page(void *ctx, const struct store_page *page)
 		filter_log_skipped_keys(s->env, page);
 	}
 	filter_log_page(&s->filters, page);
-	if (!s->has_warned_of_nesting) {
-		s->has_warned_of_nesting = nesting_warn(s->env, page);
-	}
 }
 
 static void free_findings(struct seed *s)

@@ -131,7 +131,6 @@ struct seed {
 	struct made_persistent made_persistent;
 	uint64_t skipped; /* keys that `leases: skip` has left out */
 	struct emptiness emptiness;
-	bool has_warned_of_nesting;
 	bool has_new_filters;	   /* the owner sets it: see merge_params */
 	struct filter_log filters; /* of a real run */
 	struct forecast *forecast; /* of a dry run, else NULL */

@@ -350,6 +350,24 @@ static int read_lists(const struct uri *u, struct file_keys *k,
 	return rv;
 }
 
+static int read_options(const struct uri *u, struct file *f, struct kv_err *err)
+{
+	if (read_format(u, &f->keys, err) != KV_OK ||
+	    read_lists(u, &f->keys, err) != KV_OK ||
+	    option_uint(options, u->options, u->n_options, "quiet",
+			&f->reader.quiet_ms, err) != KV_OK ||
+	    option_uint(options, u->options, u->n_options, "wait",
+			&f->reader.wait_ms, err) != KV_OK) {
+		return err->status;
+	}
+	if (f->reader.quiet_ms > MAX_MS || f->reader.wait_ms > MAX_MS) {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "file: options quiet and wait must be at most 24h");
+	}
+	return KV_OK;
+}
+
 /* A route must know this before the file is read. */
 static bool may_have_flags(const struct file_keys *k, const char *path)
 {
@@ -388,18 +406,8 @@ static int file_check(struct store *st, struct kv_err *err)
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "file: the URI names no file: file:PATH");
 	}
-	if (read_format(u, &f->keys, err) != KV_OK ||
-	    read_lists(u, &f->keys, err) != KV_OK ||
-	    option_uint(options, u->options, u->n_options, "quiet",
-			&f->reader.quiet_ms, err) != KV_OK ||
-	    option_uint(options, u->options, u->n_options, "wait",
-			&f->reader.wait_ms, err) != KV_OK) {
+	if (read_options(u, f, err) != KV_OK) {
 		return err->status;
-	}
-	if (f->reader.quiet_ms > MAX_MS || f->reader.wait_ms > MAX_MS) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "file: options quiet and wait must be at most 24h");
 	}
 	f->keys.is_raw = option_chosen(options, u->options, u->n_options,
 				       "raw_prefix") != NULL;
@@ -553,6 +561,7 @@ static void worker_closed(void *ctx)
 	relist_free(f->relist);
 	document_free(&f->keys.document);
 	kv_free(f->keys.tree);
+	kv_free(f->keys.target);
 	store_closed(f->store);
 }
 
@@ -565,6 +574,48 @@ static void file_close(struct store *st)
 	atomic_store(&f->reader.is_closing, true);
 	worker_close(f->worker, worker_closed, f);
 }
+
+/* ---- exports ------------------------------------------------------------- */
+
+static bool file_check_exports(struct store *st, export_check_fn *check,
+			       const char *target)
+{
+	struct file *f = st->impl;
+
+	PRE(f->keys.check == NULL);
+	f->keys.target = kv_strdup(target);
+	f->keys.check = f->keys.target != NULL ? check : NULL;
+	return f->keys.check != NULL;
+}
+
+static bool file_is_export(const struct store *st)
+{
+	struct file f = {.reader.path = st->uri->path};
+	struct kv_err err = {0};
+	struct input in = {0};
+	bool is_export;
+
+	PRE(!st->is_stream);
+	if (read_options(st->uri, &f, &err) != KV_OK ||
+	    check_path(st->uri->path, &err) != KV_OK) {
+		return false; /* the store cannot be opened */
+	}
+	if (f.keys.has_format) {
+		return document_is_export(f.keys.format);
+	}
+	if (read_file(&f.reader, &in, &err) != KV_OK) {
+		is_export = true;
+	} else {
+		is_export = document_guess(st->uri->path, f.keys.lists,
+					   slice_of(in.p, in.n), &f.keys.format,
+					   &err) == KV_OK &&
+			    document_is_export(f.keys.format);
+	}
+	kv_free(in.p);
+	return is_export;
+}
+
+/* ---- the tables ---------------------------------------------------------- */
 
 static const char *const schemes[] = {"file", NULL};
 static const char *const tree_options[] = {"raw_prefix", NULL};
@@ -594,6 +645,8 @@ const struct store_ops store_file_ops = {
     .close = file_close,
     .tree_options = tree_options,
     .view_options = view_options,
+    .check_exports = file_check_exports,
+    .is_export = file_is_export,
 };
 
 static const struct store_ops snapshot_ops = {

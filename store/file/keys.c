@@ -109,6 +109,42 @@ static void warn_of_acls(const struct file_keys *k)
 	}
 }
 
+static enum export_share share_of(const struct export_keys *keys,
+				  const char *start, bool is_raw)
+{
+	const struct file_keys *k = keys->ctx;
+	struct slice other = slice_str(start);
+	size_t selected = 0, below = 0;
+
+	if (document_is_from_consul(k->format) && !is_raw) {
+		other = skip(other, 1);
+	}
+	for (size_t i = 0; i < k->document.n; i++) {
+		struct slice name = k->document.pairs[i].key;
+		bool is_prefix =
+		    name.n + 1 == other.n && slice_starts(other, name);
+
+		selected += slice_starts(name, tree_of(k)) && !is_prefix;
+		below += slice_starts(name, other);
+	}
+	if (below == 0) {
+		return EXPORT_NO_KEY;
+	}
+	return below >= selected ? EXPORT_ALL_KEYS : EXPORT_SOME_KEYS;
+}
+
+static int check_export(struct file_keys *k, struct kv_err *err)
+{
+	struct export_keys keys = {k->store->uri, share_of, k};
+
+	if (k->check == NULL || !document_is_export(k->format) ||
+	    k->check(&keys, k->target, err) == KV_OK) {
+		return KV_OK;
+	}
+	document_free(&k->document);
+	return err->status;
+}
+
 int file_keys_parse(struct file_keys *k, struct slice text, struct kv_err *err)
 {
 	const char *path = k->store->uri->path;
@@ -129,6 +165,9 @@ int file_keys_parse(struct file_keys *k, struct slice text, struct kv_err *err)
 			     "be a key",
 			     (unsigned)k->document.pairs[0].line);
 		document_free(&k->document);
+	}
+	if (rv == KV_OK && check_export(k, err) != KV_OK) {
+		return err->status;
 	}
 	if (rv == KV_OK) {
 		warn_if_none_matches(k);

@@ -4,6 +4,7 @@
 #define KV_FILE_KEYS_H
 
 #include "store/document/document.h"
+#include "store/internal/export.h"
 #include "store/relist.h"
 
 struct file_keys {
@@ -15,6 +16,8 @@ struct file_keys {
 	bool has_format; /* otherwise each text's format is guessed */
 	enum document_format format;
 	enum document_lists lists;
+	export_check_fn *check; /* see store_check_exports(); or NULL */
+	char *target;
 
 	struct document document;
 };

@@ -14,6 +14,7 @@
 #include "agent/cli/copy/diff_out.h"
 #include "agent/cli/copy/diff_repair.h"
 #include "agent/cli/copy/sharers.h"
+#include "agent/cli/copy/snapshot_place.h"
 #include "agent/cli/out.h"
 #include "agent/cli/progress.h"
 #include "agent/cli/state_path.h"
@@ -25,6 +26,7 @@
 #include "agent/process/loop.h"
 #include "agent/read/diff.h"
 #include "agent/read/excluded_files.h"
+#include "agent/read/prefix/nesting.h"
 #include "agent/report/no_route.h"
 #include "agent/route/identity/fingerprint.h"
 #include "agent/route/login_hint.h"
@@ -32,6 +34,7 @@
 #include "agent/rules/no_keys.h"
 #include "agent/rules/slips.h"
 #include "agent/survey/survey.h"
+#include "agent/upkeep/backup/restore_place.h"
 #include "agent/upkeep/left_out.h"
 #include "state/summary.h"
 
@@ -355,7 +358,11 @@ static int open_all(struct job *j)
 	if (status == KV_OK) {
 		status = open_store(j, "target", j->conf->target, &j->target);
 	}
+	if (status == KV_OK && j->file == NULL) {
+		status = restore_check_place(j->source, j->target, &j->err);
+	}
 	if (status == KV_OK) {
+		nesting_guard(j->conf, j->source);
 		marks_hide(j->conf, j->source, j->target);
 		excluded_files_hide(j->conf, j->source);
 		join_surveys(j);
@@ -545,6 +552,8 @@ static int run_pair(struct job *j)
 	int code;
 
 	if (cli_route_of_args(j->cli, j->args, &j->err) != KV_OK ||
+	    snapshot_check_place(j->cli->registry, &j->args->route, &j->err) !=
+		KV_OK ||
 	    cli_state_path(j->cli, j->args, NULL, &path, &j->err) != KV_OK) {
 		code = cli_error(&j->err);
 	} else {

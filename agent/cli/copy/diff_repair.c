@@ -162,7 +162,8 @@ int diff_repair(const struct cli *cli, const struct cli_args *args,
 	struct agent_route *r;
 	int code;
 
-	if (!has_state(state_path) && conf->ha_ttl_ms == 0 && !args->restores) {
+	if (!has_state(state_path) && conf->ha_ttl_ms == 0 && !args->restores &&
+	    !args->loads_export) {
 		conf->delete_policy = CONF_DELETE_NEVER;
 	}
 

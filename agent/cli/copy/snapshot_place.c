@@ -4,7 +4,10 @@
 
 #include "agent/context/text/command_text.h"
 #include "agent/process/loop.h"
+#include "agent/read/prefix/nesting.h"
 #include "store/base/log.h"
+#include "store/history.h"
+#include "store/internal/backup.h"
 #include "store/internal/source.h"
 
 struct look {
@@ -42,30 +45,16 @@ static bool has_key(const struct store_registry *registry, const char *uri)
 	return l.has_key;
 }
 
-/* `option` selects the target's tree. */
-static int check_tree(const struct store_registry *registry,
-		      const struct uri *file, const char *option,
-		      struct kv_err *err)
+static enum export_share share_of(const struct export_keys *keys,
+				  const char *start, bool is_raw)
 {
-	const char *prefix = strchr(option, '=') + 1;
-	char *uri =
-	    kv_asprintf("%s%c%s", file->text,
-			strchr(file->text, '?') == NULL ? '?' : '&', option);
-	char *word = command_word(uri);
-	int status = KV_OK;
+	char *option = command_start_option(start, is_raw);
+	char *uri = command_with_prefix(keys->uri, option);
+	bool has_some = has_key(keys->ctx, uri);
 
-	if (prefix[0] != '\0' && has_key(registry, uri)) {
-		status = kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "the snapshot has the whole store, so all its keys would "
-		    "land below %s. To restore that prefix to its place, "
-		    "replace the file's URI with %s. To nest the whole store "
-		    "on purpose, add prefix=/ instead",
-		    prefix, word);
-	}
+	kv_free(option);
 	kv_free(uri);
-	kv_free(word);
-	return status;
+	return has_some ? EXPORT_SOME_KEYS : EXPORT_NO_KEY;
 }
 
 static bool names_tree(const struct uri *u)
@@ -77,26 +66,20 @@ static bool names_tree(const struct uri *u)
 	return has_option || u->prefix_given;
 }
 
-static int check_uris(const struct store_registry *registry,
-		      const struct uri *file, const struct uri *target,
-		      struct kv_err *err)
+static void warn_of_other_names(const struct uri *file,
+				const struct uri *target)
 {
 	char *from = command_prefix_option(file);
 	char *to = command_prefix_option(target);
-	int status = KV_OK;
 
-	if (!names_tree(file) && to[0] != '\0') {
-		status = check_tree(registry, file, to, err);
-	}
-	if (status == KV_OK && target->path == NULL &&
-	    names_tree(file) != names_tree(target) && strcmp(from, to) != 0) {
+	if (target->path == NULL && names_tree(file) != names_tree(target) &&
+	    strcmp(from, to) != 0) {
 		LOG_WARN("only one URI has a prefix, so the keys get other "
 			 "names than in the snapshot",
 			 LOG_S("snapshot", from), LOG_S("target", to));
 	}
 	kv_free(from);
 	kv_free(to);
-	return status;
 }
 
 int snapshot_check_place(const struct store_registry *registry,
@@ -107,9 +90,15 @@ int snapshot_check_place(const struct store_registry *registry,
 
 	if (store_name(registry, route->source, &source, NULL) == KV_OK &&
 	    store_name(registry, route->target, &target, NULL) == KV_OK &&
-	    store_is_snapshot(source)) {
-		status = check_uris(registry, store_uri(source),
-				    store_uri(target), err);
+	    store_is_past(source) && !store_keeps_backups(source)) {
+		struct export_keys keys = {store_uri(source), share_of,
+					   registry};
+
+		status = nesting_check(&keys, "", store_uri(target), err);
+		if (status == KV_OK && store_is_snapshot(source)) {
+			warn_of_other_names(store_uri(source),
+					    store_uri(target));
+		}
 	}
 	store_forget(source);
 	store_forget(target);

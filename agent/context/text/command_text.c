@@ -85,6 +85,24 @@ char *command_prefix_option(const struct uri *u)
 		   : option_of("prefix", slice_of(u->prefix, u->prefix_n));
 }
 
+char *command_start_option(const char *start, bool is_raw)
+{
+	return is_raw ? option_of("raw_prefix", slice_str(start))
+		      : option_of("prefix", slice_of(start, strlen(start) - 1));
+}
+
+char *command_with_prefix(const struct uri *u, const char *option)
+{
+	char *without_raw = command_without_option(u->text, "raw_prefix");
+	char *bare = command_without_option(without_raw, "prefix");
+	char *uri = kv_asprintf("%s%c%s", bare,
+				strchr(bare, '?') == NULL ? '?' : '&', option);
+
+	kv_free(without_raw);
+	kv_free(bare);
+	return uri;
+}
+
 static bool has_option(const struct uri *u, const char *name)
 {
 	return uri_option(u, name) != NULL;

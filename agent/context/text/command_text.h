@@ -16,6 +16,11 @@ bool command_option_is(const struct uri *u, const char *name,
 		       const char *value);
 /* The option that selects the URI's tree, such as "prefix=/app"; or "". */
 char *command_prefix_option(const struct uri *u) KV_MUSTCHECK;
+/* The option for the names that begin with `start`, which ends in a slash
+ * unless `is_raw`. */
+char *command_start_option(const char *start, bool is_raw) KV_MUSTCHECK;
+/* The URI with such an option in place of its own. */
+char *command_with_prefix(const struct uri *u, const char *option) KV_MUSTCHECK;
 
 /* For a command that puts data without ACLs back into a ZooKeeper with a login.
  * An empty znode would keep the value out of one that overwrites nothing, so

@@ -10,12 +10,11 @@ static const char *raw_prefix(const struct store *st)
 	return uri_option(store_uri(st), "raw_prefix");
 }
 
-char *slashes_name_start(const struct store *st)
+char *slashes_start_of(const struct uri *u)
 {
-	const char *raw = raw_prefix(st);
+	const char *raw = uri_option(u, "raw_prefix");
 
-	return raw != NULL ? kv_strdup(raw)
-			   : kv_asprintf("%s/", store_uri(st)->prefix);
+	return raw != NULL ? kv_strdup(raw) : kv_asprintf("%s/", u->prefix);
 }
 
 static bool is_etcd(const struct store *st)
@@ -36,8 +35,8 @@ bool slashes_differ(const struct store *source, const struct store *target,
 	/* A file with a raw_prefix is etcd's export. */
 	bool has_etcd_names = is_etcd(source) || raw_prefix(source) != NULL;
 	const char *rest = ends_with_slash(source) ? "x" : "/x";
-	char *from = slashes_name_start(source),
-	     *to = slashes_name_start(target);
+	char *from = slashes_start_of(store_uri(source)),
+	     *to = slashes_start_of(store_uri(target));
 	bool differ = has_etcd_names && is_etcd(target) &&
 		      strcmp(from, to) != 0 &&
 		      slice_eq(pattern_base(store_uri(source)),

@@ -6,7 +6,7 @@
 #include "store/store.h"
 
 /* What all stored names begin with, as a new string. */
-char *slashes_name_start(const struct store *st) KV_MUSTCHECK;
+char *slashes_start_of(const struct uri *u) KV_MUSTCHECK;
 
 /* Do the stored prefixes of two etcds differ only in their slashes? Then every
  * key is renamed, and `text` says how. The stores need not be open. */

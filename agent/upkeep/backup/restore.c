@@ -201,6 +201,10 @@ int restore_open(struct restore *r, const struct conf_route *conf,
 	const struct uri *u = store_uri(source);
 	int rv;
 
+	if ((conf->is_once || conf->is_file_pass) &&
+	    restore_check_place(source, target, err) != KV_OK) {
+		return err->status;
+	}
 	if (!conf->is_once || !store_keeps_backups(source)) {
 		r->result.is_on = store_is_past(source);
 		return KV_OK;
@@ -213,9 +217,6 @@ int restore_open(struct restore *r, const struct conf_route *conf,
 			      .manifests = r->file.manifests,
 			      .n = r->file.n_manifests};
 	describe_file(r, target);
-	if (rv == KV_OK) {
-		rv = restore_check_place(&r->file, u, store_uri(target), err);
-	}
 	if (rv == KV_OK && conf->delete_policy == CONF_DELETE_ALL) {
 		rv = check_delete_all(r, target, err);
 	}

@@ -2,8 +2,9 @@
  * that it came from. */
 #include "agent/upkeep/backup/restore_place.h"
 
-#include "agent/context/text/command_text.h"
+#include "agent/context/key_table.h"
 #include "agent/context/text/escape.h"
+#include "agent/read/prefix/nesting.h"
 #include "agent/rules/coverage.h"
 
 static bool prefix_ends_in(const struct uri *u, struct slice end)
@@ -40,29 +41,24 @@ static int refuse(const struct store_manifest *backup, const struct uri *file,
 		  const struct uri *target, struct kv_err *err)
 {
 	char *tree = escape_bytes(backup->tree);
-	char *uri =
-	    kv_asprintf("%s%cprefix=%s", file->text,
-			strchr(file->text, '?') == NULL ? '?' : '&', tree);
-	char *word = command_word(uri);
-	int status = kv_fail(
-	    err, KV_BAD_ARGUMENT,
-	    "the file has this backup below %s, so its keys would land below "
-	    "%s%s. To restore them to their place, replace the file's URI with "
-	    "%s%s%s. To nest them on purpose, add prefix=/ instead",
-	    tree, target->prefix, tree, word,
+	char *option = kv_asprintf("prefix=%s", tree);
+	char *more = kv_asprintf(
+	    "%s%s",
 	    has_setting(backup, "prefix_value", "copy") ? " --prefix-value copy"
 							: "",
 	    has_setting(backup, "escape", "percent") ? " --escape percent"
 						     : "");
+	int status = nesting_refuse(file, target, option, more, err);
 
 	kv_free(tree);
-	kv_free(uri);
-	kv_free(word);
+	kv_free(option);
+	kv_free(more);
 	return status;
 }
 
-int restore_check_place(const struct store_peek *peek, const struct uri *file,
-			const struct uri *target, struct kv_err *err)
+/* Has the URI left out the prefix of a backup in the file? */
+static int check_trees(const struct store_peek *peek, const struct uri *file,
+		       const struct uri *target, struct kv_err *err)
 {
 	const struct store_manifest *nested = NULL;
 
@@ -78,4 +74,100 @@ int restore_check_place(const struct store_peek *peek, const struct uri *file,
 		}
 	}
 	return nested == NULL ? KV_OK : refuse(nested, file, target, err);
+}
+
+/* ---- a target that is only a part of the backup ---- */
+
+struct tally {
+	struct slice start;
+	uint64_t keys, below;
+};
+
+static void count_key(void *ctx, struct slice key, struct slice acl KV_UNUSED)
+{
+	struct tally *t = ctx;
+
+	t->keys++;
+	t->below += slice_starts(key, t->start);
+}
+
+/* The route reports any error when it reads the file. */
+static enum export_share share_of(const struct export_keys *keys,
+				  const char *start, bool is_raw)
+{
+	struct tally t = {0};
+	struct store_peek peek = {.see_key = count_key, .ctx = &t};
+	struct kv_err ignored = {0};
+
+	if (is_raw) {
+		return EXPORT_NO_KEY; /* the file has no such option */
+	}
+	t.start = slice_str(start + keys->uri->prefix_n);
+	(void)!store_peek(keys->ctx, &peek, &ignored);
+	store_peek_free(&peek);
+	if (t.below == 0) {
+		return EXPORT_NO_KEY;
+	}
+	return t.below == t.keys ? EXPORT_ALL_KEYS : EXPORT_SOME_KEYS;
+}
+
+/* The prefix that a server's names have lost in the file, as a new string.
+ * NULL: they were changed in another way, or are not a server's. */
+static char *root_of(const struct store_manifest *backup)
+{
+	struct uri *origin = NULL;
+	char *root = NULL;
+
+	if (uri_parse(coverage_setting(backup, "source"), &origin, NULL) ==
+		KV_OK &&
+	    origin->path == NULL && uri_option(origin, "raw_prefix") == NULL &&
+	    (backup->tree.n == 0 || prefix_ends_in(origin, backup->tree))) {
+		root = kv_asprintf("%.*s",
+				   (int)(origin->prefix_n - backup->tree.n),
+				   origin->prefix);
+	}
+	uri_free(origin);
+	return root;
+}
+
+static int check_parts(const struct store_peek *peek,
+		       const struct store *source, const struct uri *target,
+		       struct kv_err *err)
+{
+	struct export_keys keys = {store_uri(source), share_of, source};
+	struct key_table checked = {0};
+	int status = KV_OK;
+
+	for (size_t i = 0; status == KV_OK && i < peek->n_manifests; i++) {
+		char *root = root_of(&peek->manifests[i]);
+
+		if (root != NULL && !key_table_has(&checked, slice_str(root))) {
+			(void)key_table_add(&checked, slice_str(root));
+			status = nesting_check(&keys, root, target, err);
+		}
+		kv_free(root);
+	}
+	key_table_clear(&checked);
+	return status;
+}
+
+int restore_check_place(const struct store *source, const struct store *target,
+			struct kv_err *err)
+{
+	struct store_peek peek = {0};
+	int status;
+
+	if (!store_keeps_backups(source)) {
+		return KV_OK;
+	}
+	status = store_peek(source, &peek, err);
+	if (status == KV_OK) {
+		status = check_trees(&peek, store_uri(source),
+				     store_uri(target), err);
+	}
+	if (status == KV_OK) {
+		status = check_parts(&peek, source, store_uri(target), err);
+	}
+	store_peek_free(&peek);
+	return status;
 }

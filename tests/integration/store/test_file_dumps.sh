@@ -58,14 +58,75 @@ cp app.json folder
 equal "dir: expands it" get "$(kvmirror store get 'dir:folder?expand=json' /app/action)"
 
 note "a prefix that only the target has"
-check "a dump" kvmirror sync file:- "$E/app" <app.json
-said_like "below their own prefix.*/app/app/a"
-check "a view" kvmirror sync "$E?at=r$(ectl e get / -w json | jq .header.revision)" "$C/all" --dry-run
-said_like "below their own prefix.*/all/all/a"
-for uris in "file:app.json?prefix=/ $C/app" "file:app.json $C/ap" "file:app.json?prefix=/app $C/db"; do
-	check "$uris" kvmirror sync "${uris% *}" "${uris#* }" --dry-run
-	! grep "own prefix" check.out || fail "a needless warning for $uris"
+nests() { # OPTION COMMAND...: the command is refused, and the advice has that option
+	refuse "${*:2}" 2 kvmirror "${@:2}"
+	said_like "below their own prefix.*[?& ]$1[' .]"
+}
+nests prefix=/app sync file:- "$E/app" --delete all <app.json
+for command in sync 'sync --dry-run' 'sync --follow' diff 'diff --repair' inspect; do
+	# shellcheck disable=SC2086
+	nests prefix=/app $command file:app.json "$C/app"
 done
+nests prefix=/app/db sync file:app.json "$E/app/db"
+nests prefix=/app/db sync 'file:app.json?prefix=/app' "$E/app/db"
+nests prefix=/app sync file:app.json "$E/prod/app"
+nests raw_prefix=/app/ sync file:app.json "$E?raw_prefix=/app/"
+nests prefix=/all sync "$E?at=r$(ectl e get / -w json | jq .header.revision)" "$C/all"
+check "a whole backup" kvmirror sync "$E" sqlite:whole.db
+nests prefix=/all sync sqlite:whole.db "$C/all"
+nests prefix=/all/db diff sqlite:whole.db "$C/all/db"
+printf 'routes:\n  - {name: app, source: "file:app.json", target: "%s"}\n' "$E/app" >nest.yaml
+printf '  - {name: other, source: "file:app.json", target: "%s"}\n' "$E/other" >>nest.yaml
+nests prefix=/app sync -c nest.yaml app
+agent_start agent run -c nest.yaml
+await 30 etcd_has /other/app/a 1
+is_refused() { kvmirror status app -c nest.yaml --json | jq -e '.routes[0] | .phase == "FAILED" and (tostring | test("own prefix"))'; }
+await 30 is_refused
+check "stop" proc_stop agent
+equal "nothing is written" "" "$(names_in "$E/app")$(names_in "$E/prod")$(names_in "$C/app")$(names_in "$C/all")"
+echo '{"app": {"a": 1}}' >settings.json
+for uris in "file:app.json?prefix=/ $C/app" "file:app.json?prefix=/app/ $C/app/db" "file:app.json $C/ap" \
+	"file:app.json?prefix=/app $C/db" "file:settings.json $C/app" "sqlite:whole.db?prefix=/ $C/all" "sqlite:whole.db $C/a/all"; do
+	check "$uris" kvmirror sync "${uris% *}" "${uris#* }" --dry-run
+done
+
+note "another export under the same name"
+load() { # KEYS FILE [OPTION...]: replaces the file with one that has these keys, and loads it
+	rm -f "$2"*
+	jq -n --args '[{key: $ARGS.positional[]}]' "${1:0:1}" "${1:1}" >keys.json
+	case $2 in
+	*.db) check "a backup" kvmirror sync file:keys.json "sqlite:$2" && set -- "$1" "sqlite:$2" "${@:3}" ;;
+	*) cp keys.json "$2" && set -- "$1" "file:$2" "${@:3}" ;;
+	esac
+	check "load $*" kvmirror sync "$2" "$E/twice/${2#*.}" "${@:3}"
+}
+for file in export.json backup.db; do
+	tree=$E/twice/${file#*.}
+	load ab "$file"
+	load bc "$file"
+	equal "$file deletes nothing" "/a /b /c" "$(names_in "$tree")"
+	load cd "$file" --delete all
+	equal "with --delete all" "/c /d" "$(names_in "$tree")"
+done
+load cd export.json --state twice.state
+load de export.json --state twice.state
+equal "with --state" "/d /e" "$(names_in "$E/twice/json")"
+echo '{"x": 1, "y": 1}' >export.json
+check "a configuration file" kvmirror sync file:export.json "$E/twice/json"
+echo '{"x": 1}' >export.json
+check "its next version" kvmirror sync file:export.json "$E/twice/json"
+load de export.json
+equal "it deletes, and an export ignores its state file" "/d /e /x" "$(names_in "$E/twice/json")"
+
+note "a hand-written file for consul kv import"
+cat >hand.json <<'END'
+[{"key": "hand/a", "value": "MQ=="}, {"key": "hand/none"}, {"key": "hand/null", "flags": null, "value": null},
+ {"KEY": "hand/case", "Flags": 7, "Value": "MQ==", "note": {"by": ["me"]}}, {"key": "hand/x", "Key": "hand/last"},
+ {"key": "hand/wrapped", "value": "YWJj\r\nZGU=\n"}, {"key": "hand/bits", "value": "MR=="}]
+END
+check "import" "$KVTEST_CONSUL" kv import -http-addr "$(consul_host c)" @hand.json
+check "both read the same" kvmirror diff 'file:hand.json?prefix=/hand' "$C/hand"
+equal "the keys" "/a /bits /case /last /none /null /wrapped" "$(names_in "$C/hand")"
 
 note "Consul's API"
 session=$(consul_call c PUT /v1/session/create | jq -r .ID)
