@@ -65,6 +65,7 @@ struct store {
 	/* Only for the backends of this library. The comments name headers in
 	 * store/internal. */
 	bool drops_extensions;		     /* files.h */
+	bool can_ignore_files;		     /* files.h */
 	bool wants_limits;		     /* limits.h */
 	uint8_t logins;			     /* rights.h */
 	uint32_t session_limit;		     /* session_limit.h */
@@ -364,11 +365,11 @@ struct store_ops {
 	uint64_t (*prefix_acl_version)(const struct store *st);
 	void (*listen_to_counters)(struct store *st,
 				   struct store_counter_listener *l);
-	/* files.h. They are only called if st->drops_extensions is set. */
+	/* files.h. The first is only called if st->drops_extensions is set. */
 	bool (*exclude_files)(struct store *st, struct store_globs globs);
-	bool (*find_excluded_file)(const struct store *st, struct slice key,
-				   bool even_if_missing,
-				   char path[SLICE_PRINT_MAX]);
+	int (*find_excluded_file)(const struct store *st, struct slice key,
+				  bool even_if_missing,
+				  char path[SLICE_PRINT_MAX]);
 	void (*visit_excluded_files)(const struct store *st,
 				     struct store_files_visitor visitor);
 };

@@ -11,11 +11,12 @@
 
 #include "store/base/files/file_use.h"
 #include "store/base/log.h"
+#include "store/dir/git/dot_git.h"
 #include "store/dir/read.h"
 
 #define POLL_MS 10
 #define OVERDUE_MAX 10000
-#define GITDIR "gitdir: "
+#define LOCK "/index.lock"
 
 /* ---- waiting ---- */
 
@@ -111,31 +112,13 @@ bool busy_await_file(struct busy *b, int fd, const char *path,
 
 /* ---- git ---- */
 
-static int open_to_look(const char *path)
-{
-	return open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
-}
-
-/* `top` has a .git, and a '/' at the end. In a submodule or a linked worktree,
- * .git is a file that names git's folder. */
+/* `top` has a .git, and a '/' at the end. */
 static bool add_lock(struct busy *b, const char *top)
 {
-	char text[PATH_MAX] = "", path[4 * PATH_MAX];
-	const char *git = ".git";
-	int fd;
+	char git[DOT_GIT_PATH_MAX], path[DOT_GIT_PATH_MAX + sizeof LOCK];
 
-	(void)snprintf(path, sizeof path, "%s.git", top);
-	fd = open_to_look(path);
-	if (fd >= 0) {
-		if (read(fd, text, sizeof text - 1) > 0 &&
-		    strncmp(text, GITDIR, strlen(GITDIR)) == 0) {
-			text[strcspn(text, "\r\n")] = '\0';
-			git = text + strlen(GITDIR);
-		}
-		(void)close(fd);
-	}
-	(void)snprintf(path, sizeof path, "%s%s/index.lock",
-		       git[0] == '/' ? "" : top, git);
+	dot_git_folder(top, git);
+	(void)snprintf(path, sizeof path, "%s" LOCK, git);
 	return slice_map_put(&b->locks, slice_str(path), 0) != NULL;
 }
 
@@ -173,7 +156,7 @@ static bool add_enclosing_repository(struct busy *b, const struct folder *f)
  * crash, or waits for a commit message. */
 static bool is_surely_unused(const char *lock)
 {
-	int fd = open_to_look(lock);
+	int fd = open(lock, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
 	bool is_unused = fd >= 0 && file_use_of(fd) == FILE_IDLE;
 
 	if (fd >= 0) {

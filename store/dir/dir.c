@@ -10,6 +10,7 @@
 
 #include "store/base/hash.h"
 #include "store/dir/busy.h"
+#include "store/dir/git/ignored.h"
 #include "store/dir/list.h"
 #include "store/dir/lookup.h"
 #include "store/dir/place.h"
@@ -28,6 +29,7 @@ struct dir {
 	struct list_memory memory;
 	struct dir_events events;
 	struct busy busy;
+	struct ignored ignored;
 };
 
 static const struct option_row options[] = {
@@ -54,10 +56,12 @@ static const struct option_row options[] = {
      "whether a list is one key with JSON, or has a key for each item"},
     {"hidden", OPTION_ENUM, "copy", "copy|skip", false,
      "whether to read files and folders whose names begin with a dot"},
+    {"ignored", OPTION_ENUM, "skip", "skip|copy", false,
+     "whether a route's source reads the untracked files that git ignores"},
     {NULL, OPTION_STR, NULL, NULL, false, NULL}};
 
-static const char *const shape_options[] = {"trim",   "strip", "expand",
-					    "hidden", "lists", NULL};
+static const char *const shape_options[] = {
+    "trim", "strip", "expand", "hidden", "lists", "ignored", NULL};
 
 /* ---- reading: what relist.h needs ---------------------------------------- */
 
@@ -110,7 +114,13 @@ static int dir_begin_reads(struct store *st, struct kv_err *err)
 
 	busy_begin_job(&d->busy);
 	expanded_begin(&d->memory.expanded);
-	return rv == KV_OK ? busy_await_git(&d->busy, &d->folder, err) : rv;
+	if (rv == KV_OK) {
+		rv = busy_await_git(&d->busy, &d->folder, err);
+	}
+	if (rv == KV_OK) {
+		ignored_begin(&d->ignored, false);
+	}
+	return rv;
 }
 
 static int dir_read(struct store *st, struct store_pair *pair, bool names_only,
@@ -125,7 +135,7 @@ static int dir_read(struct store *st, struct store_pair *pair, bool names_only,
 		pair->value = slice_of(NULL, 0);
 	}
 	arena_free(&scratch);
-	return rv;
+	return ignored_failure(&d->ignored, err) == KV_OK ? rv : err->status;
 }
 
 static int dir_changes(struct store_watch *w, struct store_next *req)
@@ -295,6 +305,23 @@ static int read_shape(const struct uri *u, struct shape *shape,
 	return rv;
 }
 
+/* Only a route's source leaves out what git ignores. Whoever writes files, or
+ * asks what the folder has, must see them all. */
+static int read_ignored(struct store *st, struct kv_err *err)
+{
+	struct dir *d = st->impl;
+	char *ignored = NULL;
+	int rv = read_text(st->uri, "ignored", &ignored, err);
+
+	st->can_ignore_files = rv == KV_OK && strcmp(ignored, "skip") == 0;
+	if (st->can_ignore_files && (st->flags & STORE_AS_SOURCE) != 0) {
+		ignored_init(&d->ignored, &d->folder,
+			     slice_of(st->uri->prefix, st->uri->prefix_n));
+	}
+	kv_free(ignored);
+	return rv;
+}
+
 /* Reads all options into the store and `backend`. */
 static int configure(struct store *st, struct relist_backend *backend,
 		     struct kv_err *err)
@@ -306,6 +333,9 @@ static int configure(struct store *st, struct relist_backend *backend,
 
 	if (rv == KV_OK) {
 		rv = read_shape(u, &d->folder.shape, err);
+	}
+	if (rv == KV_OK) {
+		rv = read_ignored(st, err);
 	}
 	if (rv == KV_OK) {
 		rv = option_uint(options, u->options, u->n_options, "wait",
@@ -324,10 +354,8 @@ static int configure(struct store *st, struct relist_backend *backend,
 		st->only_source =
 		    "remove the options trim, strip, expand and hidden";
 	}
-	if (d->folder.shape.n_extensions > 0) {
-		excluded_init(&d->folder.excluded, st, &d->folder.shape);
-		st->drops_extensions = true;
-	}
+	excluded_init(&d->folder.excluded, st, &d->folder);
+	st->drops_extensions = d->folder.shape.n_extensions > 0;
 	d->busy.wait_ms = d->folder.create ? 0 : (uint32_t)wait;
 	d->busy.quiet_ms = backend->quiet_ms;
 	return KV_OK;
@@ -352,6 +380,7 @@ static int dir_open(struct store *st, struct kv_err *err)
 	int rv = configure(st, &backend, err);
 
 	f->busy = &d->busy;
+	f->ignored = &d->ignored;
 	d->busy.events = &d->events;
 	d->events.fd = -1;
 	f->mode_is_given = option_chosen(NULL, st->uri->options,
@@ -407,6 +436,7 @@ static void worker_closed(void *ctx)
 	excluded_free(&d->folder.excluded);
 	dir_events_free(&d->events);
 	busy_free(&d->busy);
+	ignored_free(&d->ignored);
 	kv_free(d->folder.path);
 	store_closed(d->store);
 }
@@ -436,10 +466,10 @@ static bool exclude_files(struct store *st, struct store_globs globs)
 	return excluded_set_globs(excluded_of(st), globs);
 }
 
-static bool find_excluded_file(const struct store *st, struct slice key,
-			       bool even_if_missing, char path[SLICE_PRINT_MAX])
+static int find_excluded_file(const struct store *st, struct slice key,
+			      bool even_if_missing, char path[SLICE_PRINT_MAX])
 {
-	return excluded_find(excluded_of(st), key, even_if_missing, path);
+	return (int)excluded_find(excluded_of(st), key, even_if_missing, path);
 }
 
 static void visit_excluded_files(const struct store *st,

@@ -7,7 +7,8 @@
  *   shape     the options that say how files become keys
  *   read      reads one file
  *   expanded  keeps the files that were parsed
- *   excluded  keeps the files that a pattern leaves out
+ *   excluded  keeps the files that a pattern or git leaves out
+ *   git/      finds out which files git ignores
  *   busy      waits for git, and for files that are being written
  *   lookup    reads one key
  *   list      lists keys: chooses what to `walk`, and delivers what was `found`

@@ -163,6 +163,11 @@ static bool is_left_out(const char *name)
 	return name_to_segment(name, segment, &n) == NAME_IS_LEFT_OUT;
 }
 
+static bool says_what_git_ignores(const char *name)
+{
+	return strcmp(name, ".gitignore") == 0 || strcmp(name, ".git") == 0;
+}
+
 static void take_event(struct dir_events *ev, const struct inotify_event *event)
 {
 	const struct watched *folder =
@@ -189,6 +194,9 @@ static void take_event(struct dir_events *ev, const struct inotify_event *event)
 		if ((event->mask & IN_ISDIR) == 0) {
 			note_writer(ev, event, slice_str(path));
 		}
+	}
+	if (event->len > 0 && says_what_git_ignores(event->name)) {
+		touch_all(ev);
 	}
 	if ((event->mask & IN_IGNORED) != 0) {
 		slice_map_remove(&ev->folders, key_of(&event->wd));

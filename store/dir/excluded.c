@@ -2,13 +2,19 @@
  */
 #include "store/dir/excluded.h"
 
+#include <errno.h>
+#include <stdio.h>
+
 #include "store/dir/found.h"
 
-#define NAME_BYTES (PATH_MAX + SHAPE_EXTENSION_BYTES + sizeof "..")
+#define NAME_BYTES (PATH_MAX + NAME_MAX + SHAPE_EXTENSION_BYTES + sizeof "..")
 
 struct excluded_file {
 	struct slice_map keys; /* the stored ones */
+	size_t top_n;	       /* of its name without the extension */
 	bool is_unreadable;    /* it may have any key below its name */
+	bool is_ignored;       /* no pattern matches it */
+	bool is_folder;
 };
 
 /* ---- names ---- */
@@ -20,6 +26,15 @@ static struct slice join(struct slice start, struct slice end,
 	memcpy(bytes, start.p, start.n);
 	memcpy(bytes + start.n, end.p, end.n);
 	return slice_of(bytes, start.n + end.n);
+}
+
+/* `extension` may be NULL. */
+static struct slice name_with(struct slice top,
+			      const struct extension *extension,
+			      uint8_t bytes[NAME_BYTES])
+{
+	return join(top, slice_str(extension == NULL ? "" : extension->text),
+		    bytes);
 }
 
 /* Turns a file's stored name into what store_globs.match expects. */
@@ -63,7 +78,7 @@ bool excluded_matches(const struct excluded *x, struct slice top,
 		      const struct extension *extension)
 {
 	uint8_t bytes[NAME_BYTES];
-	struct slice name = join(top, slice_str(extension->text), bytes);
+	struct slice name = name_with(top, extension, bytes);
 
 	for (size_t i = 0; i < x->patterns.n; i++) {
 		if (matches_file(x, x->patterns.globs[i], name)) {
@@ -137,8 +152,7 @@ static bool add_key(struct excluded_file *file, struct slice top,
 static bool add_file(struct excluded *x, const struct found_file *found)
 {
 	uint8_t bytes[NAME_BYTES];
-	struct slice name =
-	    join(found->top, slice_str(found->extension->text), bytes);
+	struct slice name = name_with(found->top, found->extension, bytes);
 	struct excluded_file *file =
 	    slice_map_put(&x->listed, name, sizeof *file);
 	bool ok = true;
@@ -146,7 +160,13 @@ static bool add_file(struct excluded *x, const struct found_file *found)
 	if (file == NULL) {
 		return false;
 	}
+	file->top_n = found->top.n;
 	file->is_unreadable = found->why != NULL;
+	file->is_ignored = found->is_ignored;
+	file->is_folder = found->is_folder;
+	if (found->is_folder) {
+		return true;
+	}
 	if (found->expanded == NULL) {
 		return add_key(file, found->top, slice_of(NULL, 0));
 	}
@@ -165,7 +185,7 @@ bool excluded_update(struct excluded *x, const struct slice_map *parts,
 		struct excluded_file *file = x->listed.items[i]->value;
 
 		if (parts == NULL ||
-		    is_in_parts(parts, shape_stem(x->shape, name))) {
+		    is_in_parts(parts, slice_of(name.p, file->top_n))) {
 			x->has_news = true;
 			slice_map_clear(&file->keys);
 			slice_map_remove(&x->listed, name);
@@ -189,7 +209,8 @@ static bool copy_file(struct slice_map *files,
 	if (to == NULL) {
 		return false;
 	}
-	to->is_unreadable = from->is_unreadable;
+	*to = *from;
+	to->keys = (struct slice_map){0};
 	for (size_t i = 0; i < from->keys.n; i++) {
 		if (slice_map_put(&to->keys, from->keys.items[i]->key, 0) ==
 		    NULL) {
@@ -245,80 +266,135 @@ struct search {
 	const struct excluded *x;
 	struct slice key; /* the stored one */
 	enum store_which_files which;
+	bool is_in_ignored_folder;
+	char *path; /* gets the file that is found */
+	enum store_exclusion found;
 };
 
-static bool is_in_file(const struct search *s, struct slice name,
-		       const struct extension *extension)
+/* Is a file with this stored name there, unless that cannot be known? This is
+ * the loop's only look at the folder. It is needed only for a key that a target
+ * has below an ignored folder. */
+static bool may_exist(const struct excluded *x, struct slice name)
+{
+	char below[PATH_MAX], path[2 * PATH_MAX + sizeof NAME_BESIDE];
+	struct stat sb;
+
+	if (!name_of_key(name, below)) {
+		return false;
+	}
+	(void)snprintf(path, sizeof path, "%s/%s", x->f->path, below);
+	if (lstat(path, &sb) == 0 && !S_ISDIR(sb.st_mode)) {
+		return true;
+	}
+	(void)snprintf(path, sizeof path, "%s/%s%s", x->f->path, below,
+		       NAME_BESIDE);
+	return lstat(path, &sb) == 0 || !folder_is_absent(errno);
+}
+
+static enum store_exclusion exclusion_in(const struct search *s,
+					 struct slice top, struct slice name,
+					 const struct extension *extension)
 {
 	const struct excluded_file *file =
 	    slice_map_get(&s->x->published, name);
-	struct slice path = store_relative_key(s->x->st, name);
+	bool may_have_key =
+	    top.n == s->key.n || (extension != NULL && extension->expands);
 
 	if (s->which == STORE_FILES_POSSIBLE) {
-		return path.n > 0 && is_singled_out(s->x, name, extension);
+		bool is_possible = may_have_key && extension != NULL &&
+				   store_relative_key(s->x->st, name).n > 0 &&
+				   is_singled_out(s->x, name, extension);
+
+		return is_possible ? STORE_EXCLUDED_BY_PATTERN
+				   : STORE_NOT_EXCLUDED;
 	}
-	if (file == NULL) {
-		return false;
+	if (s->is_in_ignored_folder && may_have_key &&
+	    shape_extension_of(&s->x->f->shape, name) == extension &&
+	    may_exist(s->x, name)) {
+		return extension != NULL &&
+			       excluded_matches(s->x, top, extension)
+			   ? STORE_EXCLUDED_BY_PATTERN
+			   : STORE_EXCLUDED_BY_GIT;
 	}
-	return file->is_unreadable ||
-	       slice_map_get(&file->keys, s->key) != NULL;
+	if (file == NULL || file->top_n != top.n) {
+		return STORE_NOT_EXCLUDED;
+	}
+	/* Without an extension, what cannot be read may be a folder. */
+	if (file->is_unreadable ? may_have_key || extension == NULL
+				: slice_map_get(&file->keys, s->key) != NULL) {
+		return file->is_ignored ? STORE_EXCLUDED_BY_GIT
+					: STORE_EXCLUDED_BY_PATTERN;
+	}
+	return STORE_NOT_EXCLUDED;
+}
+
+/* `extension` may be NULL. A pattern wins over git. */
+static void try_file(struct search *s, struct slice top,
+		     const struct extension *extension)
+{
+	uint8_t bytes[NAME_BYTES];
+	struct slice name = name_with(top, extension, bytes);
+	enum store_exclusion found;
+
+	if (s->found == STORE_EXCLUDED_BY_PATTERN) {
+		return;
+	}
+	found = exclusion_in(s, top, name, extension);
+	if (found != STORE_NOT_EXCLUDED) {
+		s->found = found;
+		(void)slice_print(slice_of(name.p + 1, name.n - 1), s->path,
+				  SLICE_PRINT_MAX);
+	}
 }
 
 /* Tries the files whose name without the extension is `top`. */
-static bool search_at(const struct search *s, struct slice top,
-		      char path[SLICE_PRINT_MAX])
+static void search_at(struct search *s, struct slice top)
 {
-	for (size_t i = 0; i < s->x->shape->n_extensions; i++) {
-		const struct extension *extension = &s->x->shape->extensions[i];
-		uint8_t bytes[NAME_BYTES];
-		struct slice name =
-		    join(top, slice_str(extension->text), bytes);
+	const struct shape *shape = &s->x->f->shape;
+	const struct excluded_file *folder =
+	    slice_map_get(&s->x->published, top);
 
-		if ((extension->expands || top.n == s->key.n) &&
-		    shape_can_have(s->x->shape, top, extension) &&
-		    is_in_file(s, name, extension)) {
-			(void)slice_print(slice_of(name.p + 1, name.n - 1),
-					  path, SLICE_PRINT_MAX);
-			return true;
+	for (size_t i = 0; i < shape->n_extensions; i++) {
+		if (shape_can_have(shape, top, &shape->extensions[i])) {
+			try_file(s, top, &shape->extensions[i]);
 		}
 	}
-	return false;
+	try_file(s, top, NULL);
+	s->is_in_ignored_folder |= folder != NULL && folder->is_folder;
 }
 
-static bool search(struct search s, char path[SLICE_PRINT_MAX])
+static void search(struct search *s, enum store_which_files which)
 {
-	for (size_t n = 1; n <= s.key.n && n < PATH_MAX; n++) {
-		bool ends_segment = n == s.key.n || s.key.p[n] == '/';
-
-		if (ends_segment && search_at(&s, slice_of(s.key.p, n), path)) {
-			return true;
+	s->which = which;
+	for (size_t n = 1; n <= s->key.n && n < PATH_MAX; n++) {
+		if (n == s->key.n || s->key.p[n] == '/') {
+			search_at(s, slice_of(s->key.p, n));
 		}
 	}
-	return false;
 }
 
-bool excluded_find(const struct excluded *x, struct slice key,
-		   bool even_if_missing, char path[SLICE_PRINT_MAX])
+enum store_exclusion excluded_find(const struct excluded *x, struct slice key,
+				   bool even_if_missing,
+				   char path[SLICE_PRINT_MAX])
 {
+	struct search s = {.x = x, .path = path};
 	struct arena arena = {0};
-	struct slice stored;
-	bool is_found;
 
 	path[0] = '\0';
-	if (x->patterns.n == 0) {
-		return false;
+	if (x->patterns.n == 0 && x->published.n == 0) {
+		return STORE_NOT_EXCLUDED;
 	}
-	stored = store_stored_key(x->st, &arena, key);
-	if (stored.p == NULL) {
-		return true; /* out of memory: this answer deletes nothing */
+	s.key = store_stored_key(x->st, &arena, key);
+	if (s.key.p == NULL) {
+		/* Out of memory: this answer deletes nothing. */
+		return STORE_EXCLUDED_BY_PATTERN;
 	}
-	is_found = search((struct search){x, stored, STORE_FILES_LISTED}, path);
-	if (!is_found && even_if_missing) {
-		is_found = search(
-		    (struct search){x, stored, STORE_FILES_POSSIBLE}, path);
+	search(&s, STORE_FILES_LISTED);
+	if (s.found == STORE_NOT_EXCLUDED && even_if_missing) {
+		search(&s, STORE_FILES_POSSIBLE);
 	}
 	arena_free(&arena);
-	return is_found;
+	return s.found;
 }
 
 void excluded_visit(const struct excluded *x,
@@ -345,9 +421,9 @@ void excluded_visit(const struct excluded *x,
 }
 
 void excluded_init(struct excluded *x, const struct store *st,
-		   const struct shape *shape)
+		   const struct folder *f)
 {
-	*x = (struct excluded){.st = st, .shape = shape};
+	*x = (struct excluded){.st = st, .f = f};
 }
 
 void excluded_free(struct excluded *x)

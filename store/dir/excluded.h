@@ -1,8 +1,9 @@
 /* excluded.h: keeps track of the stripped and expanded files that a pattern
- * excludes. It implements store/internal/files.h.
+ * excludes, and of what git ignores. It implements store/internal/files.h.
  *
  * Such a file is still parsed: with app.yml beside an excluded app.json, only
- * the content shows which keys below /app are excluded. */
+ * the content shows which keys below /app are excluded. An ignored folder
+ * is not listed, because it may be huge. */
 #ifndef KV_DIR_EXCLUDED_H
 #define KV_DIR_EXCLUDED_H
 
@@ -10,11 +11,12 @@
 #include "store/dir/shape.h"
 #include "store/internal/files.h"
 
+struct folder;
 struct found_file;
 
 struct excluded {
 	const struct store *st;
-	const struct shape *shape;
+	const struct folder *f; /* the loop uses only its path and shape */
 	struct store_globs patterns;
 	struct arena arena; /* for the patterns */
 	/* Both map a file's stored key, with its extension, to its keys. */
@@ -24,14 +26,15 @@ struct excluded {
 };
 
 void excluded_init(struct excluded *x, const struct store *st,
-		   const struct shape *shape);
+		   const struct folder *f);
 void excluded_free(struct excluded *x);
 
 /* The calls of files.h. */
 bool excluded_set_globs(struct excluded *x,
 			struct store_globs patterns) KV_MUSTCHECK;
-bool excluded_find(const struct excluded *x, struct slice key,
-		   bool even_if_missing, char path[SLICE_PRINT_MAX]);
+enum store_exclusion excluded_find(const struct excluded *x, struct slice key,
+				   bool even_if_missing,
+				   char path[SLICE_PRINT_MAX]);
 void excluded_visit(const struct excluded *x,
 		    struct store_files_visitor visitor);
 

@@ -16,6 +16,7 @@
 #include "store/dir/excluded.h"
 
 struct busy;
+struct ignored;
 
 struct folder {
 	char *path;  /* absolute; may lead through links */
@@ -24,6 +25,7 @@ struct folder {
 	struct shape shape;
 	struct excluded excluded;
 	struct busy *busy;
+	struct ignored *ignored;
 	/* The URI has `mode`, so it also applies to files that we replace. */
 	bool mode_is_given;
 	/* Set by folder_enter(): */

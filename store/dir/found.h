@@ -19,6 +19,8 @@ struct found_file {
 	bool does_not_parse;		   /* that is the reason */
 	bool may_have_keys_below;
 	bool is_excluded;
+	bool is_ignored;	 /* git is the only reason for that */
+	bool is_folder;		 /* an ignored one, which was not entered */
 	struct found_file *next; /* set by found_add() */
 };
 

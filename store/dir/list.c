@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "store/dir/busy.h"
+#include "store/dir/git/ignored.h"
 
 /* How often the folder is walked if it is disturbed meanwhile. */
 #define TRIES 5
@@ -121,6 +122,7 @@ static int walk_whole(struct listing *l)
 	found_free(&l->walk.found);
 	slice_map_clear(&l->memory->links);
 	busy_forget_repositories(l->walk.f->busy);
+	ignored_begin(l->walk.f->ignored, true);
 	if (l->notice != NULL) {
 		dir_notice_begin(l->notice);
 	}
@@ -142,9 +144,11 @@ static int walk_once(struct listing *l)
 	if (l->notice != NULL) {
 		dir_events_read(w->events);
 		add_touched(l);
-		l->is_whole |= !dir_notice_knows_changes(l->notice);
+		l->is_whole |= !dir_notice_knows_changes(l->notice) ||
+			       ignored_has_changed(w->f->ignored);
 	}
 	if (!l->is_whole) {
+		ignored_begin(w->f->ignored, false);
 		rv = walk_parts(l);
 		/* inotify reports only one of a file's names. */
 		l->is_whole = w->met_hard_link;
@@ -153,6 +157,7 @@ static int walk_once(struct listing *l)
 		rv = walk_whole(l);
 	}
 	w->swapped |= folder_swapped(w->f);
+	w->disturbed |= ignored_has_changed(w->f->ignored);
 	return rv;
 }
 
@@ -223,6 +228,9 @@ int list_folder(const struct store *st, struct folder *f,
 
 	ERGO(notice == NULL, l.is_whole);
 	rv = walk_until_undisturbed(&l);
+	if (rv == KV_OK) {
+		rv = ignored_failure(f->ignored, err);
+	}
 	if (rv == KV_OK && !l.is_whole) {
 		rv = cover_parts(&l, out);
 	}

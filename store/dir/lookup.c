@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "store/dir/git/ignored.h"
+
 struct lookup {
 	const struct folder *f;
 	struct expanded *expanded;
@@ -47,7 +49,8 @@ static void look(struct lookup *l, const char *name)
 	}
 	memcpy(l->e.path, l->folder.path, strlen(l->folder.path) + 1);
 	l->e.behind_link = l->folder.behind_link;
-	entry_look(l->f, l->at, name, &l->e);
+	l->e.is_ignored = l->folder.is_ignored;
+	ignored_look(l->f, l->at, name, &l->e);
 	entry_refuse(&l->e, name_exceeds_limits(l->depth, l->end));
 }
 
@@ -66,7 +69,7 @@ static void look_for_file(struct lookup *l, const char *name)
 
 static void note_unreadable(struct lookup *l)
 {
-	if (is_last(l)) {
+	if (is_last(l) && !l->e.is_ignored) {
 		l->n_files++;
 	} else {
 		l->is_hidden = true;
@@ -142,7 +145,8 @@ static void try_extension(struct lookup *l, const struct extension *x)
 		return;
 	}
 	look_for_file(l, name);
-	if (excluded_matches(&l->f->excluded, slice_of(l->key.p, l->end), x)) {
+	if (l->e.is_ignored ||
+	    excluded_matches(&l->f->excluded, slice_of(l->key.p, l->end), x)) {
 		l->is_hidden |= is_in_excluded(l, x);
 		return;
 	}
@@ -163,7 +167,9 @@ static void try_own_name(struct lookup *l, const char *name)
 	bool keeps_name = shape_extension_of(&l->f->shape, l->segment) == NULL;
 
 	look_for_file(l, name);
-	if (l->e.kind == ENTRY_FILE && keeps_name) {
+	if (l->e.kind == ENTRY_FILE && keeps_name && l->e.is_ignored) {
+		l->is_hidden = true;
+	} else if (l->e.kind == ENTRY_FILE && keeps_name) {
 		read_plain(l);
 	}
 	if (l->e.kind == ENTRY_UNREADABLE &&
@@ -217,7 +223,7 @@ static void find(struct lookup *l)
 	l->end = 0;
 	l->depth = 0;
 	l->folder.path[0] = '\0';
-	l->folder.behind_link = false;
+	l->folder.behind_link = l->folder.is_ignored = false;
 	l->e.kind = ENTRY_MISSING;
 	l->n_files = 0;
 	l->has_value = l->is_hidden = false;
@@ -261,6 +267,7 @@ int lookup_key(const struct store *st, struct folder *f,
 			return err->status;
 		}
 		expanded_begin(expanded);
+		ignored_begin(f->ignored, false);
 	}
 	if (!is_found(&l)) {
 		find(&l);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "store/base/log.h"
+#include "store/dir/git/ignored.h"
 
 #define CHECK_MS 250
 
@@ -63,7 +64,8 @@ static void check_work(struct worker_job *job)
 
 	dir_events_read(ev);
 	(void)stat(n->folder->path, &sb);
-	if (!is_listed_folder(n, &sb) || is_rescan_due(n)) {
+	if (!is_listed_folder(n, &sb) || is_rescan_due(n) ||
+	    (!ev->has_gaps && ignored_has_changed(n->folder->ignored))) {
 		/* Once is enough: more would prolong the quiet time. */
 		n->listed = sb;
 		n->has_asked = true;

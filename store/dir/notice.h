@@ -2,8 +2,8 @@
  *
  * inotify reports changes in each folder that a listing has passed. What it
  * cannot report is checked four times a second: whether the path leads to
- * another folder now, and whether it is time to list a folder that inotify does
- * not cover.
+ * another folder now, whether git's own files have changed, and whether it is
+ * time to list a folder that inotify does not cover.
  */
 #ifndef KV_DIR_NOTICE_H
 #define KV_DIR_NOTICE_H

@@ -23,6 +23,7 @@ struct dir_entry {
 	struct stat sb;
 	bool is_link;
 	bool behind_link; /* it is, or is in, a folder that a link leads to */
+	bool is_ignored;  /* see ignored_look() */
 	char path[PATH_MAX];
 };
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "store/dir/busy.h"
+#include "store/dir/git/ignored.h"
 
 struct walk_version {
 	uint64_t stamp; /* see read_stamp() */
@@ -95,7 +96,8 @@ static void look(struct dir_walk *w, const struct level *in, const char *name)
 {
 	memcpy(w->e.path, in->path, strlen(in->path) + 1);
 	w->e.behind_link = in->behind_link;
-	entry_look(w->f, in->fd, name, &w->e);
+	w->e.is_ignored = false;
+	ignored_look(w->f, in->fd, name, &w->e);
 }
 
 /* Removes a temporary file, or prunes a folder, unless somebody is writing. */
@@ -131,11 +133,12 @@ static bool is_beside(struct dir_walk *w, const struct level *in,
 	return w->e.kind != ENTRY_FILE && w->e.kind != ENTRY_UNREADABLE;
 }
 
-/* Adds w->e, which is a file or unreadable, if it is relevant. */
+/* Adds w->e, which is a file, unreadable or ignored, if it is relevant. */
 static int add(struct dir_walk *w, const struct level *in, const char *name,
 	       struct found_file file)
 {
-	PRE(w->e.kind == ENTRY_FILE || w->e.kind == ENTRY_UNREADABLE);
+	PRE(w->e.kind == ENTRY_FILE || w->e.kind == ENTRY_UNREADABLE ||
+	    file.is_folder);
 	if (!is_relevant(w, file.top)) {
 		return KV_OK;
 	}
@@ -145,6 +148,8 @@ static int add(struct dir_walk *w, const struct level *in, const char *name,
 	file.is_excluded =
 	    file.extension != NULL &&
 	    excluded_matches(&w->f->excluded, file.top, file.extension);
+	file.is_ignored = w->e.is_ignored && !file.is_excluded;
+	file.is_excluded |= file.is_ignored;
 	return found_add(&w->found, file, w->scope) ? KV_OK : no_memory(w);
 }
 
@@ -190,12 +195,12 @@ static int list_file(struct dir_walk *w, const struct level *in,
 		dir_events_watch(w->events, w->f, e->path,
 				 folder_part(e->path, strlen(e->path)));
 	}
-	w->met_hard_link |= e->sb.st_nlink > 1;
+	w->met_hard_link |= e->sb.st_nlink > 1 && !e->is_ignored;
 	if (expands) {
 		file.may_have_keys_below = true;
 		file.expanded =
 		    expanded_read(w->expanded, w->f, in->fd, e, file.top, x);
-	} else {
+	} else if (!e->is_ignored) {
 		file.version = version_of(w, in->fd);
 	}
 	return e->kind == ENTRY_FILE ? add(w, in, name, file) : KV_OK;
@@ -214,6 +219,10 @@ static int list_entry(struct dir_walk *w, const struct level *in,
 	if (e->is_link && w->events != NULL &&
 	    slice_map_put(w->links, key, 0) == NULL) {
 		return no_memory(w);
+	}
+	if (e->is_ignored && e->kind == ENTRY_FOLDER) {
+		return add(w, in, name,
+			   (struct found_file){.top = key, .is_folder = true});
 	}
 	if (e->kind == ENTRY_FOLDER && is_relevant(w, key) &&
 	    (fd = entry_open(w->f, in->fd, e)) >= 0) {

@@ -8,24 +8,37 @@ bool store_drops_extensions(const struct store *st)
 	return st->drops_extensions;
 }
 
+bool store_can_ignore_files(const struct store_registry *r, const char *uri)
+{
+	struct store *st = NULL;
+	bool can =
+	    store_name(r, uri, &st, NULL) == KV_OK && st->can_ignore_files;
+
+	store_forget(st);
+	return can;
+}
+
 bool store_exclude_files(struct store *st, struct store_globs globs)
 {
 	return !st->drops_extensions || st->ops->exclude_files(st, globs);
 }
 
-bool store_find_excluded_file(const struct store *st, struct slice key,
-			      enum store_which_files which,
-			      char path[SLICE_PRINT_MAX])
+enum store_exclusion store_find_excluded_file(const struct store *st,
+					      struct slice key,
+					      enum store_which_files which,
+					      char path[SLICE_PRINT_MAX])
 {
-	return st->drops_extensions &&
-	       st->ops->find_excluded_file(st, key,
-					   which == STORE_FILES_POSSIBLE, path);
+	if (st->ops->find_excluded_file == NULL) {
+		return STORE_NOT_EXCLUDED;
+	}
+	return (enum store_exclusion)st->ops->find_excluded_file(
+	    st, key, which == STORE_FILES_POSSIBLE, path);
 }
 
 void store_visit_excluded_files(const struct store *st,
 				struct store_files_visitor visitor)
 {
-	if (st->drops_extensions) {
+	if (st->ops->visit_excluded_files != NULL) {
 		st->ops->visit_excluded_files(st, visitor);
 	}
 }

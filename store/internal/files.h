@@ -1,4 +1,5 @@
-/* files.h: excludes whole files from a folder with `strip` or `expand`.
+/* files.h: excludes whole files from a folder: by patterns if it has `strip` or
+ * `expand`, and those that git ignores if it is opened with STORE_AS_SOURCE.
  *
  * The key /secrets/db/password does not show that it comes from secrets.yml, so
  * only the store can apply a pattern to that name. Scans and watches then leave
@@ -23,15 +24,23 @@ enum store_which_files {
 	STORE_FILES_POSSIBLE
 };
 
+enum store_exclusion {
+	STORE_NOT_EXCLUDED,
+	STORE_EXCLUDED_BY_PATTERN, /* whether or not git ignores the file */
+	STORE_EXCLUDED_BY_GIT
+};
+
 struct store_files_visitor {
 	void (*glob)(void *ctx, const char *glob); /* one that matches a file */
 	void (*key)(void *ctx, struct slice key);
 	void *ctx;
 };
 
-/* Is it such a folder? If not, the other functions do nothing. This also works
- * on an object from store_name(). */
+/* Is it a folder to whose files patterns apply? This also works on an object
+ * from store_name(). */
 bool store_drops_extensions(const struct store *st);
+/* Would the store of this URI leave out what git ignores, as a source? */
+bool store_can_ignore_files(const struct store_registry *r, const char *uri);
 
 /* Call it once, before the first request. The patterns are copied. False:
  * memory is out. */
@@ -39,9 +48,10 @@ bool store_exclude_files(struct store *st,
 			 struct store_globs globs) KV_MUSTCHECK;
 
 /* Does the key belong to an excluded file? Then this prints the file's path. */
-bool store_find_excluded_file(const struct store *st, struct slice key,
-			      enum store_which_files which,
-			      char path[SLICE_PRINT_MAX]);
+enum store_exclusion store_find_excluded_file(const struct store *st,
+					      struct slice key,
+					      enum store_which_files which,
+					      char path[SLICE_PRINT_MAX]);
 
 /* Reports the patterns and the keys of the last listing's excluded files. */
 void store_visit_excluded_files(const struct store *st,
