@@ -30,7 +30,7 @@ bool excluded_files_took(const struct store *source,
 
 	return c->action == STORE_DELETE &&
 	       store_find_excluded_file(source, c->key, STORE_FILES_LISTED,
-					file);
+					file) != STORE_NOT_EXCLUDED;
 }
 
 struct count {

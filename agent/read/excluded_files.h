@@ -1,5 +1,5 @@
 /* excluded_files.h: applies `exclude` to the names of a folder's stripped and
- * expanded files.
+ * expanded files. The files that git ignores count as excluded too.
  *
  * The source does not list the keys of such files (store/internal/files.h), so
  * nothing can copy them. The functions here keep them from counting as deleted.

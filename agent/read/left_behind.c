@@ -2,6 +2,7 @@
 #include "agent/read/left_behind.h"
 
 #include "agent/rules/filter.h"
+#include "store/internal/files.h"
 #include "store/internal/folder.h"
 
 /* Only a row tells a copy from a key that the exclude protects at the target.
@@ -27,6 +28,38 @@ static char *why_below_exclude(const struct conf_route *conf,
 	return why;
 }
 
+/* Is git the only reason for which the route leaves the key out? */
+static bool is_ignored(const struct conf_route *conf,
+		       const struct store *source, struct slice key,
+		       char file[SLICE_PRINT_MAX])
+{
+	return store_find_excluded_file(source, key, STORE_FILES_LISTED,
+					file) == STORE_EXCLUDED_BY_GIT &&
+	       filter_pass(conf, key);
+}
+
+/* It needs no row: the key may be a secret that an earlier command published,
+ * or a file that a job renders and expects to be copied. */
+static char *why_ignored(const struct merge_params *p,
+			 const struct merge_item *item)
+{
+	char file[SLICE_PRINT_MAX];
+	char *glob, *why;
+
+	if (item->target->directory ||
+	    !is_ignored(p->conf, p->source, item->source_key, file)) {
+		return NULL;
+	}
+	glob = glob_of_bytes(item->source_key);
+	why = kv_asprintf(
+	    "git ignores the file '%.120s', so this key is not updated; delete "
+	    "it at the target, exclude '%.150s' to leave it as it is, or add "
+	    "ignored=copy to the source's URI to copy ignored files",
+	    file, glob);
+	kv_free(glob);
+	return why;
+}
+
 void left_behind_check(const struct merge_params *p, struct merge_item *item,
 		       struct arena *arena)
 {
@@ -38,11 +71,31 @@ void left_behind_check(const struct merge_params *p, struct merge_item *item,
 		return;
 	}
 	why = why_below_exclude(p->conf, item);
+	if (why == NULL) {
+		why = why_ignored(p, item);
+	}
 	if (why != NULL) {
 		item->refused = arena_memdup(arena, why, strlen(why) + 1);
 		item->cause = STATE_CAUSE_LEFT_BEHIND;
 	}
 	kv_free(why);
+}
+
+bool left_behind_may_begin(const struct conf_route *conf,
+			   const struct store *source,
+			   const struct store_batch *batch)
+{
+	char file[SLICE_PRINT_MAX];
+
+	for (size_t i = 0; i < batch->n; i++) {
+		const struct store_change *c = &batch->changes[i];
+
+		if (c->action == STORE_DELETE &&
+		    is_ignored(conf, source, c->key, file)) {
+			return true;
+		}
+	}
+	return false;
 }
 
 bool left_behind_is_possible(const struct conf_route *conf,

@@ -5,7 +5,7 @@
  * Such a key is neither written nor deleted. Every comparison puts it into the
  * quarantine, and keeps its row, if it has one. So it is listed until the cause
  * has ended or the target lacks it, and is mirrored again without a conflict. A
- * following route asks the target for it (upkeep/rights/hidden.h). */
+ * following route asks the stores for it (upkeep/rights/hidden.h). */
 #ifndef KV_LEFT_BEHIND_H
 #define KV_LEFT_BEHIND_H
 
@@ -15,6 +15,12 @@
  * arena. PRE: item->outside. */
 void left_behind_check(const struct merge_params *p, struct merge_item *item,
 		       struct arena *arena);
+
+/* Do the changes show that git has begun to ignore a file? Only a comparison
+ * lists its keys. */
+bool left_behind_may_begin(const struct conf_route *conf,
+			   const struct store *source,
+			   const struct store_batch *batch);
 
 /* Can the route have such keys at all? */
 bool left_behind_is_possible(const struct conf_route *conf,

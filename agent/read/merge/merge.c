@@ -84,17 +84,19 @@ static void check_excluded_files(struct merge *m, struct merge_item *item)
 {
 	bool is_from_other_file = item->row != NULL && !m->p.has_new_filters;
 	enum store_which_files which = STORE_FILES_POSSIBLE;
+	enum store_exclusion by;
 	char file[SLICE_PRINT_MAX];
 
 	if (is_from_other_file || item->outside) {
 		which = STORE_FILES_LISTED;
 	}
-	if (!store_find_excluded_file(m->p.source, item->source_key, which,
-				      file)) {
+	by = store_find_excluded_file(m->p.source, item->source_key, which,
+				      file);
+	if (by == STORE_NOT_EXCLUDED) {
 		return;
 	}
 	item->outside = true;
-	if (item->target != NULL) {
+	if (item->target != NULL && by == STORE_EXCLUDED_BY_PATTERN) {
 		excluded_copies_add(&m->excluded, file, item->key);
 	}
 }

@@ -3,6 +3,7 @@
 #include "agent/upkeep/rights/hidden.h"
 
 #include "agent/read/left_behind.h"
+#include "agent/rules/filter.h"
 #include "agent/write/reread.h"
 #include "store/internal/rights.h"
 
@@ -87,6 +88,10 @@ static struct slice name_to_read(struct hidden_keys *h,
 	if (q->class != STATE_CLASS_UNREADABLE && !is_left_behind) {
 		return none;
 	}
+	if (h->stage == HIDDEN_AT_SOURCE && is_left_behind) {
+		/* Nothing reports that an ignored file was removed. */
+		return filter_pass(env->conf, q->key) ? q->key : none;
+	}
 	if (h->stage == HIDDEN_AT_SOURCE) {
 		bool is_hidden = q->cause == STATE_CAUSE_SOURCE_HIDDEN &&
 				 env_rights_hide(env, q->key);
@@ -131,7 +136,9 @@ static void hand_over_readable(struct hidden_keys *h)
 		if (h->entries[i].cause == STATE_CAUSE_LEFT_BEHIND) {
 			/* A reread would copy the key. */
 			upkeep_want(h->u)->reconcile =
-			    "a listed key is gone from the target";
+			    h->stage == HIDDEN_AT_SOURCE
+				? "the file of a listed key is gone"
+				: "a listed key is gone from the target";
 			continue;
 		}
 		b = reread_make_room(env, b);
