@@ -68,13 +68,13 @@ rm -rf repo
 check "clone" git clone origin repo
 echo private >repo/secret.txt
 check "load" load
-equal "the keys" "$OWN secret" "$(names_below traefik/)"
+equal "the keys" "$OWN" "$(names_below traefik/)"
 
 note "a CI job without a state file, whose checkout lacks most keys"
 rm repo/http.yml git.state*
 load >load.log 2>&1 && fail "the load succeeded"
 check "the reason" grep -q 'the deletes are held' load.log
-equal "the keys" "$OWN secret" "$(names_below traefik/)"
+equal "the keys" "$OWN" "$(names_below traefik/)"
 
 note "a link that is swapped, as by git-sync"
 check "clone" git clone origin git/1
