@@ -65,7 +65,6 @@ struct store {
 	/* Only for the backends of this library. The comments name headers in
 	 * store/internal. */
 	bool drops_extensions;		     /* files.h */
-	bool can_ignore_files;		     /* files.h */
 	bool wants_limits;		     /* limits.h */
 	uint8_t logins;			     /* rights.h */
 	uint32_t session_limit;		     /* session_limit.h */

@@ -5,7 +5,6 @@
 #include "agent/upkeep/lease.h"
 #include "store/internal/backup.h"
 #include "store/internal/directories.h"
-#include "store/internal/files.h"
 
 static bool conf_keeps(const struct conf_route *conf)
 {
@@ -85,9 +84,6 @@ int leases_open_flags(const struct store_registry *registry,
 	flags->source = both | (conf->leases == CONF_LEASES_SKIP
 				    ? STORE_LEASES | STORE_HELD_IS_LEASED
 				    : 0);
-	if (store_can_ignore_files(registry, conf->source)) {
-		flags->source |= STORE_AS_SOURCE;
-	}
 	/* The route must find again what it has written. */
 	flags->target =
 	    both | STORE_PURGES_OWN_PARENTS |

@@ -313,8 +313,8 @@ static int read_ignored(struct store *st, struct kv_err *err)
 	char *ignored = NULL;
 	int rv = read_text(st->uri, "ignored", &ignored, err);
 
-	st->can_ignore_files = rv == KV_OK && strcmp(ignored, "skip") == 0;
-	if (st->can_ignore_files && (st->flags & STORE_AS_SOURCE) != 0) {
+	if (rv == KV_OK && strcmp(ignored, "skip") == 0 &&
+	    (st->flags & STORE_AS_SOURCE) != 0) {
 		ignored_init(&d->ignored, &d->folder,
 			     slice_of(st->uri->prefix, st->uri->prefix_n));
 	}

@@ -8,16 +8,6 @@ bool store_drops_extensions(const struct store *st)
 	return st->drops_extensions;
 }
 
-bool store_can_ignore_files(const struct store_registry *r, const char *uri)
-{
-	struct store *st = NULL;
-	bool can =
-	    store_name(r, uri, &st, NULL) == KV_OK && st->can_ignore_files;
-
-	store_forget(st);
-	return can;
-}
-
 bool store_exclude_files(struct store *st, struct store_globs globs)
 {
 	return !st->drops_extensions || st->ops->exclude_files(st, globs);

@@ -39,8 +39,6 @@ struct store_files_visitor {
 /* Is it a folder to whose files patterns apply? This also works on an object
  * from store_name(). */
 bool store_drops_extensions(const struct store *st);
-/* Would the store of this URI leave out what git ignores, as a source? */
-bool store_can_ignore_files(const struct store_registry *r, const char *uri);
 
 /* Call it once, before the first request. The patterns are copied. False:
  * memory is out. */
