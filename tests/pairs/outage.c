@@ -199,7 +199,8 @@ static void history_lost_while_running(struct suite *s)
 	suite_stop(s);
 }
 
-/* An empty source is not believed: held, nothing deleted, until it is back. */
+/* An empty source is not believed: held, nothing deleted, until it is back.
+ * That is so even for a route that follows a rollback. */
 static void source_wiped(struct suite *s)
 {
 	struct program_status st;
@@ -213,7 +214,7 @@ static void source_wiped(struct suite *s)
 		CHECK(s, program_status(&s->agent, &st));
 		CHECK(s, st.held);
 	}
-	suite_start(s, NULL);
+	suite_start(s, "--rollback", "follow", NULL);
 	AWAIT(s, suite_held(s));
 	CHECK(s, suite_count(s, TARGET) == 100);
 	suite_fill(s, SOURCE, 1, 100, "old");
@@ -239,11 +240,14 @@ static void source_wiped(struct suite *s)
 
 enum since { NOTHING, OVERTAKEN, FORGOTTEN };
 
-/* A source is restored from an older backup. What came since: nothing, other
- * writes, or these and the history of before is lost. */
+/* A source is restored from an older backup, and the route follows. What came
+ * since: nothing, other writes, or these and the history of before is lost. */
 static void restored(struct suite *s, bool down, enum since since)
 {
-	mirrored(s, 100);
+	suite_route(s);
+	suite_fill(s, SOURCE, 1, 100, "old");
+	suite_follow(s, "--rollback", "follow", NULL);
+	suite_settled(s, 0);
 	place_backup(s->place[SOURCE]);
 	suite_fill(s, SOURCE, 1, 10, "lost");
 	suite_clear(s, SOURCE, 11, 15);
@@ -261,7 +265,7 @@ static void restored(struct suite *s, bool down, enum since since)
 		place_compact(s->place[SOURCE]);
 	}
 	if (down) {
-		suite_follow(s, NULL);
+		suite_follow(s, "--rollback", "follow", NULL);
 	}
 	suite_settled(s, 0);
 	CHECK(s, suite_is(s, TARGET, "/k1", "old-1"));

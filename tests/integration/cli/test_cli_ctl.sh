@@ -220,6 +220,7 @@ await 60 equals "sqlite:$T/b.db" /m/80 x
 await 60 equals "sqlite:$T/c.db" /m/80 x
 proc_stop agent || fail "agent: $(tail -n 3 agent.log)"
 rm -f a.db a.db-*
+sed -i '/{name:/s/}$/, rollback: follow}/' c.yaml
 "$KVMIRROR" store put "$A" /a 1 || fail "put"
 agent_start agent run -c c.yaml --log-format text
 # line ROUTE: what `status` tells to type

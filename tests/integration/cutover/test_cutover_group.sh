@@ -238,10 +238,10 @@ done
 NEW[one]="sqlite:$T/d.db"
 group_conf "${ALL[@]}" >run.yaml
 start_here
-cutover_killed_at cutover.switch:3 old
+cutover_killed_at cutover.switch:3 old --without-mark
 start_here
 cutover_ends "killed before the record" 1
-cutover_killed_at cutover.switched old
+cutover_killed_at cutover.switched old --without-mark
 start_here
 cutover_ends "killed after the record" 0
 primary new

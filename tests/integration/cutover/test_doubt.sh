@@ -37,17 +37,17 @@ store_fill s /app 1 20 old
 check "backup" sqlite3 s.db '.backup backup.db'
 store_fill s /app 1 30 new
 route s /app e /mirror
-check "first copy" sync_route --rollback hold
+check "first copy" sync_route
 newer=$(target_dump)
 restore_source_file
 source_put /fresh 1
-expect_doubt --rollback hold --dry-run
-expect_doubt --rollback hold
+expect_doubt --dry-run
+expect_doubt
 said "--rollback follow"
 equal "without an agent" '{"cause":"rollback","overwrites":20,"deletes":10}' "$(state_json doubt)"
 hold=$(state_json hold)
 
-agent_start "$AGENT" sync "$SOURCE" "$TARGET" --state "$STATE" --follow --rollback hold
+agent_start "$AGENT" sync "$SOURCE" "$TARGET" --state "$STATE" --follow
 await 30 state_json_is phase HELD
 equal "the ID after a restart" "$hold" "$(state_json hold)"
 equal "the metric" 30 "$(held_keys)"
@@ -68,7 +68,7 @@ store_fill s /app 1 30 new
 route s /app e /second
 check "first copy" sync_route
 restore_source_file
-expect_doubt --rollback hold
+expect_doubt
 check "follow" sync_route --rollback follow --max-delete 100%
 check "it has copied the source" same
 equal "no doubt is left" null "$(state_json doubt)"
@@ -77,7 +77,7 @@ note "a folder never counts as gone back"
 mkdir folder
 echo 1 >folder/a
 for round in 1 2; do
-	check "round $round" kvmirror sync dir:folder "$(store_uri e /folder)" --state folder.db --rollback hold
+	check "round $round" kvmirror sync dir:folder "$(store_uri e /folder)" --state folder.db
 	rm -r folder
 	mkdir folder
 	echo 2 >folder/a
@@ -107,38 +107,51 @@ stop_cleanly here
 refuse "diff --repair" 1 kvmirror diff -c here.yaml app --repair
 equal "the primary" "$primary" "$(target_dump)"
 
-note "sync warns, saves and goes on"
-check "sync" kvmirror sync "$SOURCE" "$TARGET" --state sync.state
-said "may be that old store under another name"
+note "so does sync of two URIs, until it is told that the source is another store"
+for option in --stateless --dry-run "--rollback follow" "--state sync.state"; do
+	# shellcheck disable=SC2086 # an option and its value
+	refuse "sync $option" 1 kvmirror sync "$SOURCE" "$TARGET" $option
+	said "may be that old store under another name"
+	said "repeat the command with --not-old-store"
+	! grep 'kvmirror failover' check.out || fail "no failover can name this route"
+done
+go_on=$(grep -o 'kvmirror sync --not-old-store .*' check.out)
+refuse "diff --repair" 1 kvmirror diff "$SOURCE" "$TARGET" --repair
+said "--not-old-store"
+refuse "sync -c" 1 kvmirror sync -c here.yaml
+go_on_with_file=$(grep -o 'kvmirror sync app --not-old-store .*' check.out)
+equal "the primary" "$primary" "$(target_dump)"
+run_printed "another store" "$go_on"
 said "1 value of the target was saved"
 equal "its value" stray "$(target_get /k1)"
+check "the state file remembers it" kvmirror sync "$SOURCE" "$TARGET" --state sync.state
 
-note "init writes the setting"
-check "init" kvmirror init "$SOURCE" "$TARGET"
-said "    rollback: hold"
-said "    verify: {every: 24h}"
+note "saved values and a backup's past are never the old store"
+check "saved values" kvmirror sync "sqlite:$(echo sync.state-saved-*.sqlite)" "$TARGET"
+equal "the saved value" production "$(target_get /k1)"
+check "a backup" kvmirror sync "$SOURCE" 'sqlite:past.db?history=1d'
+check "restore" kvmirror sync 'sqlite:past.db?at=0s' "$TARGET"
+equal "the restored value" stray "$(target_get /k1)"
 
-note "check and the log warn of a route with ha that does not set it"
-cat >ha.yaml <<END
-state: ha.db
-x-safe: &safe {rollback: hold}
-routes:
-  - {name: unset, source: "$SOURCE", target: "$(store_uri e /ha/1)"}
-  - {name: holds, source: "$SOURCE", target: "$(store_uri e /ha/2)", <<: *safe}
-  - {name: follows, source: "$SOURCE", target: "$(store_uri e /ha/3)", rollback: follow}
-  - {name: folder, source: "dir:folder", target: "$(store_uri e /ha/4)"}
-END
-rollback_warnings() { [ "$(grep -c 'rollback. is not set' "$2")" = "$1" ]; }
-run_expecting "check" 0 check ha.yaml
-check "no warning without ha" rollback_warnings 0 err
-echo 'ha: true' >>ha.yaml
-run_expecting "check" 0 check ha.yaml
-check "one warning" rollback_warnings 1 err
-check "its place" grep "ha.yaml:4: warning: route 'unset'" err
-agent_start ha run -c ha.yaml
-check "wait" kvmirror wait unset -c ha.yaml --timeout 120s
-check "a warning at the start" rollback_warnings 1 ha.log
-check "reload" kvmirror ctl reload -c ha.yaml
-await 30 rollback_warnings 2 ha.log
+note "the other commands accept the source in the same way"
+source_put /k1 job
+run_printed "sync -c" "$go_on_with_file"
+equal "the job's value" job "$(target_get /k1)"
+source_put /k1 repair
+check "diff --repair" kvmirror diff "$SOURCE" "$TARGET" --repair --not-old-store
+equal "the repaired value" repair "$(target_get /k1)"
+
+note "a job whose source is generated anew for each run"
+generate() { rm -f made.db* && check "generate" kvmirror store put sqlite:made.db /k "$1"; }
+TARGET=sqlite:published.db
+configure_source job sqlite:made.db
+generate 1
+check "first run" kvmirror sync -c job.yaml
+generate 2
+refuse "second run" 1 kvmirror sync -c job.yaml
+said 'generated anew each time, copy it by setting `rollback: follow`'
+sed -i 's/}$/, rollback: follow}/' job.yaml
+check "with the setting" kvmirror sync -c job.yaml
+equal "its value" 2 "$(kvmirror store get "$TARGET" /k)"
 
 echo PASS

@@ -36,10 +36,22 @@ agent_start agent run -c run.yaml
 for name in denied moved read; do
 	await 20 release_phase_is "$name" FOLLOWING
 done
-check "a dry run" kv_here cutover denied --dry-run
-said_like "mark below /.kvmirror cannot be read.*only the state file"
 
-note "an agent switches anyway, and says that only its state file knows"
+# refused_for VERB GRANT: the cutover ends before the freeze, and names the grant.
+refused_for() {
+	refuse "a dry run" 1 kv_here cutover denied --dry-run
+	said_like "mark below /.kvmirror cannot be $1"
+	said "$2"
+	refuse "cutover" 1 kv_here cutover denied --freeze "touch frozen"
+	said "--without-mark"
+	[ ! -e frozen ] || fail "the writers were stopped"
+}
+note "a cutover does"
+refused_for read "grant-permission ROLE readwrite /.kvmirror/ --prefix=true"
+ectl e role grant-permission m read /.kvmirror/ --prefix=true >/dev/null || fail "grant"
+refused_for "" "grant-permission ROLE readwrite /.kvmirror/ --prefix=true"
+
+note "an agent fails over anyway, and says that only its state file knows"
 check "failover" kv_here failover denied --force
 said_like 'add `cut: yes` to route denied'
 release_phase_is denied CUT || fail "the route is not cut"
@@ -78,9 +90,12 @@ for target in "$(zk_uri z /m/NAME)" "$(consul_uri c /m/NAME)?token=file:$T/token
 	agent_start agent run -c run.yaml
 	await 20 release_phase_is denied FOLLOWING
 	await 20 release_phase_is moved FOLLOWING
-	check "a dry run" kv_here cutover denied --dry-run
-	said_like "mark below /.kvmirror cannot be.*only the state file"
-	check "cutover" kv_here cutover denied --quiet 0.1
+	if [[ $target == zk* ]]; then
+		refused_for written "create the znode /.kvmirror, and grant kvmirror's login cdrwa"
+	else
+		refused_for "" 'key_prefix ".kvmirror/" { policy = "write" }'
+	fi
+	check "cutover" kv_here cutover denied --quiet 0.1 --without-mark
 	said_like 'add `cut: yes` to route denied'
 	check "failover" kv_here failover moved --force
 	proc_stop agent || fail "run ended with $?"
@@ -88,6 +103,28 @@ for target in "$(zk_uri z /m/NAME)" "$(consul_uri c /m/NAME)?token=file:$T/token
 		--meta-prefix /m/.kvmirror --state "${target%%:*}.sync"
 	said_like "/m/.kvmirror/primary/"
 done
+
+note "in ZooKeeper, the right to create is enough, and the dry run leaves no znode"
+printf '%s\n' 'put /m/blind 1' 'leave /m/blind cdw' 'put /m/keeps 1' 'leave /m/keeps crw' |
+	zk_do z joe:pw >/dev/null || fail "ACL"
+echo "{state: create.state, routes: [" >run.yaml
+for name in blind keeps; do
+	echo "{name: $name, source: 'sqlite:$name.db', target: '$(zk_uri z "/m/to-$name")', meta_prefix: /m/$name},"
+	check "put" "$KVMIRROR_RELEASE" store put "sqlite:$name.db" /k 1 >&2
+done >>run.yaml
+echo "]}" >>run.yaml
+start_here
+await 20 release_phase_is blind FOLLOWING
+check "a dry run" kv_here cutover blind --dry-run
+equal "znodes that are left" "" "$(zk_do z joe:pw <<<'acls /m/blind' | grep /m/blind/)"
+for name in blind keeps; do
+	await 20 release_phase_is $name FOLLOWING
+	check "cutover" kv_here cutover $name --quiet 0.1
+	refuse "the mark" 2 "$KVMIRROR" sync "sqlite:$name.db" "$(zk_uri z "/m/to-$name")" \
+		--meta-prefix /m/$name --stateless
+	said "/m/$name/primary/"
+done
+stop_agent
 
 note "the first step tries the lock and the lease of the way back"
 ectl e role grant-permission m readwrite /marks/primary/ --prefix=true >/dev/null || fail "grant"

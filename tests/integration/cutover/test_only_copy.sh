@@ -6,7 +6,8 @@
 need_etcd
 need sqlite3
 
-sync_pass() { "$KVMIRROR" sync "$SOURCE" "$TARGET" --state "$STATE" "$@"; }
+# Even a route that follows a rollback holds its deletes.
+sync_pass() { "$KVMIRROR" sync "$SOURCE" "$TARGET" --state "$STATE" --rollback follow "$@"; }
 wipe_etcd() {
 	etcd_stop e
 	rm -r "$T/data-e"
@@ -19,7 +20,7 @@ store_start f sqlite
 note "a wiped source, and then one new key"
 store_fill e /app 1 40 v
 route e /app f /seen
-follow
+follow --rollback follow
 wipe_etcd
 await 30 is_held
 source_put /new 1

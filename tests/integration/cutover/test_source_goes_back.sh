@@ -42,7 +42,7 @@ stays_calm() {
 cat >run.yaml <<-END
 	state: run.db
 	routes:
-	  - {name: app, source: "$(etcd_uri e /app)", target: "sqlite:copy.db"}
+	  - {name: app, source: "$(etcd_uri e /app)", target: "sqlite:copy.db", rollback: follow}
 END
 put_twenty old
 etcd_stop e
@@ -89,7 +89,7 @@ for name in leader standby; do
 		state: $name.db
 		ha: {}
 		routes:
-		  - {name: app, source: "sqlite:source.db", target: "$(etcd_uri e /copy)"}
+		  - {name: app, source: "sqlite:source.db", target: "$(etcd_uri e /copy)", rollback: follow}
 	END
 	agent_start $name run -c $name.yaml
 	await 30 release_shows $name '.phase == "FOLLOWING" or .ha.phase == "FOLLOWING"'

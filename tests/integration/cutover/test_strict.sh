@@ -102,7 +102,7 @@ site_pass us 1
 said "keeps 1 key that the source lacks"
 said "$ADVICE"
 check "it has copied" store_has e /us/fresh 1
-write_app_conf sites.db "$SOURCE" "$SITES" "delete: never"
+write_app_conf sites.db "$SOURCE" "$SITES" "rollback: follow, delete: never"
 site_pass eu 0
 echo 2 >folder/fresh
 write_app_conf sites.db dir:folder "$SITES" "rollback: strict"

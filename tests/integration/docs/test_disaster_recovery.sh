@@ -252,7 +252,7 @@ note "under rollback: follow, the refill also brings back what the route has rep
 check "a lock" ectl src put /app/lock me --lease "$(ectl src lease grant 600 | cut -d ' ' -f 2)"
 check "wait" "$KVMIRROR" wait app -c kvmirror.yaml
 proc_kill follower
-sed -i '/rollback: strict/d' kvmirror.yaml
+sed -i 's/rollback: strict/rollback: follow/' kvmirror.yaml
 wipe src
 put_app src /db default
 start_mirroring

@@ -54,7 +54,7 @@ class Case:
         print(f"FAIL: {self.id}, {self.title}: {why}")
 
     def route(self, when):
-        route = {"rollback": "hold"} | self.settings[when]
+        route = dict(self.settings[when])
         route["name"] = self.id + route.get("name", "")
         for end, store in self.stores.items():
             route[end] = store.uri(self.uris[when] if self.side in (end, "both") else "", self.id + end)

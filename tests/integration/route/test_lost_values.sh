@@ -17,8 +17,8 @@ begin() {
 	check "backup" sqlite3 "$1.db" '.backup backup.db'
 	store_fill "$1" /app 1 20 new
 	route "$1" /app t "/$1"
-	printf 'state: %s\nroutes: [{name: sync, source: "%s", target: "%s"}]\n' "$STATE" "$SOURCE" "$TARGET" >c.yaml
-	check "first copy" sync_route
+	printf 'state: %s\nroutes: [{name: sync, source: "%s", target: "%s", rollback: follow}]\n' "$STATE" "$SOURCE" "$TARGET" >c.yaml
+	check "first copy" sync_route --rollback follow
 	NEWEST=$(target_dump)
 }
 wipe_store_file() {
@@ -37,20 +37,20 @@ note "a single sync: a default in the wiped source, and then a restore"
 begin once
 wipe_store_file once
 source_put /k1 default
-refuse "after the wipe" 1 sync_route
+refuse "after the wipe" 1 sync_route --rollback follow
 copy_backup_over once
-refuse "after the restore" 1 sync_route
-refuse "a run that saves nothing" 1 sync_route
+refuse "after the restore" 1 sync_route --rollback follow
+refuse "a run that saves nothing" 1 sync_route --rollback follow
 paste_printed_refill
 equal "the source" "$NEWEST" "$(store_dump once /app)"
-check "the next run" sync_route
+check "the next run" sync_route --rollback follow
 equal "the target" "$NEWEST" "$(target_dump)"
 
 note "a kill before the checkpoint counts the saved values"
 begin killed
 copy_backup_over killed
-KVMIRROR_POINTS=apply.write_answered=kill refuse "sync" 137 sync_route
-refuse "the next run" 1 sync_route
+KVMIRROR_POINTS=apply.write_answered=kill refuse "sync" 137 sync_route --rollback follow
+refuse "the next run" 1 sync_route --rollback follow
 paste_printed_refill
 equal "the source" "$NEWEST" "$(store_dump killed /app)"
 

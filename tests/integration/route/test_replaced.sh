@@ -133,7 +133,7 @@ check "first copy" sync_route
 newer=$(target_dump)
 rm -f s.db*
 cp backup.db s.db
-follow --max-delete 100%
+follow --rollback follow --max-delete 100%
 await 30 same
 socket_metric() {
 	curl -sS --unix-socket "$(cat "$STATE-admin")" http://localhost/metrics |
@@ -218,7 +218,7 @@ only=$(target_dump)
 rm -f w.db*
 store_start w sqlite
 check "fill the new file" kvmirror store put "$SOURCE" /new x
-agent_start "$AGENT" sync "$SOURCE" "$TARGET" --state "$STATE" --follow
+agent_start "$AGENT" sync "$SOURCE" "$TARGET" --state "$STATE" --follow --rollback follow
 await 30 field_is held_keys 60
 await 30 is_held
 source_put /k1 default

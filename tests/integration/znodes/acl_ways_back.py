@@ -259,7 +259,7 @@ def sync_file(case):
 
 @way()
 def sync_rollback(case):
-    case.settings["max_delete"] = "100%"
+    case.settings |= {"rollback": "follow", "max_delete": "100%"}
     case.sync(case.old.uri(), case.new.uri())
     restore_older_source(case)
     return Loss({"sync": case.sync(case.old.uri(), case.new.uri())}, case.old)
@@ -295,7 +295,7 @@ def delete_never(case):
 @way()
 def sync_copy_back(case):
     """A single `sync` has no agent that could refill the source."""
-    words = case.old.uri(), case.new.uri(), "--rollback", "hold"
+    words = case.old.uri(), case.new.uri()
     case.sync(*words)
     restore_older_source(case)
     return Loss({"sync": case.sync(*words, codes=(1,))}, case.old, copies_acls(case))

@@ -107,7 +107,7 @@ class Case:
         return done.stdout + done.stderr
 
     def route(self, name, source, target):
-        return {"name": name, "source": source, "target": target, "rollback": "hold", "meta_prefix": self.meta_prefix,
+        return {"name": name, "source": source, "target": target, "meta_prefix": self.meta_prefix,
                 **self.settings}
 
     def launch(self, *routes, **top_level):

@@ -94,7 +94,7 @@ bring_back() {
 
 note "restored from an older state"
 route z /z f /z2
-follow
+follow --rollback follow
 settled "first copy"
 for node in ${ZK_NODES[z]}; do
 	zk_backup "$node"

@@ -33,7 +33,7 @@ doubted() {
 	for start in first next; do
 		note "$1: $start start"
 		agent_start "$AGENT" sync "$SOURCE" "$TARGET" --state "$STATE" \
-			--follow
+			--follow --rollback follow
 		await 60 is_held
 		source_put /news "$1"
 		await 60 target_is /news "$1"

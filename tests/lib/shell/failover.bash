@@ -278,6 +278,7 @@ wiped_source() {
 	note "the source is wiped while the route runs"
 	AGENTS=("$a")
 	configure_agent "$a"
+	echo "    rollback: follow" >>"$a/run.yaml"
 	puts "/$a/more" 90 1 | write old || fail "fill /$a"
 	start_named "$a"
 	await 20 in_phase "$a" app FOLLOWING

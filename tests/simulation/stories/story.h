@@ -29,6 +29,7 @@
 	"target: 'fake://west:1/" name "'" settings "}\n"
 #define APP_WITH(settings) "routes:\n" ROUTE("app", ", " settings)
 #define APP "routes:\n" ROUTE("app", "")
+#define APP_THAT_FOLLOWS APP_WITH("rollback: follow")
 #define CFG "routes:\n" ROUTE("cfg", "")
 #define APP_AND_CFG APP ROUTE("cfg", "")
 #define HA "ha: {ttl: 10s}\n"

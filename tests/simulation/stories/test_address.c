@@ -11,6 +11,7 @@
 #define SOURCE_MOVED BETWEEN("east:2", "west:1", "")
 #define TARGET_MOVED BETWEEN("east:1", "west:2", "")
 #define BOTH_MOVED BETWEEN("east:2", "west:2", "")
+#define FOLLOWING ", rollback: follow"
 #define NOTHING ((struct fake_moment){0})
 
 static void reload_says(const char *conf, const char *text)
@@ -107,7 +108,7 @@ static void held_deletes_stay_held(void **state KV_UNUSED)
 
 static void a_move_is_no_rollback(void **state KV_UNUSED)
 {
-	begin_mirror(APP_WITH("rollback: hold"));
+	begin_mirror(APP);
 	move(east, east);
 	reload(host_a, BETWEEN("east:2", "west:1", ", rollback: hold"));
 	expect_ledger(west);
@@ -148,17 +149,18 @@ static void a_pair_keeps_both_ledgers(void **state KV_UNUSED)
 
 static void another_identity_is_a_new_store(void **state KV_UNUSED)
 {
-	begin_mirror(APP);
+	begin_mirror(APP_THAT_FOLLOWS);
 	move(east, east);
 	fake_restore(east, east->index, true);
-	reload_says(SOURCE_MOVED, "the source is a new store");
+	reload_says(BETWEEN("east:2", "west:1", FOLLOWING),
+		    "the source is a new store");
 	expect_new_ledger();
 }
 
 /* It has the identity and the versions of the old one, but other values. */
 static void a_store_that_was_set_up_alike_is_new(void **state KV_UNUSED)
 {
-	begin_mirror(APP);
+	begin_mirror(APP_THAT_FOLLOWS);
 	move(east, east);
 	fake_restore_moment(east, NOTHING, false);
 	put(east, "/app/a", "other");
@@ -167,7 +169,8 @@ static void a_store_that_was_set_up_alike_is_new(void **state KV_UNUSED)
 	for (unsigned i = 0; i < 10; i++) {
 		put(east, "/cfg/a", "other");
 	}
-	reload_says(SOURCE_MOVED, "the source is a new store");
+	reload_says(BETWEEN("east:2", "west:1", FOLLOWING),
+		    "the source is a new store");
 	expect_new_ledger();
 }
 
@@ -292,11 +295,11 @@ static void another_tree_as_target_needs_no_rejoin(void **state KV_UNUSED)
 
 static void an_unproven_primary_gets_no_mark(void **state KV_UNUSED)
 {
-	cut_over(APP);
+	cut_over(APP_THAT_FOLLOWS);
 	run(host_a, "ctl pause app-back", 0, "");
 	fake_restore_moment(west, NOTHING, true);
 	kill_agent(host_a);
-	machine_write_conf(host_a, TARGET_MOVED);
+	machine_write_conf(host_a, BETWEEN("east:1", "west:2", FOLLOWING));
 	start_agent(host_a);
 	pass_time(30 * SECONDS);
 	assert_int_equal(count_marks(west, ""), 0);
@@ -336,8 +339,7 @@ static void a_possible_backup_has_its_values_saved(void **state KV_UNUSED)
 
 static void a_possible_backup_causes_no_doubt(void **state KV_UNUSED)
 {
-	move_to_backup(APP_WITH("rollback: hold"),
-		       BETWEEN("east:2", "west:1", ", rollback: hold"));
+	move_to_backup(APP, BETWEEN("east:2", "west:1", ", rollback: hold"));
 	mirrors_from(host_a, "app", east);
 	assert_int_equal(count_keys(disk, "/a", "newer"), 1);
 	assert_int_equal(count_keys(disk, "/new", "only"), 1);
@@ -363,7 +365,7 @@ static void a_moved_source_is_compared_in_full(void **state KV_UNUSED)
 
 static void the_past_shows_that_it_is_none(void **state KV_UNUSED)
 {
-	begin_mirror(APP_WITH("rollback: hold"));
+	begin_mirror(APP);
 	move(east, east);
 	erase(east, "/app/c");
 	reload(host_a, BETWEEN("east:2", "west:1", ", rollback: hold"));

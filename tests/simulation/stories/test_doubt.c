@@ -4,7 +4,6 @@
 #include "agent/report/json.h"
 #include "story.h"
 
-#define HOLDS APP_WITH("rollback: hold")
 /* The route, with another address for its source. */
 #define RENAMED                                                \
 	"routes:\n- {name: app, source: 'fake://east:2/app', " \
@@ -100,7 +99,7 @@ static struct shown go_back(const char *conf)
 
 static void a_rollback_waits_for_a_release(void **state KV_UNUSED)
 {
-	struct shown s = go_back(HOLDS);
+	struct shown s = go_back(APP);
 	uint64_t index = west->index;
 
 	put(east, "/app/fresh", "1");
@@ -123,7 +122,7 @@ static void a_rollback_waits_for_a_release(void **state KV_UNUSED)
 
 static void a_release_accepts_only_what_was_shown(void **state KV_UNUSED)
 {
-	struct shown first = go_back(HOLDS), second;
+	struct shown first = go_back(APP), second;
 
 	erase(east, "/app/b");
 	pass_time(LONG_MS);
@@ -140,7 +139,7 @@ static void a_release_accepts_only_what_was_shown(void **state KV_UNUSED)
 
 static void further_deletes_meet_the_limit(void **state KV_UNUSED)
 {
-	struct shown s = go_back(HOLDS);
+	struct shown s = go_back(APP);
 
 	run(host_a, "ctl pause app", 0, "");
 	release(host_a, &s, 0);
@@ -153,7 +152,7 @@ static void further_deletes_meet_the_limit(void **state KV_UNUSED)
 
 static void each_rollback_needs_its_release(void **state KV_UNUSED)
 {
-	struct shown s = go_back(HOLDS);
+	struct shown s = go_back(APP);
 	uint64_t backup = east->index;
 
 	release(host_a, &s, 0);
@@ -166,7 +165,7 @@ static void each_rollback_needs_its_release(void **state KV_UNUSED)
 
 static void a_refilled_source_ends_the_doubt(void **state KV_UNUSED)
 {
-	go_back(HOLDS);
+	go_back(APP);
 	put_many(east, "/app/more", 10);
 	put(east, "/app/a", "newer");
 	mirrors_from(host_a, "app", east);
@@ -175,7 +174,7 @@ static void a_refilled_source_ends_the_doubt(void **state KV_UNUSED)
 
 static void another_setting_ends_the_doubt(void **state KV_UNUSED)
 {
-	go_back(HOLDS);
+	go_back(APP);
 	reload(host_a, APP_WITH("rollback: follow, max_delete: 100%"));
 	await_phase(host_a, "FOLLOWING");
 	assert_true(has(west, "/app/a", "1"));
@@ -184,7 +183,7 @@ static void another_setting_ends_the_doubt(void **state KV_UNUSED)
 
 static void a_failover_needs_no_force(void **state KV_UNUSED)
 {
-	go_back(HOLDS);
+	go_back(APP);
 	run(host_a, "failover app", 0, "failed over");
 	run(host_a, "failover app --rejoin", 0, "rejoined");
 	assert_true(has(east, "/app/a", "newer"));
@@ -193,14 +192,14 @@ static void a_failover_needs_no_force(void **state KV_UNUSED)
 
 static void nor_does_it_without_an_agent(void **state KV_UNUSED)
 {
-	go_back(HOLDS);
+	go_back(APP);
 	kill_agent(host_a);
 	run(host_a, "failover app", 0, "failed over");
 }
 
 static void the_journal_has_the_doubt_and_its_release(void **state KV_UNUSED)
 {
-	struct shown s = go_back(HA HOLDS);
+	struct shown s = go_back(HA APP);
 
 	start_agent(host_b);
 	kill_agent(host_a);
@@ -365,8 +364,8 @@ static void a_yielded_key_survives_a_rollback(void **state KV_UNUSED)
 {
 	uint64_t backup;
 
-	begin_mirror(APP);
-	reload(host_a, "routes:\n" FIRST ROUTE("app", ""));
+	begin_mirror(APP_THAT_FOLLOWS);
+	reload(host_a, "routes:\n" FIRST ROUTE("app", ", rollback: follow"));
 	pass_time(30 * SECONDS);
 	backup = east->index;
 	for (unsigned i = 0; i < 10; i++) {
@@ -377,7 +376,7 @@ static void a_yielded_key_survives_a_rollback(void **state KV_UNUSED)
 	put(east, "/app/a", "2");
 	pass_time(30 * SECONDS);
 	assert_true(has(west, "/app/a", "1"));
-	reload(host_a, APP);
+	reload(host_a, APP_THAT_FOLLOWS);
 	pass_time(30 * SECONDS);
 	put(east, "/app/a", "3");
 	AWAIT(has(west, "/app/a", "3"));

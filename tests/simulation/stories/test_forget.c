@@ -259,7 +259,7 @@ static void so_does_one_that_finds_the_mark_at_its_start(void **state KV_UNUSED)
 
 static void a_source_that_was_wiped_meanwhile_is_held(void **state KV_UNUSED)
 {
-	begin_mirror(APP_WITH("rollback: hold"));
+	begin_mirror(APP);
 	fail_over_without_source();
 	wipe_east();
 	expect_hold_after_forget();
@@ -284,7 +284,7 @@ static void is_held_again(const char *conf)
 
 static void a_doubt_returns_with_forget(void **state KV_UNUSED)
 {
-	is_held_again(APP_WITH("rollback: hold"));
+	is_held_again(APP);
 	assert_true(has(west, "/app/a", "1"));
 }
 

@@ -127,12 +127,14 @@ static void a_route_that_may_not_write_its_mark_decides(void **state KV_UNUSED)
 {
 	begin_mirror(APP_AND_OWN_CFG);
 	refuse(west, FAKE_WRITES, CFG_MARKS, KV_DENIED);
-	(void)start(host_a, "cutover app cfg");
+	run(host_a, "cutover app cfg", 1, "--without-mark accepts");
+	assert_int_equal(count_marks(west, ""), 0);
+	(void)start(host_a, "cutover app cfg --without-mark");
 	AWAIT(count_marks(west, "") == 1);
 	kill_agent(host_a);
 	start_agent(host_a);
 	all_mirror_from(host_a, east);
-	run(host_a, "cutover app cfg", 0, "cannot be written");
+	run(host_a, "cutover app cfg --without-mark", 0, "cannot be written");
 	all_mirror_from(host_a, west);
 }
 
@@ -141,7 +143,8 @@ all_switch_if_two_routes_may_not_write_their_marks(void **state KV_UNUSED)
 {
 	begin_mirror(APP_AND_CFG);
 	refuse(west, FAKE_WRITES, MARKS, KV_DENIED);
-	(void)cut_over_until("cutover.switched");
+	(void)start(host_a, "cutover app cfg --without-mark");
+	await_point("cutover.switched");
 	kill_agent(host_a);
 	start_agent(host_a);
 	all_mirror_from(host_a, west);

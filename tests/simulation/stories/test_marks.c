@@ -156,7 +156,10 @@ static void switches_without_mark(enum fake_access denied, const char *warning)
 {
 	begin_mirror(APP);
 	refuse(west, denied, MARKS, KV_DENIED);
-	run(host_a, "cutover app", 0, warning);
+	run(host_a, "cutover app --dry-run", 1, warning);
+	run(host_a, "cutover app --accept-differences", 1, "--without-mark");
+	mirrors_from(host_a, "app", east);
+	run(host_a, "cutover app --without-mark", 0, warning);
 	assert_int_equal(count_marks(west, ""), 0);
 	kill_agent(host_a);
 	start_agent(host_a);
@@ -178,13 +181,39 @@ the_cut_row_replaces_a_mark_that_may_not_be_read(void **state KV_UNUSED)
 	switches_without_mark(FAKE_READS, "cannot be read");
 }
 
+static void a_switch_back_needs_its_mark_too(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	run(host_a, "wait app-back", 0, "");
+	refuse(east, FAKE_WRITES, MARKS, KV_DENIED);
+	run(host_a, "cutover app --back", 1,
+	    "cannot be written at fake://east");
+	mirrors_from(host_a, "app", west);
+	run(host_a, "cutover app --back --without-mark", 0, "");
+	mirrors_from(host_a, "app", east);
+}
+
+static void
+a_right_that_is_revoked_late_stops_the_switch(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP);
+	cutover = cut_over_until_mark();
+	refuse(west, FAKE_WRITES, MARKS, KV_DENIED);
+	ends(cutover, 3, "--without-mark");
+	mirrors_from(host_a, "app", east);
+}
+
 static void there_is_no_switch_without_mark_and_cut_row(void **state KV_UNUSED)
 {
 	struct process *cutover;
 
 	begin_mirror(APP);
 	refuse(west, FAKE_WRITES, MARKS, KV_DENIED);
-	cutover = cut_over_until_mark();
+	cutover = start(host_a, "cutover app --without-mark");
+	await_point("cutover.switch");
 	fill_state(host_a);
 	ends(cutover, 3, "no space for state file");
 	repair_state(host_a);
@@ -498,6 +527,8 @@ int main(int argc, char **argv)
 	    STORY(a_written_mark_counts_without_its_cut_row),
 	    STORY(the_cut_row_replaces_a_mark_that_may_not_be_written),
 	    STORY(the_cut_row_replaces_a_mark_that_may_not_be_read),
+	    STORY(a_switch_back_needs_its_mark_too),
+	    STORY(a_right_that_is_revoked_late_stops_the_switch),
 	    STORY(there_is_no_switch_without_mark_and_cut_row),
 	    STORY(a_failover_without_an_agent_needs_its_mark),
 	    STORY(forget_fails_if_the_mark_cannot_be_deleted),

@@ -337,7 +337,7 @@ static void a_route_with_other_stores_is_a_new_one(void **state KV_UNUSED)
 	begin_mirror(APP);
 	refuse(west, FAKE_WRITES, MARKS, KV_DENIED);
 	refuse(east, FAKE_WRITES, NOTICES, KV_DENIED);
-	run(host_a, "cutover app", 0, "");
+	run(host_a, "cutover app --without-mark", 0, "");
 	put(west, "/cfg/only", "1");
 	reload(host_a, APP_BETWEEN("fake://east:1/cfg", "fake://west:1/cfg"));
 	AWAIT(has(west, "/cfg/a", "1"));
@@ -464,6 +464,9 @@ static void a_second_forget_protects_like_the_first(void **state KV_UNUSED)
 static void an_empty_target_is_a_new_one(void **state KV_UNUSED)
 {
 	replace_primary();
+	machine_write_conf(
+	    host_a, "routes:\n- {name: app, source: 'fake://east:1/app', "
+		    "target: 'fake://west:2/app', rollback: follow}\n");
 	start_agent(host_a);
 	mirrors_from(host_a, "app", east);
 	run(host_a, "failover app --back", 1, "primary already");

@@ -144,7 +144,7 @@ static void a_source_that_lists_leads_to_the_target(void **state KV_UNUSED)
 	set_up_alike();
 	infer_deletes(east);
 	infer_deletes(west);
-	begin_mirror(APP_WITH("rollback: hold, delete: all"));
+	begin_mirror(APP_WITH("delete: all"));
 	point(east, west);
 	expect_no_writes(west, "app");
 }
@@ -239,7 +239,7 @@ static void release_hold(void)
 
 static void a_release_allows_no_write(void **state KV_UNUSED)
 {
-	begin_mirror(APP_WITH("rollback: hold"));
+	begin_mirror(APP);
 	fake_restore(east, 0, true);
 	pass_time(10 * SECONDS);
 	point(east, west);

@@ -3,12 +3,10 @@
 
 #include "story.h"
 
-#define HOLDS APP_WITH("rollback: hold")
-#define HOLDS_WITH(settings) APP_WITH("rollback: hold, " settings)
 #define OTHER(name, source, target)                        \
 	"- {name: " name ", source: 'fake://" source "', " \
 	"target: 'fake://" target "', rollback: hold}\n"
-#define PAIR HOLDS OTHER("back", "west:1/app", "east:1/app")
+#define PAIR APP OTHER("back", "west:1/app", "east:1/app")
 #define LOCKED "holder^" /* see FAKE_LEASED */
 #define NOTICE_MS (60 * SECONDS)
 
@@ -71,7 +69,7 @@ static void expect_refusal(const char *command, const char *text)
 
 static void a_restored_source_gets_the_newest_keys(void **state KV_UNUSED)
 {
-	restore_source(HOLDS);
+	restore_source(APP);
 	put(east, "/app/new", "order");
 	run(host_a, "refill app", 0,
 	    "2 keys written, 1 deleted, 1 equal.\n"
@@ -89,7 +87,7 @@ static void a_dry_run_changes_nothing(void **state KV_UNUSED)
 {
 	uint64_t index;
 
-	restore_source(HOLDS);
+	restore_source(APP);
 	index = east->index;
 	run(host_a, "refill app --dry-run", 0,
 	    "To delete again: 1 key (/b)\n    If you restored the source");
@@ -100,7 +98,7 @@ static void a_dry_run_changes_nothing(void **state KV_UNUSED)
 
 static void delete_all_spares_what_is_not_mirrored(void **state KV_UNUSED)
 {
-	restore_source(HOLDS_WITH("exclude: [/local]"));
+	restore_source(APP_WITH("exclude: [/local]"));
 	put(east, "/app/new", "order");
 	put(east, "/app/local", "1");
 	erase(west, "/app/c");
@@ -114,7 +112,7 @@ static void delete_all_spares_what_is_not_mirrored(void **state KV_UNUSED)
 
 static void only_our_copies_come_back(void **state KV_UNUSED)
 {
-	restore_source(HOLDS);
+	restore_source(APP);
 	put(west, "/app/foreign", "theirs");
 	put(west, "/app/c", "edited");
 	run(host_a, "refill app", 0, "(/c: changed at the target)");
@@ -127,7 +125,7 @@ static void an_older_ledger_loses_no_key(void **state KV_UNUSED)
 {
 	struct process *p;
 
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	pass_time(10 * SECONDS);
 	kill_agent(host_a);
 	start_agent(host_b);
@@ -149,7 +147,7 @@ static void an_older_ledger_loses_no_key(void **state KV_UNUSED)
 
 static void a_key_on_a_lease_is_not_touched(void **state KV_UNUSED)
 {
-	restore_source(HOLDS);
+	restore_source(APP);
 	put(east, "/app/c", LOCKED);
 	put(east, "/app/lock", LOCKED);
 	run(host_a, "refill app --delete all", 0, "on a lease: 1 key (/c)");
@@ -161,7 +159,7 @@ static void a_key_that_was_only_locked_is_not_revived(void **state KV_UNUSED)
 {
 	uint64_t backup;
 
-	begin_mirror(HOLDS_WITH("leases: skip"));
+	begin_mirror(APP_WITH("leases: skip"));
 	backup = change_after_backup(east);
 	put(east, "/app/c", LOCKED);
 	AWAIT(has(west, "/app/c", NULL));
@@ -173,7 +171,7 @@ static void a_key_that_was_only_locked_is_not_revived(void **state KV_UNUSED)
 
 static void keys_that_the_target_has_kept_stay_deleted(void **state KV_UNUSED)
 {
-	begin_mirror(HOLDS_WITH("delete: never"));
+	begin_mirror(APP_WITH("delete: never"));
 	erase(east, "/app/c");
 	go_back(east, change_after_backup(east));
 	run(host_a, "refill app", 0, "2 keys written");
@@ -186,7 +184,7 @@ static void a_quarantined_key_is_not_touched(void **state KV_UNUSED)
 
 	memset(large, 'x', sizeof large - 1);
 	west->kind.caps.max_value = 2000;
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	put(east, "/app/c", large);
 	put(east, "/app/large", large);
 	go_back(east, change_after_backup(east));
@@ -197,7 +195,7 @@ static void a_quarantined_key_is_not_touched(void **state KV_UNUSED)
 
 static void an_unanswered_copy_comes_back(void **state KV_UNUSED)
 {
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	put(east, "/app/last", "order");
 	AWAIT(has(west, "/app/last", "order"));
 	kill_agent(host_a);
@@ -212,7 +210,7 @@ static void forgotten_deletes_are_admitted(void **state KV_UNUSED)
 {
 	uint64_t backup;
 
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	backup = change_after_backup(east);
 	run(host_a, "cutover app", 0, "");
 	run(host_a, "cutover app --back", 0, "");
@@ -226,7 +224,7 @@ static void a_live_write_stays(void **state KV_UNUSED)
 {
 	struct process *p;
 
-	restore_source(HOLDS);
+	restore_source(APP);
 	stall(east, FAKE_WRITES, "/app/a");
 	p = start(host_a, "refill app");
 	AWAIT(refusals(east) > 0);
@@ -242,7 +240,7 @@ static void the_doubt_lasts_until_its_end(void **state KV_UNUSED)
 {
 	struct process *p;
 
-	restore_source(HOLDS);
+	restore_source(APP);
 	stall(east, FAKE_WRITES, "/app/a");
 	p = start(host_a, "refill app");
 	AWAIT(refusals(east) > 0);
@@ -258,7 +256,7 @@ static void the_doubt_lasts_until_its_end(void **state KV_UNUSED)
 
 static void a_failed_delete_keeps_the_doubt(void **state KV_UNUSED)
 {
-	restore_source(HOLDS);
+	restore_source(APP);
 	refuse(east, FAKE_WRITES, "/app/b", KV_DENIED);
 	run(host_a, "refill app", 1, "incomplete");
 	expect_doubt();
@@ -269,14 +267,14 @@ static void a_failed_delete_keeps_the_doubt(void **state KV_UNUSED)
 
 static void a_dry_run_tests_the_right_to_write(void **state KV_UNUSED)
 {
-	restore_source(HOLDS);
+	restore_source(APP);
 	refuse(east, FAKE_WRITES, "/app/", KV_DENIED);
 	run(host_a, "refill app --dry-run", 1, "the dry run has failed");
 }
 
 static void nothing_is_replaced_unsaved(void **state KV_UNUSED)
 {
-	restore_source(HOLDS);
+	restore_source(APP);
 	refuse(disk, FAKE_WRITES, "", KV_NO_SPACE);
 	expect_refusal("refill app", "cannot save");
 }
@@ -285,7 +283,7 @@ static void a_kill_keeps_the_doubt(void **state KV_UNUSED)
 {
 	struct process *p;
 
-	restore_source(HOLDS);
+	restore_source(APP);
 	p = start(host_a, "refill app");
 	await_point("refill.written");
 	kill_agent(host_a);
@@ -312,7 +310,7 @@ static struct process *start_slow_refill(const char *conf)
 
 static void ctrl_c_cancels_it(void **state KV_UNUSED)
 {
-	struct process *p = start_slow_refill(HOLDS);
+	struct process *p = start_slow_refill(APP);
 
 	run(host_a, "status app --json", 0, "\"command\":{\"name\":\"refill\"");
 	run(host_a, "ctl release app --hold 1", 3, "is in progress");
@@ -326,7 +324,7 @@ static void ctrl_c_cancels_it(void **state KV_UNUSED)
 
 static void the_agent_stops_during_it(void **state KV_UNUSED)
 {
-	(void)start_slow_refill(HOLDS);
+	(void)start_slow_refill(APP);
 	process_signal(agent_on(host_a), SIGTERM);
 	ends(agent_on(host_a), 0, "");
 	assert_true(count_keys(east, "/app/k", "") < 100);
@@ -334,7 +332,7 @@ static void the_agent_stops_during_it(void **state KV_UNUSED)
 
 static void a_failover_ends_it(void **state KV_UNUSED)
 {
-	struct process *p = start_slow_refill(HOLDS);
+	struct process *p = start_slow_refill(APP);
 
 	run(host_a, "failover app", 0, "");
 	ends(p, 1, "the route has switched");
@@ -342,7 +340,7 @@ static void a_failover_ends_it(void **state KV_UNUSED)
 
 static void a_standby_leaves_it_the_lead(void **state KV_UNUSED)
 {
-	struct process *p = start_slow_refill(HA HOLDS);
+	struct process *p = start_slow_refill(HA APP);
 
 	start_agent(host_b);
 	run(host_b, "refill app", 1, "busy with the command 'refill'");
@@ -351,7 +349,7 @@ static void a_standby_leaves_it_the_lead(void **state KV_UNUSED)
 
 static void a_second_wipe_makes_it_begin_again(void **state KV_UNUSED)
 {
-	struct process *p = start_slow_refill(HOLDS);
+	struct process *p = start_slow_refill(APP);
 
 	fake_restore(east, 0, true);
 	ends(p, 0, "in sync");
@@ -362,7 +360,7 @@ static void its_release_covers_no_second_restore(void **state KV_UNUSED)
 {
 	uint64_t restored;
 
-	restore_source(HOLDS);
+	restore_source(APP);
 	restored = east->index;
 	run(host_a, "ctl pause app", 0, "");
 	run(host_a, "refill app", 0, "still paused");
@@ -375,7 +373,7 @@ static void its_release_covers_no_second_restore(void **state KV_UNUSED)
 
 static void only_held_keys_are_created(void **state KV_UNUSED)
 {
-	begin_mirror(APP);
+	begin_mirror(APP_THAT_FOLLOWS);
 	go_back(east, 0);
 	run(host_a, "ctl pause app", 0, "");
 	put(east, "/app/a", "live");
@@ -400,8 +398,9 @@ static void a_key_that_is_left_out_stays_held(void **state KV_UNUSED)
 static void a_held_foreign_key_is_named(void **state KV_UNUSED)
 {
 	begin_mirror(APP_WITH(
-	    "delete: all") "- {name: other, source: 'fake://east:1/other', "
-			   "target: 'fake://west:1/app'}\n");
+	    "rollback: follow, delete: all") "- {name: other, source: "
+					     "'fake://east:1/other', "
+					     "target: 'fake://west:1/app'}\n");
 	put(west, "/app/foreign", "theirs");
 	go_back(east, 0);
 	run(host_a, "refill app --dry-run", 0, "/foreign: not copied");
@@ -414,7 +413,7 @@ static void a_held_foreign_key_is_named(void **state KV_UNUSED)
 
 static void a_reverse_route_refills_the_primary(void **state KV_UNUSED)
 {
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	run(host_a, "cutover app", 0, "");
 	go_back(west, change_after_backup(west));
 	expect_refusal("refill app", "name the reverse route app-back");
@@ -425,7 +424,7 @@ static void a_reverse_route_refills_the_primary(void **state KV_UNUSED)
 
 static void a_new_leader_knows_the_deletes(void **state KV_UNUSED)
 {
-	restore_source(HA HOLDS);
+	restore_source(HA APP);
 	kill_agent(host_a);
 	start_agent(host_b);
 	run(host_b, "refill app", 0, "");
@@ -435,7 +434,7 @@ static void a_new_leader_knows_the_deletes(void **state KV_UNUSED)
 static void a_new_leader_waits_for_the_counters(void **state KV_UNUSED)
 {
 	east->kind.caps.hierarchical = true;
-	restore_source(HA HOLDS);
+	restore_source(HA APP);
 	(void)start(host_a, "refill app");
 	await_point("refill.complete");
 	kill_agent(host_a);
@@ -472,7 +471,7 @@ static void a_pair_keeps_the_changes_of_both_stores(void **state KV_UNUSED)
 }
 
 #define HUB(settings)                                              \
-	HOLDS_WITH(settings)                                       \
+	APP_WITH(settings)                                         \
 	"- {name: to-third, source: 'fake://east:1/app', "         \
 	"target: 'fake://west:1/third', rollback: hold, " settings \
 	"}\n" TO_HUB
@@ -512,7 +511,7 @@ static void a_pair_keeps_a_key_that_was_recreated(void **state KV_UNUSED)
 
 static void other_routes_follow_or_are_named(void **state KV_UNUSED)
 {
-	begin_mirror(HOLDS OTHER("dr", "east:1/app", "west:1/dr")
+	begin_mirror(APP OTHER("dr", "east:1/app", "west:1/dr")
 			 OTHER("cfg", "east:1/cfg", "west:1/cfg"));
 	pass_time(NOTICE_MS);
 	go_back(east, 0);
@@ -524,7 +523,7 @@ static void a_heartbeat_does_not_hide_the_refill(void **state KV_UNUSED)
 {
 	struct process *p;
 
-	restore_source(HOLDS OTHER("dr", "east:1/app", "west:1/dr"));
+	restore_source(APP OTHER("dr", "east:1/app", "west:1/dr"));
 	p = start(host_a, "refill app");
 	await_point("refill.complete");
 	put(east, "/app/c", "beat");
@@ -540,7 +539,7 @@ static void the_middle_of_a_chain_is_refused(void **state KV_UNUSED)
 {
 	struct process *status;
 
-	begin_mirror(HOLDS OTHER("next", "west:1/app", "east:1/end"));
+	begin_mirror(APP OTHER("next", "west:1/app", "east:1/end"));
 	run(host_a, "wait next", 0, "");
 	run(host_a, "ctl pause app", 0, "");
 	go_back(west, 0);
@@ -554,7 +553,7 @@ static void other_reasons_are_refused(void **state KV_UNUSED)
 {
 	uint64_t backup;
 
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	expect_refusal("refill app", "is not held");
 	expect_refusal("refill app --dry-run", "is not held");
 	run(host_a, "refill other", 2, "");

@@ -5,7 +5,6 @@
 #include "store/base/log.h"
 #include "story.h"
 
-#define HOLDS APP_WITH("rollback: hold")
 #define HEARTBEATS 12
 
 static void like_zookeeper(void)
@@ -74,7 +73,7 @@ static void holds(void)
 
 static void etcd_shows_it_in_older_keys(void **state KV_UNUSED)
 {
-	restore(mirror_beyond_backup(HOLDS));
+	restore(mirror_beyond_backup(APP));
 	holds();
 }
 
@@ -82,7 +81,7 @@ static void etcd_shows_a_lost_key_in_its_past(void **state KV_UNUSED)
 {
 	uint64_t backup;
 
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	backup = east->index;
 	put(east, "/app/new", "newer");
 	beat(20);
@@ -93,7 +92,7 @@ static void etcd_shows_a_lost_key_in_its_past(void **state KV_UNUSED)
 
 static void a_compacted_etcd_is_listed_first(void **state KV_UNUSED)
 {
-	uint64_t backup = mirror_beyond_backup(HOLDS);
+	uint64_t backup = mirror_beyond_backup(APP);
 
 	kill_agent(host_a);
 	restore(backup);
@@ -107,7 +106,7 @@ static void a_compacted_etcd_is_listed_first(void **state KV_UNUSED)
 static void zookeeper_is_listed_after_a_restart(void **state KV_UNUSED)
 {
 	like_zookeeper();
-	restore(mirror_beyond_backup(HOLDS));
+	restore(mirror_beyond_backup(APP));
 	holds();
 }
 
@@ -116,14 +115,14 @@ static void an_unknown_backend_is_listed_too(void **state KV_UNUSED)
 {
 	infer_deletes(east);
 	east->kind.only_newer = east->kind.lacks_promises = true;
-	restore(mirror_beyond_backup(HOLDS));
+	restore(mirror_beyond_backup(APP));
 	holds();
 }
 
 static void consul_is_restored_without_a_gap(void **state KV_UNUSED)
 {
 	infer_deletes(east);
-	fake_rewind(east, mirror_beyond_backup(HOLDS));
+	fake_rewind(east, mirror_beyond_backup(APP));
 	beat(1);
 	holds();
 }
@@ -131,7 +130,7 @@ static void consul_is_restored_without_a_gap(void **state KV_UNUSED)
 static void the_verdict_outlasts_its_witness(void **state KV_UNUSED)
 {
 	like_zookeeper();
-	restore(mirror_beyond_backup(HOLDS));
+	restore(mirror_beyond_backup(APP));
 	holds();
 	kill_agent(host_a);
 	put(east, "/app/b", "rewritten");
@@ -142,7 +141,7 @@ static void the_verdict_outlasts_its_witness(void **state KV_UNUSED)
 static void a_route_that_follows_saves_and_copies(void **state KV_UNUSED)
 {
 	like_zookeeper();
-	restore(mirror_beyond_backup(APP));
+	restore(mirror_beyond_backup(APP_THAT_FOLLOWS));
 	AWAIT(has(west, "/app/b", "1") && has(west, "/app/new", NULL));
 	assert_int_equal(count_keys(disk, "", "newer"), 2);
 	mirrors_from(host_a, "app", east);
@@ -154,7 +153,7 @@ static void restore_past_the_sample(const char *key)
 {
 	uint64_t backup;
 
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	backup = east->index;
 	put(east, "/app/b", "newer");
 	put(east, "/app/c", "2");
@@ -190,7 +189,7 @@ static void another_value_at_an_index_is_proof(void **state KV_UNUSED)
 
 /* `prefer` names the winner from the view of the route that reads east. */
 #define PAIR(prefer)                                           \
-	APP_WITH("rollback: hold, prefer: " prefer)            \
+	APP_WITH("prefer: " prefer)                            \
 	"- {name: back, source: 'fake://west:1/app', target: " \
 	"'fake://east:1/app', rollback: hold}\n"
 
@@ -224,7 +223,7 @@ static void a_read_by_name_finds_it(void **state KV_UNUSED)
 {
 	uint64_t backup;
 
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	backup = east->index;
 	put(east, "/app/b", "newer");
 	beat(20);
@@ -258,7 +257,7 @@ static void held_keys_return_with_their_old_indexes(void **state KV_UNUSED)
 
 	like_zookeeper();
 	east->kind.runs = false;
-	begin_mirror(APP_WITH("rollback: hold, max_delete: 1"));
+	begin_mirror(APP_WITH("max_delete: 1"));
 	backup = east->index;
 	erase(east, "/app/a");
 	erase(east, "/app/b");
@@ -277,7 +276,7 @@ static void a_revived_job_makes_the_route_save(void **state KV_UNUSED)
 
 	like_zookeeper();
 	put(east, "/app/job0", "done");
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	backup = east->index;
 	put(east, "/app/job1", "lost");
 	erase(east, "/app/job0");
@@ -295,7 +294,7 @@ static void a_write_between_wipe_and_restore_is_saved(void **state KV_UNUSED)
 
 	infer_deletes(east);
 	beat(20);
-	begin_mirror(APP);
+	begin_mirror(APP_THAT_FOLLOWS);
 	backup = (struct fake_moment){east->era, east->index};
 	fake_restore(east, 0, false);
 	put(east, "/app/a", "between");
@@ -309,7 +308,7 @@ static void a_write_between_wipe_and_restore_is_saved(void **state KV_UNUSED)
 static void only_a_delete_in_a_gap_is_saved(void **state KV_UNUSED)
 {
 	infer_deletes(east);
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	kill_agent(host_a);
 	erase(east, "/app/a");
 	start_agent(host_a);
@@ -344,7 +343,7 @@ static void a_gap_may_end_at_the_checkpoint(void **state KV_UNUSED)
 static void a_routine_save_stops_nothing(void **state KV_UNUSED)
 {
 	infer_deletes(east);
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	kill_agent(host_a);
 	erase(east, "/app/a");
 	refuse(disk, FAKE_WRITES, "", KV_BROKEN);
@@ -392,7 +391,7 @@ static void delete_and_restore(bool deletes_all)
 {
 	uint64_t backup;
 
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	backup = east->index;
 	erase(east, "/app/a");
 	erase(east, "/app/b");
@@ -449,7 +448,7 @@ static void later_locks_do_not_hide_a_lost_delete(void **state KV_UNUSED)
 {
 	uint64_t backup;
 
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	backup = east->index;
 	erase(east, "/app/a");
 	use_locks(4);
@@ -463,7 +462,7 @@ static void a_restore_that_was_handled_is_no_sign(void **state KV_UNUSED)
 {
 	delete_and_restore(false);
 	restarts_without_a_listing();
-	reload(host_a, APP_WITH("rollback: hold, exclude: [/a]"));
+	reload(host_a, APP_WITH("exclude: [/a]"));
 	settle();
 	restarts_without_a_listing();
 }
@@ -471,7 +470,7 @@ static void a_restore_that_was_handled_is_no_sign(void **state KV_UNUSED)
 static void ordinary_deletes_are_no_sign(void **state KV_UNUSED)
 {
 	east->kind.caps.leases = true;
-	begin_mirror(APP_WITH("rollback: hold, leases: skip"));
+	begin_mirror(APP_WITH("leases: skip"));
 	use_locks(3);
 	put(east, "/app/a", "leased^");
 	settle();

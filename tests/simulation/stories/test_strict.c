@@ -179,7 +179,7 @@ static void follow_ends_it_but_not_hold(void **state KV_UNUSED)
 	begin_doubt();
 	reload(host_a, APP_WITH("rollback: hold"));
 	expect_wait(host_a);
-	reload(host_a, APP);
+	reload(host_a, APP_THAT_FOLLOWS);
 	AWAIT(has(west, "/app/a", "1"));
 }
 

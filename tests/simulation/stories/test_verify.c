@@ -125,7 +125,7 @@ static void a_route_in_doubt_is_not_verified(void **state KV_UNUSED)
 {
 	uint64_t backup;
 
-	begin_verified(APP_WITH("rollback: hold"));
+	begin_verified(APP);
 	backup = east->index;
 	put(east, "/app/a", "newer");
 	run(host_a, "wait app", 0, "");
@@ -151,7 +151,7 @@ static void roll_back_verified(const char *conf)
 
 static void a_doubt_outdates_the_result(void **state KV_UNUSED)
 {
-	roll_back_verified(APP_WITH("rollback: hold"));
+	roll_back_verified(APP);
 	run(host_a, "status app", 0, OUTDATED);
 	kill_agent(host_a);
 	start_agent(host_a);
@@ -165,7 +165,7 @@ static void a_doubt_outdates_the_result(void **state KV_UNUSED)
 
 static void a_result_stays_outdated_after_a_takeover(void **state KV_UNUSED)
 {
-	roll_back_verified(HA APP_WITH("rollback: hold"));
+	roll_back_verified(HA APP);
 	run(host_a, "refill app", 0, "");
 	start_agent(host_b);
 	pass_time(30 * SECONDS);

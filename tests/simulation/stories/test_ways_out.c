@@ -8,7 +8,6 @@
 #include "story.h"
 
 #define KEY "/app/a"
-#define HOLDS APP_WITH("rollback: hold")
 #define FEEDER                                              \
 	"- {name: in, source: 'fake://west:1/in', target: " \
 	"'fake://east:1/app'}\n"
@@ -36,7 +35,7 @@ static void pause_route(void)
 
 static void wipe_source(void)
 {
-	begin_mirror(APP);
+	begin_mirror(APP_THAT_FOLLOWS);
 	fake_restore(east, 0, true);
 }
 
@@ -62,19 +61,19 @@ static void go_back(void)
 
 static void restore_source(void)
 {
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	go_back();
 }
 
 static void wipe_fed_source(void)
 {
-	begin_mirror(APP FEEDER);
+	begin_mirror(APP_THAT_FOLLOWS FEEDER);
 	fake_restore(east, 0, true);
 }
 
 static void restore_fed_source(void)
 {
-	begin_mirror(HOLDS FEEDER);
+	begin_mirror(APP FEEDER);
 	go_back();
 }
 
@@ -87,7 +86,7 @@ static void restore_source_and_pause(void)
 
 static void restore_source_of_team(void)
 {
-	begin_mirror(HA HOLDS);
+	begin_mirror(HA APP);
 	start_agent(host_b);
 	go_back();
 }
@@ -95,7 +94,7 @@ static void restore_source_of_team(void)
 /* The leader saves the newer value, and holds the delete of /app/added. */
 static void follow_restore_in_team(void)
 {
-	begin_mirror(HA APP);
+	begin_mirror(HA APP_THAT_FOLLOWS);
 	start_agent(host_b);
 	go_back();
 }
@@ -111,7 +110,7 @@ static void restore_new_primary(void)
 {
 	uint64_t backup;
 
-	cut_over(HOLDS);
+	cut_over(APP);
 	backup = west->index;
 	put(west, KEY, "newer");
 	run(host_a, "wait app-back", 0, "");
@@ -120,15 +119,15 @@ static void restore_new_primary(void)
 
 static void restore_after_switch_back(void)
 {
-	cut_over(HOLDS);
+	cut_over(APP);
 	run(host_a, "cutover app --back", 0, "");
 	go_back();
 }
 
 static void wipe_source_of_two_routes(void)
 {
-	begin_mirror(HOLDS "- {name: dr, source: 'fake://east:1/app', target: "
-			   "'fake://west:1/dr', rollback: hold}\n");
+	begin_mirror(APP "- {name: dr, source: 'fake://east:1/app', target: "
+			 "'fake://west:1/dr', rollback: hold}\n");
 	run(host_a, "wait dr", 0, "");
 	fake_restore(east, 0, true);
 	pass_time(60 * SECONDS);
@@ -167,28 +166,28 @@ static void switch_into_source(const char *conf, const char *key)
 
 static void fill_by_switch(void)
 {
-	begin_mirror(HOLDS);
-	switch_into_source(HOLDS FEEDER, "/in/a");
+	begin_mirror(APP);
+	switch_into_source(APP FEEDER, "/in/a");
 }
 
 static void fill_by_switch_while_deletes_are_held(void)
 {
-	begin_mirror(APP);
-	switch_into_source(APP FEEDER, "/in/b");
+	begin_mirror(APP_THAT_FOLLOWS);
+	switch_into_source(APP_THAT_FOLLOWS FEEDER, "/in/b");
 }
 
 static void fill_by_switch_in_team(void)
 {
-	begin_mirror(HA HOLDS);
-	switch_into_source(HA HOLDS FEEDER, "/in/a");
-	machine_write_conf(host_b, HA HOLDS FEEDER);
+	begin_mirror(HA APP);
+	switch_into_source(HA APP FEEDER, "/in/a");
+	machine_write_conf(host_b, HA APP FEEDER);
 	start_agent(host_b);
 }
 
 static void restore_long_after_switch(void)
 {
 	put(west, "/in/a", "1");
-	begin_mirror(HOLDS FEEDER);
+	begin_mirror(APP FEEDER);
 	run(host_a, "wait in", 0, "");
 	run(host_a, "cutover in", 0, "");
 	pass_time(60 * SECONDS);
@@ -317,7 +316,7 @@ static void move_primary_to_old_backup(void)
 
 static void replace_scratch_target(void)
 {
-	cut_over(HOLDS);
+	cut_over(APP);
 	kill_agent(host_a);
 	fake_restore(west, 0, true);
 	machine_write_conf(
@@ -618,8 +617,8 @@ static void skipping_a_step_keeps_the_chosen_values(void **state KV_UNUSED)
 
 static void a_pair_is_not_in_sync_with_a_wiped_store(void **state KV_UNUSED)
 {
-	begin_mirror(HOLDS "- {name: back, source: 'fake://west:1/app', "
-			   "target: 'fake://east:1/app', rollback: hold}\n");
+	begin_mirror(APP "- {name: back, source: 'fake://west:1/app', "
+			 "target: 'fake://east:1/app', rollback: hold}\n");
 	run(host_a, "wait back", 0, "");
 	fake_restore(east, 0, true);
 	pass_time(60 * SECONDS);
@@ -758,9 +757,9 @@ static void later_deletes_keep_the_release_first(void **state KV_UNUSED)
 
 static void a_switch_does_not_explain_an_empty_source(void **state KV_UNUSED)
 {
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	run(host_a, "ctl pause app", 0, "");
-	switch_into_source(HOLDS FEEDER, "/in/other");
+	switch_into_source(APP FEEDER, "/in/other");
 	erase(east, "/app/other");
 	run(host_a, "ctl resume app", 0, "");
 	pass_time(60 * SECONDS);
@@ -775,8 +774,8 @@ static void a_switch_does_not_explain_an_empty_source(void **state KV_UNUSED)
 /* A route that only holds deletes makes no count that is worth waiting for. */
 static void held_deletes_of_all_keys_have_a_way_out(void **state KV_UNUSED)
 {
-	begin_mirror(APP);
-	switch_into_source(APP FEEDER, "/in/other");
+	begin_mirror(APP_THAT_FOLLOWS);
+	switch_into_source(APP_THAT_FOLLOWS FEEDER, "/in/other");
 	erase(east, "/app/other");
 	pass_time(600 * SECONDS);
 	run(host_a, "status app --json", 0, "\"deletes_held\"");

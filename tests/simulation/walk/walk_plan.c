@@ -101,6 +101,8 @@ void node_write_conf(struct walk_node *n)
 	const struct setup *s = &n->setup;
 	char text[1024], name[WALK_WORD], east[WALK_SERVERS],
 	    west[WALK_SERVERS];
+	/* Following a restored source can lose more, so most walks do that. */
+	bool holds = strstr(s->settings, "rollback: hold") != NULL;
 	int at = 0;
 
 	if (w->has_ha) {
@@ -113,11 +115,11 @@ void node_write_conf(struct walk_node *n)
 
 		at += snprintf(text + at, sizeof text - (size_t)at,
 			       "- {name: %s, source: 'fake://%s/%s', "
-			       "target: 'fake://%s/%s'%s}\n",
+			       "target: 'fake://%s/%s'%s%s}\n",
 			       node_route_name(n, t, name),
 			       members_list(n, SITE_EAST, east), t->name,
 			       members_list(n, SITE_WEST, west), t->name,
-			       s->settings);
+			       s->settings, holds ? "" : ", rollback: follow");
 	}
 	trace("%s: the configuration is\n%s", n->machine->name, text);
 	machine_write_conf(n->machine, text);

@@ -102,7 +102,7 @@ void runbook_decide(struct walk *w)
 
 /* ---- back to a mirror that follows ---- */
 
-/* All agents get the same configuration, with the default settings. Without
+/* All agents get the same configuration, with no drawn settings. Without
  * `ha`, only one of them goes on. */
 static void tidy_up(struct walk *w, struct walk_node *first)
 {

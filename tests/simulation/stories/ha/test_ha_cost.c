@@ -242,7 +242,7 @@ static void a_standby_waits_for_the_delete_of_a_new_key(void **state KV_UNUSED)
  * journal's ledger. Neither means that it was restored. */
 static void a_new_leader_owns_what_the_notes_name(void **state KV_UNUSED)
 {
-	begin_with_standby(HA APP_WITH("rollback: hold"));
+	begin_with_standby(HA APP);
 	copy_without_segment();
 	run(host_b, "status", 0, "STANDBY");
 	kill_agent(host_a);
@@ -258,7 +258,7 @@ static void a_new_leader_notices_a_restored_source(void **state KV_UNUSED)
 {
 	uint64_t backup;
 
-	begin_with_standby(HA APP_WITH("rollback: hold"));
+	begin_with_standby(HA APP);
 	backup = east->index;
 	copy_without_segment();
 	kill_agent(host_a);
@@ -271,7 +271,7 @@ static void so_it_does_after_deletes_alone(void **state KV_UNUSED)
 {
 	uint64_t backup;
 
-	begin_with_standby(HA APP_WITH("rollback: hold"));
+	begin_with_standby(HA APP);
 	backup = east->index;
 	erase(east, "/app/b");
 	erase(east, "/app/c");

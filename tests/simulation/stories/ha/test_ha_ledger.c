@@ -213,7 +213,7 @@ static void hold_and_let_empty_agent_win(const char *conf, const char *ha_conf)
 
 static void claims_keep_their_hold(void **state KV_UNUSED)
 {
-	hold_and_let_empty_agent_win(APP, HA APP);
+	hold_and_let_empty_agent_win(APP_THAT_FOLLOWS, HA APP_THAT_FOLLOWS);
 	run(host_a, "status", 0, "STANDBY");
 	run(host_b, "ctl verify app", 0, ""); /* a head without the hold */
 	pass_time(6 * TTL);
@@ -229,7 +229,7 @@ static void claims_keep_their_hold(void **state KV_UNUSED)
 
 static void a_ledger_in_doubt_claims_nothing(void **state KV_UNUSED)
 {
-	hold_and_let_empty_agent_win(APP_WITH("rollback: hold"), HA APP);
+	hold_and_let_empty_agent_win(APP, HA APP_THAT_FOLLOWS);
 	pass_time(6 * TTL);
 	run(host_a, "status", 0, "STANDBY");
 	assert_int_equal(count_keys(west, "/app/k", ""), 30);
@@ -249,7 +249,7 @@ static void claims_reveal_a_restored_source(void **state KV_UNUSED)
 	pass_time(TTL);
 	kill_agent(host_a);
 	fake_restore(east, backup, false);
-	switch_ha_on(HA APP_WITH("rollback: hold"));
+	switch_ha_on(HA APP);
 	start_agent(host_b);
 	run(host_b, "wait app", 0, "");
 	start_agent(host_a);
@@ -324,7 +324,7 @@ static void make_gap(void)
 {
 	uint64_t after, until;
 
-	begin_mirror(HA APP_WITH("rollback: hold"));
+	begin_mirror(HA APP);
 	put_many(east, "/app/m", 1000); /* so that no new base is due soon */
 	put_and_record("/app/w");
 	after = west->index;

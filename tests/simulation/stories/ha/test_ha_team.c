@@ -293,8 +293,7 @@ static void an_outage_is_not_held_against_a_leader(void **state KV_UNUSED)
 
 static void a_route_in_doubt_has_not_failed(void **state KV_UNUSED)
 {
-	begin_with_standby(HA APP_WITH("rollback: hold"),
-			   HA APP_WITH("rollback: hold"));
+	begin_with_standby(HA APP, HA APP);
 	count_terms_from_now();
 	take_down(east);
 	pass_time(SECONDS);

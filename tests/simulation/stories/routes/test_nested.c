@@ -98,7 +98,7 @@ static void a_late_mark_has_the_list_of_the_notice(void **state KV_UNUSED)
 {
 	begin_nested(OUTER INNER);
 	refuse(west, FAKE_WRITES, "/.kvmirror", KV_DENIED);
-	run(host_a, "cutover app", 0, "");
+	run(host_a, "cutover app --without-mark", 0, "");
 	AWAIT(count_keys(east, NOTICES, LISTED) == 1);
 	kill_agent(host_a);
 	repair(west);

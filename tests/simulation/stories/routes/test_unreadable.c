@@ -75,7 +75,7 @@ static void expect_held_and_then_saved(struct machine *m)
 
 static void lost_keys_wait_after_a_restart(void **state KV_UNUSED)
 {
-	restore_source(mirror_team(APP));
+	restore_source(mirror_team(APP_THAT_FOLLOWS));
 	stop_agent(host_a);
 	write_elsewhere();
 	put(east, "/app/b", "2");
@@ -86,7 +86,7 @@ static void lost_keys_wait_after_a_restart(void **state KV_UNUSED)
 
 static void lost_keys_wait_after_a_take_over(void **state KV_UNUSED)
 {
-	restore_source(mirror_team(HA APP));
+	restore_source(mirror_team(HA APP_THAT_FOLLOWS));
 	kill_agent(host_a);
 	write_elsewhere();
 	put(east, "/app/b", "2");
@@ -97,14 +97,14 @@ static void lost_keys_wait_after_a_take_over(void **state KV_UNUSED)
 
 static void lost_keys_wait_when_the_right_returns(void **state KV_UNUSED)
 {
-	restore_source(mirror_team(APP));
+	restore_source(mirror_team(APP_THAT_FOLLOWS));
 	show_team();
 	expect_held_and_then_saved(host_a);
 }
 
 static void an_undone_edit_is_saved(void **state KV_UNUSED)
 {
-	restore_source(mirror_team(APP));
+	restore_source(mirror_team(APP_THAT_FOLLOWS));
 	write_elsewhere();
 	put(east, "/app/team/edited", "rewritten");
 	show_team();
@@ -137,7 +137,8 @@ static void a_restored_target_gets_the_keys_later(void **state KV_UNUSED)
 /* The rows lose both their indexes and their versions. */
 static void copies_stay_ours_if_both_are_restored(void **state KV_UNUSED)
 {
-	uint64_t source_backup = mirror_team(APP), target_backup = west->index;
+	uint64_t source_backup = mirror_team(APP_THAT_FOLLOWS),
+		 target_backup = west->index;
 
 	put(east, "/app/a", "3");
 	run(host_a, "wait app", 0, "");

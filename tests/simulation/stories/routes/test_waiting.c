@@ -5,14 +5,13 @@
 #include "../story.h"
 #include "store/base/log.h"
 
-#define HOLDS APP_WITH("rollback: hold")
 #define DELETES 100
 
 /* Returns the index of a backup that has all that the target has. The source's
  * last write is the route's, so the route can resume from there. */
 static uint64_t mirror_until_target_fails(void)
 {
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	put(east, "/app/c", "1");
 	run(host_a, "wait app", 0, "");
 	pass_time(10 * SECONDS);
@@ -156,7 +155,7 @@ static uint64_t move_checkpoint_past_backup(void)
 
 	put_many(east, "/app/k", DELETES);
 	put_many(east, "/app/staying", 2 * DELETES);
-	begin_mirror(HOLDS);
+	begin_mirror(APP);
 	backup = east->index;
 	pass_old_index();
 	run(host_a, "wait app", 0, "");
@@ -277,7 +276,7 @@ static void keep_deletes_across_a_restart(const char *conf)
 
 static void a_restart_keeps_waiting_deletes(void **state KV_UNUSED)
 {
-	keep_deletes_across_a_restart(HOLDS);
+	keep_deletes_across_a_restart(APP);
 }
 
 static void so_does_one_of_consul(void **state KV_UNUSED)

@@ -20,7 +20,7 @@ define sync_holds DELETES
 set one_shot 1; start; settle; expect held_keys = $1; stop
 
 == only a person ends a hold
-vary relists 0..1; set relists $relists
+vary relists 0..1; set relists $relists; set rollback follow
 mirror /old/000..004
 source restore 0; holds 5 5
 put_at_once /new/000..299 v; holds 5 5
@@ -49,7 +49,7 @@ vary half 0..79; start; step $half+$half+$relists; stop
 start; holds 10 10
 
 == even a few deletes wait if the source was rolled back
-mirror /old/000..019; let backup = source.index
+set rollback follow; mirror /old/000..019; let backup = source.index
 put_at_once /old/020..029 v; settle; stop
 source restore $backup; put_at_once /new/000..099 v
 start; holds 10 30; expect held contains 'rolled back'

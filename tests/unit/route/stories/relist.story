@@ -43,20 +43,21 @@ source put /a 1; source put /b 2; wait 1m; settle; jump $1; wait 1m
 source set is_rewritten 1; source put /a old; wait 1m
 
 == for a day after a refill, a rewritten tree is a restored snapshot
-two_keys; set rollback hold; start; settle; source replace
+two_keys; start; settle; source replace
 refill_and_rewrite_after 1430m; expect phase = HELD and /a = 1
 
 == later it is a change
-two_keys; set rollback hold; start; settle; source replace
+two_keys; start; settle; source replace
 refill_and_rewrite_after 1440m; expect phase = FOLLOWING and /a = old
 
 == an emptied prefix does not start that day
-two_keys; set rollback hold; set max_delete default; start; settle
+two_keys; set max_delete default; start; settle
 source delete /a; source delete /b; until phase = HELD
 refill_and_rewrite_after 1m; expect phase = FOLLOWING and /a = old
 
 == a tree that is rewritten all the time ends that day
-two_keys; start; settle; source replace; refill_and_rewrite_after 1m
+two_keys; set rollback follow; start; settle; source replace
+refill_and_rewrite_after 1m
 expect counters.reconciles = 3
 source put /a 2; wait 1m; source put /a 3; wait 1m; source put /a 4; wait 1m
 expect counters.reconciles = 5 and /a = 4

@@ -55,6 +55,6 @@ stop_and_lose_proof 3; expect /a = mine and /b = none and /beat = 3
 source put /a 2; settle; expect /a = 2
 
 == a proven restore does not
-edit_two_copies; let backup = source.index; source put /beat 2; settle
+set rollback follow; edit_two_copies; let backup = source.index; source put /beat 2; settle
 stop; source restore $backup
 start; settle; expect /a = 1 and /b = 1
