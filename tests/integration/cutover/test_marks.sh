@@ -53,12 +53,12 @@ refuse "a part of the tree" 2 "$KVMIRROR" sync 'sqlite:a.db?prefix=/sub' \
 refuse "repair" 2 "$KVMIRROR" diff sqlite:a.db sqlite:b.db --repair --state 3.state
 equal "the primary" "/a=newer /b=1 /c=1 /sub/x=newer " "$(tree_keys b.db)"
 put_in_store other.db /other 1
-check "another source" "$KVMIRROR" sync sqlite:other.db sqlite:b.db --state 4.state
+check "another source" "$KVMIRROR" sync sqlite:other.db sqlite:b.db --state 4.state --not-old-store
 check "a mirror of the primary" "$KVMIRROR" sync sqlite:b.db sqlite:c.db --state 5.state
 equal "the mark does not travel" 0 "$(mark_count c.db)"
 check "nor is it a difference" "$KVMIRROR" diff sqlite:b.db sqlite:c.db
 check "a mirror into the primary" "$KVMIRROR" sync sqlite:c.db sqlite:b.db \
-	--delete all --state 6.state
+	--delete all --state 6.state --not-old-store
 is_marked b.db || fail "--delete all has deleted the mark"
 refuse "a route inside the meta prefix" 2 "$KVMIRROR" sync sqlite:c.db \
 	'sqlite:d.db?prefix=/.kvmirror/x' --state 7.state
