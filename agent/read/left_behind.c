@@ -5,17 +5,36 @@
 #include "store/internal/files.h"
 #include "store/internal/folder.h"
 
+/* Does the key come from a file whose own name an exclude matches? */
+static bool is_in_named_file(const struct merge_params *p, struct slice key)
+{
+	char path[1 + SLICE_PRINT_MAX] = "/";
+	struct conf_route exact = *p->conf;
+	const char *prefix = store_uri(p->source)->prefix;
+	size_t skipped;
+
+	if (store_find_excluded_file(p->source, key, STORE_FILES_LISTED,
+				     path + 1) == STORE_NOT_EXCLUDED) {
+		return false;
+	}
+	exact.has_exact_excludes = true;
+	skipped = slice_below(slice_str(path), slice_str(prefix))
+		      ? strlen(prefix)
+		      : 0;
+	return filter_excludes(&exact, slice_str(path + skipped));
+}
+
 /* Only a row tells a copy from a key that the exclude protects at the target.
  * Returns the reason for kv_free, or NULL. */
-static char *why_below_exclude(const struct conf_route *conf,
+static char *why_below_exclude(const struct merge_params *p,
 			       const struct merge_item *item)
 {
 	const char *glob = merge_is_mirrored(item)
-			       ? filter_exclude_above(conf, item->source_key)
+			       ? filter_exclude_above(p->conf, item->source_key)
 			       : NULL;
 	char *below, *why;
 
-	if (glob == NULL) {
+	if (glob == NULL || is_in_named_file(p, item->source_key)) {
 		return NULL;
 	}
 	below = glob_below(glob);
@@ -70,7 +89,7 @@ void left_behind_check(const struct merge_params *p, struct merge_item *item,
 	if (item->target == NULL || item->source_key.n == 0) {
 		return;
 	}
-	why = why_below_exclude(p->conf, item);
+	why = why_below_exclude(p, item);
 	if (why == NULL) {
 		why = why_ignored(p, item);
 	}

@@ -106,6 +106,8 @@ static void add_to_include(const struct pattern_use *u, struct pattern *p,
 			   struct slice key, struct slice value)
 {
 	if (p->below != NULL && glob_match(p->below, key)) {
+		/* The keys below one without wildcards are listed. */
+		p->has_matched |= glob_is_plain(p->glob);
 		p->passes_below |=
 		    !glob_match(p->glob, key) && filter_pass(u->conf, key);
 		if (p->example[0] == '\0' && lacks_include(u->conf, key)) {

@@ -264,8 +264,9 @@ excluded_copies_stay() {
 
 	for name in secrets old-secrets; do
 		check "the copy of $name.yml" released_key_is sqlite:mirror.db /folder/$name/a 1
-		check "its warning" grep -q "excluded file.*/$name/a" "$T/agent.log"
 	done
+	check "the warning for a file" grep -q "excluded file.*/secrets/a" "$T/agent.log"
+	check "the key without a file" grep -q "quarantined.*/old-secrets/a" "$T/agent.log"
 }
 
 # takes_over_from FILE: the target of the route `plain` gets a mark that names a

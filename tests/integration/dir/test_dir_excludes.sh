@@ -40,7 +40,7 @@ for glob in secrets.yml 'secrets.*' /secrets.yml /in/secrets.yml '/i*/secrets.ym
 	equal "$glob" "/app.json /app/a /app/b /tls.key" "$(names_in_file $n.db)"
 done
 check "two patterns" "$KVMIRROR" sync 'dir:outer?expand=yaml&prefix=/in' sqlite:two.db \
-	--exclude secrets.yml --exclude '/in/secret*'
+	--exclude secrets.yml --exclude '/other/secret*'
 grep -q "matches no key" check.out || fail "a pattern that excludes nothing counts as used"
 SOURCE="$SOURCE&prefix=/secrets/db" with_excludes sync inside.db --allow-empty
 equal "a prefix inside the file" "" "$(names_in_file inside.db)"
@@ -64,22 +64,22 @@ done
 
 note "an excluded file may be missing, or broken"
 rm repo/secrets.yml
-with_excludes sync removed.db --state removed.state --dry-run --json
-equal "the plan" /app/b "$(grep '^{' check.out | jq -r '.key // empty')"
-for file in kept removed; do
-	with_excludes sync $file.db --state $file.state "${DELETE_ALL[@]}"
-	equal "$file file" "$KEPT" "$(names_in_file $file.db)"
-done
+with_excludes sync kept.db --state kept.state "${DELETE_ALL[@]}"
+equal "kept file" "$KEPT" "$(names_in_file kept.db)"
+# Without the file, the pattern covers its copied key only because of the folder /secrets.
+refuse "a listed copy" 1 "$KVMIRROR" sync "$SOURCE" sqlite:removed.db "${EXCLUDES[@]}" --state removed.state "${DELETE_ALL[@]}"
+said "exclude '**/*secret*/**' too"
+equal "removed file" "$KEPT" "$(names_in_file removed.db)"
 echo '{' >repo/app.json
 with_excludes sync kept.db --state kept.state "${DELETE_ALL[@]}"
 equal "a broken file" "$KEPT" "$(names_in_file kept.db)"
 echo '{"token": 1, "a": "also in app.yml"}' >repo/app.json
 
-note "a folder's name does not exclude its files"
+note "a folder's name excludes its files"
 mkdir repo/secrets
 echo 1 >repo/secrets/note.txt
 with_excludes sync kept.db --state kept.state "${DELETE_ALL[@]}"
-said "does not leave out the keys below it, such as /secrets/note"
+equal "a new folder" "$KEPT" "$(names_in_file kept.db)"
 rm -r repo/secrets
 with_excludes sync kept.db --state kept.state "${DELETE_ALL[@]}"
 equal "a removed folder" "$KEPT" "$(names_in_file kept.db)"

@@ -141,7 +141,7 @@ ln -s real linked/link
 LINKED='dir:linked?prefix=/link'
 for target in dir:linked/real/out 'dir:linked?prefix=/real/out'; do
 	refuse "$target" 2 "$KVMIRROR" sync "$LINKED" "$target"
-	said "exclude /out and /out/**"
+	said "exclude '/out', or"
 done
 for target in dir:linked/real 'dir:linked?prefix=/real'; do
 	refuse "the same folder as $target" 2 "$KVMIRROR" sync "$LINKED" "$target"
@@ -150,7 +150,7 @@ done
 mkdir -p linked/outer/inner
 ln -s outer/inner linked/deep
 refuse "a source inside the target" 2 "$KVMIRROR" sync 'dir:linked?prefix=/deep' dir:linked/outer
-said "exclude /inner and /inner/**"
+said "exclude '/inner', or"
 refuse "a store's file behind the link" 2 "$KVMIRROR" sync "$LINKED" sqlite:linked/real/copy.db
 said "copy.db is inside"
 check "an excluded file behind the link" "$KVMIRROR" sync "$LINKED&wait=100ms" sqlite:linked/real/copy.db --exclude '/copy.db*' --stateless

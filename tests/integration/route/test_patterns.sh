@@ -78,7 +78,7 @@ for pattern in /secrets /secrets/; do
 	below=$(grep -o "exclude '[^']*'" check.out | cut -d "'" -f 2)
 	said "include '$below' too"
 	refuse "diff" 1 "$KVMIRROR" diff sqlite:from.db sqlite:to.db --include "$pattern"
-	refuse "inspect" 1 "$KVMIRROR" inspect sqlite:from.db --include "$pattern"
+	refuse "inspect" 1 "$KVMIRROR" inspect sqlite:from.db sqlite:to.db --include "$pattern"
 	said "neither included nor excluded"
 	pass 0 --include "$pattern" --include /app --exclude "$below"
 	pass 0 --include "$pattern" --include "$below"
@@ -92,7 +92,7 @@ check "again" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude '/one/**' -
 equal "warnings" 0 "$(grep -c 'matches no key' check.out)"
 check "other filters" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude '/three/**'
 said_once "'/three/**' matches no key"
-check "a new exclude" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude '*.key'
+check "a new exclude" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude tls.key
 said_once "stay at the target"
 
 note "an include that covers only part of a tree"

@@ -29,18 +29,18 @@ within() {
 	local kind=$1 root=$2 inner=$3 apart key parent=
 	# Between ZooKeepers, the directory /new is a key, and has a copy.
 	[ "$kind" != zk ] || parent=$'\n/new/app/new\t'
-	apart=(--exclude /new/app --exclude '/new/app/**')
+	apart=(--exclude /new/app)
 
 	expect_put "$root" /a/1 one
 	expect_put "$root" /b two
 	expect_put "$root" /new/other three
 
 	# What is missing is named; less is not enough.
-	overlap_refused "$kind: no filter" "exclude /new/app and /new/app/**" \
+	overlap_refused "$kind: no filter" "exclude '/new/app', or" \
 		sync "$root" "$inner"
 	overlap_refused "$kind: children only" overlap sync "$root" "$inner" \
-		--exclude '/new/app/*' --exclude /new/app
-	overlap_refused "$kind: source inside" "exclude /new/app and /new/app/**" \
+		--exclude '/new/app/*'
+	overlap_refused "$kind: source inside" "exclude '/new/app', or" \
 		sync "$inner" "$root"
 
 	check "$kind: sync" "$KVMIRROR" sync "$root" "$inner" "${apart[@]}"
@@ -55,8 +55,8 @@ within() {
 		    source: "$root"
 		    target: "$inner"
 	END
-	overlap_refused "$kind: check" "exclude /new/app and" check -c "$kind.yaml"
-	overlap_refused "$kind: run" "exclude /new/app and" run -c "$kind.yaml"
+	overlap_refused "$kind: check" "exclude '/new/app', or" check -c "$kind.yaml"
+	overlap_refused "$kind: run" "exclude '/new/app', or" run -c "$kind.yaml"
 	cat >>"$kind.yaml" <<-'END'
 		    exclude: [/new/app, "/new/app/**"]
 		    max_delete: 100% # below all keys are deleted

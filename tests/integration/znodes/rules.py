@@ -576,7 +576,7 @@ def expect_open_parents(case, keys):
 
 
 LEFT_OPEN = ["", "/first", "/first/inner"]
-UPGRADED = {name: SHAPES[name] for name in ("include", "exclude", "leaves_source", "leaves_values", "leaves_both",
+UPGRADED = {name: SHAPES[name] for name in ("include", "any_child", "leaves_source", "leaves_values", "leaves_both",
                                             "nonempty_source", "nonempty_both")}
 
 

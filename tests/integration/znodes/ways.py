@@ -21,7 +21,7 @@ LEAVES, NONEMPTY = {"data": "leaves"}, {"data": "nonempty"}
 SHAPES = {
     "plain": Shape(),
     "include": Shape(INCLUDE, parent_value=b"left out"),
-    "exclude": Shape({"exclude": ["/first", "/later", "inner", "public"]}),
+    "any_child": Shape({"include": ["**/key*", "/*/*/*"]}),
     "leaves_source": Shape(source=LEAVES),
     "leaves_values": Shape(source=LEAVES, parent_value=b"left out"),
     "leaves_target": Shape(target=LEAVES),
@@ -189,7 +189,7 @@ def back_up(case):
     case.sync(case.old.uri(), f"{BACKUP}&history=1d", "--state", "backup.state")
 
 
-@shapes("plain", "include", "exclude", "leaves_source", "nonempty_source", "prefix_value")
+@shapes("plain", "include", "any_child", "leaves_source", "nonempty_source", "prefix_value")
 def restore(case, shape):
     prepare(case, shape)
     back_up(case)
@@ -219,7 +219,7 @@ def last_child(case, shape):
     case.expect_fine()
 
 
-@shapes("exclude")
+@shapes("any_child")
 def outlives_last_child(case, shape):
     """Like an open one, the parent stays if the filter lets any child pass."""
     prepare(case, shape)

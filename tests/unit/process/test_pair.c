@@ -142,7 +142,7 @@ static void filters_keep_routes_apart(void **state)
 static void nested_routes_may_run_in_opposite_directions(void **state)
 {
 	struct world *w = *state;
-	char *exclude[] = {(char *)"/in/*", (char *)"/in/**", (char *)"/in"};
+	char *exclude[] = {(char *)"/in/a*", (char *)"/in/**", (char *)"/in"};
 	struct conf_route outer = {.exclude = exclude};
 	struct conf_route inner = {.exclude = exclude, .n_exclude = 3};
 

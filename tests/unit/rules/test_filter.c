@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "agent/rules/coverage.h"
 #include "agent/rules/filter.h"
 
 struct row {
@@ -366,6 +367,19 @@ static void test_include_above(void **state KV_UNUSED)
 	}
 }
 
+static void test_old_backup_has_keys_below(void **state KV_UNUSED)
+{
+	static const char settings[] = "exclude=/a\0excludes_below=yes";
+	struct store_manifest manifest = {
+	    .settings = slice_of(settings, sizeof settings)};
+	struct coverage c = {.manifests = &manifest, .n = 1};
+
+	assert_false(coverage_has(&c, slice_str("/a/b")));
+	manifest.settings.n = strlen(settings) + 1;
+	assert_true(coverage_has(&c, slice_str("/a/b")));
+	assert_false(coverage_has(&c, slice_str("/a")));
+}
+
 /* These take an exponential matcher longer than anybody would wait. */
 static void test_no_blow_up(void **state)
 {
@@ -408,6 +422,7 @@ int main(void)
 	    cmocka_unit_test(test_rows),
 	    cmocka_unit_test(test_excludes),
 	    cmocka_unit_test(test_include_above),
+	    cmocka_unit_test(test_old_backup_has_keys_below),
 	    cmocka_unit_test(test_bytes),
 	    cmocka_unit_test(test_bad),
 	    cmocka_unit_test(test_against_slow),

@@ -22,7 +22,8 @@ static const struct route {
 	const char *name, *filters, *source, *target, *checkpoint;
 } routes[] = {
     {"full",
-     POLICIES "6:leases=4:keep\n12:prefix_value=4:skip\n7:exclude=5:*.key\n",
+     POLICIES
+     "6:leases=4:keep\n12:prefix_value=4:skip\n7:exclude=5:*.key\n" OUTDATED,
      "etcd 1", "a@b",
      "index=1 complete exact source_index=2 source_run=-1 former_source=49 "
      "earlier_source=50 target_index=3 former_target=51 earlier_target=52 "
@@ -433,9 +434,14 @@ static void a_folder_without_such_files_is_not_outdated(void **state KV_UNUSED)
 
 	assert_string_equal(
 	    convert_filters("6:source=3:dir\n",
-			    "7:exclude=2:/x\n11:source_view=8:trim=yes\n",
+			    "7:exclude=5:/x/**\n11:source_view=8:trim=yes\n",
 			    &arena),
-	    "7:exclude=2:/x\n11:source_view=8:trim=yes\n");
+	    "7:exclude=5:/x/**\n11:source_view=8:trim=yes\n");
+	/* Unless its patterns have another meaning today. */
+	assert_string_equal(convert_filters("", "7:exclude=2:/x\n", &arena),
+			    "7:exclude=2:/x\n" OUTDATED);
+	assert_string_equal(convert_filters("", "7:include=2:/x\n", &arena),
+			    "7:include=2:/x\n" OUTDATED);
 	arena_free(&arena);
 }
 

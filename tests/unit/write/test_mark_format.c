@@ -181,8 +181,9 @@ static void a_tree_that_is_left_out_does_not_count(void **state)
 {
 	(void)state;
 	assert_int_equal(read_excluding("/a b/**"), MARK_UNRELATED);
+	assert_int_equal(read_excluding("/a b"), MARK_UNRELATED);
 	assert_int_equal(read_excluding("/a b/c/**"), MARK_NEAR);
-	assert_int_equal(read_excluding("/a b/*"), MARK_NEAR);
+	assert_int_equal(read_excluding("/a b/c*"), MARK_NEAR);
 }
 
 /* What a route below /app makes of version_1 with this "exclude". */
@@ -259,14 +260,15 @@ static void assert_switch_lists(const struct conf_route *conf, const char *list)
 
 static void a_switch_lists_only_whole_subtrees(void **state)
 {
-	const char *globs[] = {"*.tmp", "/in", "/in/**", "/one", "/5%25/**"};
+	const char *globs[] = {"**/", "/in", "/in/**", "t", "/5%25/**"};
 	struct conf_route conf = {.exclude = (char **)globs,
 				  .n_exclude = KV_COUNT(globs)};
 
 	(void)state;
-	assert_switch_lists(&conf, "[\"/in\",\"/in/**\",\"/5%25/**\"]");
+	assert_switch_lists(
+	    &conf, "[\"/in\",\"/in/**\",\"t\",\"**/t/**\",\"/5%25/**\"]");
 	conf.escape = CONF_ESCAPE_PERCENT;
-	assert_switch_lists(&conf, "[\"/in\",\"/in/**\"]");
+	assert_switch_lists(&conf, "[\"/in\",\"/in/**\",\"t\",\"**/t/**\"]");
 }
 
 static void datacenters_differ_and_secrets_stay_out(void **state)
