@@ -44,8 +44,12 @@ enum conf_counters {
 	CONF_COUNTERS_KEEP,
 	CONF_COUNTERS_NAMES
 };
-/* The value of the key that is the prefix itself: not copied, or copied. */
-enum conf_prefix_value { CONF_PREFIX_VALUE_SKIP, CONF_PREFIX_VALUE_COPY };
+/* The value at the prefix itself: see agent/rules/prefix_value.h. */
+enum conf_prefix_value {
+	CONF_PREFIX_VALUE_AUTO,
+	CONF_PREFIX_VALUE_SKIP,
+	CONF_PREFIX_VALUE_COPY
+};
 #define CONF_LEASE_TTL 60 /* seconds */
 #define CONF_LEASE_TTL_MIN 5
 #define CONF_LEASE_TTL_MAX 86400

@@ -10,7 +10,7 @@ static const char *const escapes[] = {"none", "percent", NULL};
 static const char *const drifts[] = {"repair", "keep", NULL};
 static const char *const rollbacks[] = {"hold", "follow", "strict", NULL};
 static const char *const leases[] = {"drop", "keep", "skip", NULL};
-static const char *const prefix_values[] = {"skip", "copy", NULL};
+static const char *const prefix_values[] = {"auto", "skip", "copy", NULL};
 static const char *const counters[] = {"drop", "keep", "names", NULL};
 static const char *const limits[] = {"reconcile", "all", NULL};
 static const char *const no_yes[] = {"no", "yes", NULL};
@@ -89,8 +89,9 @@ const struct conf_setting conf_settings[] = {
 		 " is killed (default 60s)"},
 	{"prefix_value", "prefix-value", CONF_CHOICE, AT(prefix_value),
 	 .words = prefix_values, .flags = CONF_RECONCILES, .arg = "HOW",
-	 .help = "what to do with the value of the prefix itself: skip "
-		 "(default) or copy"},
+	 .help = "what to do with the value of the prefix itself: auto "
+		 "(copy it unless it is empty or there is an --include; "
+		 "default), skip or copy (always)"},
 	{"counters", "counters", CONF_CHOICE, AT(counters), .words = counters,
 	 .flags = CONF_SYNC_ONLY, .arg = "HOW",
 	 .help = "the counters of sequential znodes at the target: drop (restart "

@@ -5,11 +5,20 @@
 
 #include "state/state_int.h"
 
+#include "store/pair.h"
+
 struct slice state_other_key(const struct state_other *o, struct slice key,
 			     struct arena *arena)
 {
 	uint8_t *p;
 
+	/* The prefix of the inner tree is an ordinary key of the outer one. */
+	if (slice_eq(key, slice_str(STORE_PREFIX_KEY)) && o->add.n > 0) {
+		return slice_dup(arena, o->add);
+	}
+	if (o->cut.n > 0 && slice_eq(key, o->cut)) {
+		return slice_str(STORE_PREFIX_KEY);
+	}
 	if (o->cut.n > 0) {
 		return slice_below(key, o->cut)
 			   ? slice_of(key.p + o->cut.n, key.n - o->cut.n)

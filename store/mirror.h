@@ -31,7 +31,7 @@ int store_leases_check(const struct store_registry *r, const char *source,
 
 /* Was the store opened with STORE_ATTRS, and does its backend have attrs? */
 bool store_carries_attrs(const struct store *st);
-/* Was it opened with STORE_PREFIX_VALUE, and does it have a prefix? */
+/* Was it opened with STORE_PREFIX_VALUE, and can it have that key? */
 bool store_carries_prefix_value(const struct store *st);
 /* The options that choose which keys the store shows, if they differ from the
  * defaults, in a fixed order: "data=leaves&digest=env:ZK". The values are as

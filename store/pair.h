@@ -87,8 +87,8 @@ static inline uint64_t store_pair_created(const struct store_pair *pair)
 
 /* The name of the key that is exactly at the store's prefix, not below it. (In
  * ZooKeeper this is the prefix's own znode, if its data is not null.) Calls
- * that name keys accept it if the store has a prefix. Directories do not
- * contain it, with one exception: if the store was opened with
+ * that name keys accept it if the store has a prefix, or is SQLite. Directories
+ * do not contain it, with one exception: if the store was opened with
  * STORE_PREFIX_VALUE, a scan of the whole tree ("") begins with it. A watch of
  * a directory never reports it: to follow it, watch it as a single key. */
 #define STORE_PREFIX_KEY "."

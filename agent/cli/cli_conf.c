@@ -171,6 +171,7 @@ int cli_check_conf(const struct cli *cli, const char *path,
 		}
 		conf_drop_mistaken(*out);
 		if (status == KV_OK) {
+			check_yield_prefix_values(cli->registry, *out);
 			status = check_ha(cli->registry, *out, path, all, err);
 		}
 	} else {

@@ -2,6 +2,9 @@
  * copied. */
 #include "agent/context/env.h"
 #include "agent/rules/filter.h"
+#include "agent/rules/prefix_value.h"
+#include "store/internal/prefix_key.h"
+#include "store/internal/refused.h"
 #include "store/internal/unreadable.h"
 
 const char *env_why_hidden(const struct store *source, struct slice key,
@@ -15,6 +18,27 @@ const char *env_why_hidden(const struct store *source, struct slice key,
 	}
 	(void)kv_fail(&err, KV_DENIED, ENV_HIDDEN ": %s", why);
 	return arena_memdup(arena, err.text, strlen(err.text) + 1);
+}
+
+#define OR_SKIP \
+	", or accept that with `prefix_value: skip` (--prefix-value skip)"
+
+static bool is_prefix_key(struct slice key)
+{
+	return slice_eq(key, slice_str(STORE_PREFIX_KEY));
+}
+
+const char *env_why_target_hides(const struct store *target, struct slice key)
+{
+	if (store_has_refused_name(target, key)) {
+		return STORE_REFUSED_REASON;
+	}
+	if (is_prefix_key(key)) {
+		return "the value of the prefix itself is not copied, "
+		       "because " ENV_TARGET_HIDDEN
+		       "; grant access to that key" OR_SKIP;
+	}
+	return ENV_TARGET_HIDDEN;
 }
 
 bool env_rights_hide(const struct route_env *env, struct slice source_key)
@@ -76,6 +100,13 @@ void env_map_and_check(const struct conf_route *conf, enum mapping_mode mapping,
 		    source, source_key, ENV_HIDDEN ", nor what may be below it",
 		    arena);
 		return;
+	} else if (target != NULL && is_prefix_key(source_key) &&
+		   !store_holds_prefix_value(target)) {
+		out->refused =
+		    "the value of the prefix itself is not copied, because a "
+		    "folder, a store's root and a raw_prefix have no place for "
+		    "it; choose another target" OR_SKIP;
+		return;
 	} else if (target != NULL) {
 		rv = store_check_attrs(target, out->key, content.value.n,
 				       content.attrs.n, &err);
@@ -90,6 +121,10 @@ struct slice env_source_key(const struct route_env *env, struct slice key,
 {
 	struct slice source_key;
 
+	if (is_prefix_key(key) && !(prefix_value_is_copied(env->conf) &&
+				    store_has_prefix_key(env->source))) {
+		return slice_of(NULL, 0);
+	}
 	if (mapping_to_source(env->mapping, key, arena, &source_key, NULL) !=
 		KV_OK ||
 	    !filter_pass(env->conf, source_key) ||

@@ -6,6 +6,7 @@
 #include "agent/context/key_table.h"
 #include "agent/process/agent_int.h"
 #include "agent/process/find_pairs.h"
+#include "agent/rules/prefix_value.h"
 #include "agent/write/shared.h"
 
 static struct agent_route *route_of(const struct pair_end *end)
@@ -168,9 +169,14 @@ static const struct store *target_of(const struct agent_route *r)
 	return r->route != NULL ? r->target : r->named_target;
 }
 
+/* The value at the prefix forms no cycle and switches with no other route, but
+ * only one route at a time may write it. */
 static struct route_tree written_by(const struct agent_route *r)
 {
-	return route_tree_at_target(&r->conf, target_of(r));
+	struct route_tree tree = route_tree_at_target(&r->conf, target_of(r));
+
+	tree.has_prefix_key = prefix_value_is_copied(&r->conf);
+	return tree;
 }
 
 void agent_mark_overlaps(struct agent_route *r)

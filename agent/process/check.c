@@ -4,9 +4,11 @@
 #include "agent/process/check.h"
 
 #include "agent/process/find_pairs.h"
+#include "agent/process/prefix_owner.h"
 #include "agent/route/identity/fingerprint.h"
 #include "agent/route/route.h"
 #include "agent/rules/filter.h"
+#include "agent/rules/prefix_value.h"
 #include "agent/rules/slips.h"
 #include "agent/write/shared.h"
 #include "store/internal/nesting.h"
@@ -199,6 +201,26 @@ int check_find_partners(const struct store_registry *registry,
 		*out = NULL;
 	}
 	return rv;
+}
+
+void check_yield_prefix_values(const struct store_registry *registry,
+			       struct conf *conf)
+{
+	struct stores_of_conf p = {0};
+	struct kv_err later = {0};
+	bool is_valid = conf->n_routes > 1 &&
+			name_stores(registry, conf, "", &p, &later) == KV_OK;
+
+	for (size_t i = 0; is_valid && i < p.n; i++) {
+		struct conf_route *r = &conf->routes[i];
+
+		if (r->prefix_value == CONF_PREFIX_VALUE_AUTO &&
+		    prefix_value_is_copied(r) &&
+		    prefix_owner_is_other(&p.ends[i])) {
+			r->prefix_value = CONF_PREFIX_VALUE_SKIP;
+		}
+	}
+	forget_stores(&p);
 }
 
 /* ---- the same target ---- */

@@ -4,6 +4,7 @@
 #include <libgen.h>
 #include <unistd.h>
 
+#include "store/internal/prefix_key.h"
 #include "store/store_ops.h"
 
 #define EMPTY_IDENTITY "empty"
@@ -144,8 +145,8 @@ int empty_open_as(const struct store_registry *known, struct sched *sched,
 		store_forget(named);
 		return status;
 	}
-	/* Only a store with a prefix can have a value there. */
-	*out = store_uri(named)->prefix_n > 0
+	/* With a prefix, it has a place for the value there. */
+	*out = store_holds_prefix_value(named)
 		   ? open_uri(sched, "empty://here/prefix")
 		   : empty_open(sched);
 	((struct empty *)(*out)->impl)->named = named;

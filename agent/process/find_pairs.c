@@ -119,7 +119,8 @@ int pair_check(const struct conf_route *a, const struct conf_route *b,
 			       "escape setting",
 			       a->name, b->name);
 	}
-	if (a->prefix_value != b->prefix_value) {
+	if ((a->prefix_value == CONF_PREFIX_VALUE_COPY) !=
+	    (b->prefix_value == CONF_PREFIX_VALUE_COPY)) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "routes %s and %s are a pair, and need the same "
 			       "prefix_value setting",

@@ -549,6 +549,7 @@ struct diff *diff_open(const struct diff_params *p)
 				  .state = p->state,
 				  .route = p->route,
 				  .sort_only = !p->owned,
+				  .shows_foreign_prefix = !p->owned,
 				  .count = true,
 				  .after = p->after,
 				  .has_witnesses = p->has_witnesses,

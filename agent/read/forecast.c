@@ -9,6 +9,7 @@
 #include "agent/rules/filter.h"
 #include "store/internal/backup.h"
 #include "store/internal/page_nodes.h"
+#include "store/internal/prefix_key.h"
 #include "store/internal/unreadable.h"
 
 /* Where an API server keeps its objects by default. */
@@ -216,11 +217,26 @@ bool forecast_source_is_empty(const struct forecast *f)
 
 /* ---- both stores ---- */
 
+/* Has the target no place for the value at the prefix, or does it hide that? */
+static bool lacks_prefix_key(const struct forecast *f,
+			     const struct merge_item *item)
+{
+	if (f->target == NULL ||
+	    !slice_eq(item->key, slice_str(STORE_PREFIX_KEY))) {
+		return false;
+	}
+	return item->cause == STATE_CAUSE_TARGET_HIDDEN ||
+	       !store_holds_prefix_value(f->target);
+}
+
 static enum finding_kind kind_of_refusal(const struct forecast *f,
 					 const struct merge_item *item)
 {
 	if (item->cause == STATE_CAUSE_OMITTED) {
 		return FINDING_OMITTED;
+	}
+	if (lacks_prefix_key(f, item)) {
+		return FINDING_PREFIX_VALUE;
 	}
 	if (item->cause != STATE_CAUSE_UNFIT) {
 		return FINDING_UNREADABLE;

@@ -38,9 +38,8 @@ struct forecast {
 	/* The owner may set these. */
 	struct inventory *inventory;
 	struct forecast_saved saved;
-	size_t prefix_value; /* its bytes, if it is left out */
-	bool has_all_pages;  /* of a failover: it has read the whole source */
-	bool is_kubernetes;  /* the tree is that of an API server */
+	bool has_all_pages; /* of a failover: it has read the whole source */
+	bool is_kubernetes; /* the tree is that of an API server */
 
 	/* Counts and examples. Some have the store's reason as their text. */
 	struct finding seen[FINDING_KINDS];

@@ -112,11 +112,6 @@ static void describe_selection(struct forecast *f)
 	add_keys(f, FINDING_UNLISTED, "unreadable and may hide included keys",
 		 "make such keys readable, or exclude them");
 	describe_hiding(f);
-	add(f, FINDING_PREFIX_VALUE, f->prefix_value > 0,
-	    "the value of the prefix itself (%zu %s) is not copied: %s to "
-	    "include it",
-	    f->prefix_value, plural(f->prefix_value, "byte", "bytes"),
-	    has_options ? "use --prefix-value copy" : "set prefix_value: copy");
 	add_keys(f, FINDING_HIDDEN, "left out by the source's URI",
 		 "remove data= or ephemerals= to include such znodes");
 	add_keys(f, FINDING_EXCLUDED,
@@ -164,6 +159,8 @@ static void describe_refused(struct forecast *f)
 	add_keys(f, FINDING_BAD_NAME, "not validly named for the target",
 		 may_escape ? "use --escape percent, or --exclude such keys"
 			    : "rename or --exclude such keys");
+	add(f, FINDING_PREFIX_VALUE, f->seen[FINDING_PREFIX_VALUE].n, "%s",
+	    f->seen[FINDING_PREFIX_VALUE].text);
 }
 
 /* ---- what would arrive changed ---- */

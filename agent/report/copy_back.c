@@ -98,6 +98,8 @@ char *copy_back_arguments(const struct agent_route *r, bool only_missing)
 	}
 	if (conf->prefix_value == CONF_PREFIX_VALUE_COPY) {
 		add_option(&line, "--prefix-value", "copy");
+	} else if (conf->prefix_value == CONF_PREFIX_VALUE_SKIP) {
+		add_option(&line, "--prefix-value", "skip");
 	}
 	if (conf->counters == CONF_COUNTERS_KEEP) {
 		add_option(&line, "--counters", "keep");

@@ -126,9 +126,6 @@ struct route_status {
 	uint64_t intents;  /* keys whose writes are not settled */
 	uint64_t left_out; /* keys that the source's URI leaves out */
 	char left_out_text[KV_ERR_TEXT_MAX]; /* an example, and what to do */
-	/* Bytes of the value at the source's prefix itself, which is left out;
-	 * 0: there is none. */
-	uint64_t left_out_value;
 	/* A route that does not follow: leased keys of the source that became
 	 * persistent keys at the target, see made_persistent.h. */
 	uint64_t made_persistent;

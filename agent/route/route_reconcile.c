@@ -221,12 +221,6 @@ static void on_left_out(struct left_out *b)
 		return;
 	}
 	left_out_watch_log(&r->left_out);
-	if (b->value > 0) {
-		LOG_OUTCOME("the value of the prefix itself is left out; set "
-			    "prefix_value: copy to copy it",
-			    LOG_S("route", r->p.conf->name),
-			    LOG_U("bytes", b->value));
-	}
 	if (r->p.dry_run) {
 		left_out_finish_forecast(b, r->seed.forecast);
 		end_dry_run(r);

@@ -208,7 +208,6 @@ void route_status(const struct route *r, struct route_status *out)
 	out->foreign = r->env.lists.foreign;
 	out->held_keys = r->env.lists.held;
 	out->left_out = r->left_out.found.names;
-	out->left_out_value = r->left_out.found.value;
 	memcpy(out->left_out_text, r->left_out.found.text,
 	       sizeof out->left_out_text);
 	/* A route that follows deletes them when they end at the source. */

@@ -337,6 +337,15 @@ static void on_heard(struct follow *f, struct slice key)
 	r->listener.heard(r->listener.heard_ctx, key);
 }
 
+void route_on_prefix_changed(struct prefix_watch *p)
+{
+	struct route *r = kv_container_of(p, struct route, prefix);
+
+	if (r->listener.heard != NULL) {
+		on_heard(&r->follow, slice_str(STORE_PREFIX_KEY));
+	}
+}
+
 void route_hear(struct route *r, void (*heard)(void *ctx, struct slice key),
 		void *ctx)
 {
@@ -347,6 +356,7 @@ void route_hear(struct route *r, void (*heard)(void *ctx, struct slice key),
 
 void route_want(struct route *r, uint64_t index)
 {
+	prefix_watch_check(&r->prefix);
 	follow_want(&r->follow, index);
 	/* ZooKeeper and Consul act on that only with the next pull. */
 	if (r->follow.watch != NULL) {
@@ -357,7 +367,8 @@ void route_want(struct route *r, uint64_t index)
 bool route_has_passed(const struct route *r, uint64_t index)
 {
 	return upkeep_follows(&r->u) && !r->u.trouble &&
-	       follow_reached(&r->follow) >= index;
+	       follow_reached(&r->follow) >= index &&
+	       prefix_watch_is_settled(&r->prefix);
 }
 
 bool route_has(const struct route *r, uint64_t index)

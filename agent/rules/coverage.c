@@ -2,6 +2,7 @@
 #include "agent/rules/coverage.h"
 
 #include "agent/rules/filter.h"
+#include "agent/rules/prefix_value.h"
 
 /* ---- writing the settings ---- */
 
@@ -50,6 +51,8 @@ struct slice coverage_settings(const struct conf_route *conf,
 	}
 	if (conf->prefix_value == CONF_PREFIX_VALUE_COPY) {
 		add_setting(&b, "prefix_value", "copy");
+	} else if (prefix_value_is_copied(conf)) {
+		add_setting(&b, "prefix_value", "auto");
 	}
 	for (size_t i = 0; i < conf->n_include; i++) {
 		add_setting(&b, "include", conf->include[i]);

@@ -324,8 +324,7 @@ bool filter_is_meta(const struct conf_route *route, struct slice source_key)
 bool filter_pass(const struct conf_route *route, struct slice source_key)
 {
 	if (slice_eq(source_key, slice_str(STORE_PREFIX_KEY))) {
-		return true; /* this key is there only if `prefix_value` asks
-				for it */
+		return true; /* see prefix_value.h */
 	}
 	return !filter_is_meta(route, source_key) &&
 	       !filter_excludes(route, source_key) &&

@@ -31,7 +31,6 @@
 	X(STALE,        "stale",           false) \
 	X(UNFIT,        "only_copy",       false) \
 	X(ACLS,         "acls_lost",       false) \
-	X(PREFIX_VALUE, "prefix_value",    false) \
 	X(DROPPED,      "dropped",         false) \
 	X(COUNTERS_LOST, "counters_lost",  false) \
 	X(PATTERN,      "pattern",         false) \
@@ -41,6 +40,7 @@
 	X(TOO_LARGE,    "too_large",       true) \
 	X(BAD_NAME,     "bad_name",        true) \
 	X(OMITTED,      "not_included",    true) \
+	X(PREFIX_VALUE, "prefix_value",    true) \
 	X(OCCUPIED,     "occupied",        true) \
 	X(DOUBLED,      "doubled_slash",   true) \
 	X(UNLISTED,     "unlisted",        true) \

@@ -148,8 +148,7 @@ void left_out_begin(struct left_out *b, struct store *source,
 	b->prefix_key = slice_str(STORE_PREFIX_KEY);
 	b->scan = (struct store_scan){
 	    .keys = &b->prefix_key, .n_keys = 1, .cb = value_cb, .data = b};
-	if (!store_carries_prefix_value(source) ||
-	    store_has_counters(source, source)) {
+	if (b->wants_value || store_has_counters(source, source)) {
 		b->busy = store_scan(source, &b->scan) == KV_OK;
 	}
 }
@@ -183,7 +182,6 @@ void left_out_finish_forecast(const struct left_out *b, struct forecast *f)
 {
 	f->saved.left_out = b->names;
 	memcpy(f->saved.left_out_text, b->text, sizeof b->text);
-	f->prefix_value = b->value;
 	if (b->counter > 0) {
 		outline_add_counter(&f->outline, b->prefix_key, b->counter,
 				    b->children);

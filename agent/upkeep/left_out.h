@@ -1,8 +1,8 @@
 /* left_out.h: finds keys that a reader may expect of a source's URI, but that
- * the URI leaves out: names that do not begin with '/', and the value of the
- * prefix itself. The route, `diff` and `store` report them.
+ * the URI leaves out: names that do not begin with '/'. The route, `diff` and
+ * `store` report them. It also reads what a scan does not show of the prefix.
  *
- *   a scan of the source begins --> left_out_begin: reads the prefix's value
+ *   a scan of the source begins --> left_out_begin: reads the prefix
  *   the scan has ended          --> left_out_find: reads the names --> done
  */
 #ifndef KV_LEFT_OUT_H
@@ -14,6 +14,7 @@
 
 struct left_out {
 	bool has_no_target; /* [in] the advice is for a single URI */
+	bool wants_value;   /* [in] read `value` */
 	/* Results. */
 	uint64_t names;		    /* how many names are left out */
 	char text[KV_ERR_TEXT_MAX]; /* an example, and how to include them */

@@ -1,17 +1,57 @@
-/* prefix.c: copies the value at the source's prefix itself (prefix_value:
- * copy). */
+/* prefix.c: follows the value at the source's prefix itself. */
 #include "agent/upkeep/prefix.h"
 
+#include "agent/rules/prefix_value.h"
 #include "agent/write/reread.h"
+#include "store/internal/prefix_key.h"
 
 #define RETRY_MS 2000
+/* A login that may not read the key is common, and each attempt is a warning in
+ * the server's log. The pause doubles up to this. */
+#define DENIED_MAX_MS ((uint64_t)5 * 60 * 1000)
+/* The watch is trusted to have reported the changes that are this old. */
+#define REPORTED_MS 3000
 
-static void read_next(struct prefix_watch *p);
-
-static void retry(void *ctx)
+/* Has both stores read. If the target has no place for the value, only its
+ * entry in the quarantine comes or goes. */
+static void hand_over(struct prefix_watch *p, const struct store_pair *pair)
 {
-	prefix_watch_follow(ctx);
+	struct route_env *env = p->u->env;
+	struct slice key = slice_str(STORE_PREFIX_KEY);
+	struct batch *b = batch_new(sched_now(env->sched));
+
+	if (prefix_value_is_auto(env->conf, key) &&
+	    !prefix_value_is_set(pair)) {
+		pair = NULL;
+	}
+	reread_add_seen(env, b, key, pair);
+	p->handed = reread_hand_over(env, b);
 }
+
+/* `pair` NULL: the source has no value. */
+static void see(struct prefix_watch *p, const struct store_pair *pair)
+{
+	struct prefix_seen was = p->seen, now = {.is_known = true};
+
+	if (pair != NULL) {
+		now.unreadable = pair->unreadable;
+		now.index = pair->index;
+	}
+	if (was.is_known && was.unreadable == now.unreadable &&
+	    was.index == now.index) {
+		return;
+	}
+	p->seen = now;
+	hand_over(p, pair);
+	if (was.is_known) {
+		p->changed(p);
+	}
+}
+
+/* ---- the watch ---- */
+
+static void open_watch(void *ctx);
+static void read_next(struct prefix_watch *p);
 
 /* Closes the watch. Unless the route stops, another one is opened later. */
 static void close_watch(void *ctx)
@@ -22,36 +62,51 @@ static void close_watch(void *ctx)
 		store_watch_close(p->watch);
 		p->watch = NULL;
 	}
-	scope_timer_start(p->u->run, &p->timer, RETRY_MS, retry, p);
+	scope_timer_start(p->u->run, &p->timer, KV_MAX(p->denied_ms, RETRY_MS),
+			  open_watch, p);
+}
+
+static void see_batch(struct prefix_watch *p, const struct store_batch *batch)
+{
+	const struct store_change *c =
+	    batch->n > 0 ? &batch->changes[batch->n - 1] : NULL;
+
+	if (c != NULL && c->action != STORE_DELETE) {
+		see(p, &(struct store_pair){.key = c->key,
+					    .value = c->value,
+					    .index = c->index,
+					    .unreadable = c->unreadable,
+					    .leased = c->leased});
+	} else if (c != NULL || batch->init) {
+		see(p, NULL);
+	}
+}
+
+static void note_denial(struct prefix_watch *p)
+{
+	p->denied_ms =
+	    KV_MIN(KV_MAX(2 * p->denied_ms, RETRY_MS), DENIED_MAX_MS);
+	see(p, &(struct store_pair){.key = slice_str(STORE_PREFIX_KEY),
+				    .unreadable = true});
 }
 
 static void next_cb(struct store_next *req)
 {
 	struct prefix_watch *p = req->data;
-	struct slice key = slice_str(STORE_PREFIX_KEY);
-	bool begins = req->batch != NULL && req->batch->init;
-	bool has_changed = req->batch != NULL && req->batch->n > 0;
+	bool goes_on = scope_end(&p->pulling) && !p->u->draining;
 
+	if (goes_on && req->err.status == KV_OK) {
+		p->denied_ms = 0;
+		see_batch(p, req->batch);
+	} else if (goes_on && req->err.status == KV_DENIED) {
+		note_denial(p);
+	}
 	store_batch_free(req->batch);
-	if (!scope_end(&p->pulling) || p->u->draining ||
-	    req->err.status != KV_OK) {
+	if (goes_on && req->err.status == KV_OK) {
+		read_next(p);
+	} else {
 		close_watch(p);
-		return;
 	}
-	if (!store_carries_prefix_value(p->u->env->target)) {
-		/* The target has no such key, and only a scan quarantines it.
-		 */
-		if (has_changed && !begins) {
-			upkeep_want(p->u)->reconcile =
-			    "the value at the prefix has changed";
-		}
-	} else if (begins || has_changed) {
-		struct batch *b = batch_new(sched_now(p->u->env->sched));
-
-		reread_add(b, key, key, 0);
-		reread_hand_over(p->u->env, b);
-	}
-	read_next(p);
 }
 
 static void read_next(struct prefix_watch *p)
@@ -64,13 +119,102 @@ static void read_next(struct prefix_watch *p)
 	}
 }
 
-void prefix_watch_follow(struct prefix_watch *p)
+static void open_watch(void *ctx)
 {
-	struct store *source = p->u->env->source;
+	struct prefix_watch *p = ctx;
 	struct store_watch_params params = {.key = slice_str(STORE_PREFIX_KEY)};
 
-	if (store_carries_prefix_value(source) && upkeep_may_work(p->u)) {
-		p->watch = store_watch_open(source, &params);
+	if (upkeep_may_work(p->u)) {
+		p->watch = store_watch_open(p->u->env->source, &params);
 		read_next(p);
 	}
+}
+
+/* ---- the check ---- */
+
+static void start_check(void *ctx);
+
+static void check_cb(struct named *read)
+{
+	struct prefix_watch *p = read->data;
+	bool goes_on = scope_end(&p->reading) && upkeep_may_work(p->u);
+	bool has_failed = read->page == NULL;
+
+	if (goes_on && !has_failed) {
+		p->checked_ms = p->asked_ms;
+		see(p, named_find(read, slice_str(STORE_PREFIX_KEY)));
+	}
+	named_free(read);
+	p->is_check_due = p->is_check_due || has_failed;
+	if (goes_on && p->is_check_due) {
+		scope_timer_start(p->u->run, &p->check_timer,
+				  has_failed ? RETRY_MS : 0, start_check, p);
+	}
+}
+
+static void cancel_check(void *read)
+{
+	named_cancel(read);
+}
+
+static void start_check(void *ctx)
+{
+	struct prefix_watch *p = ctx;
+
+	if (!p->is_check_due || scope_is_pending(&p->reading) ||
+	    !upkeep_may_work(p->u)) {
+		return;
+	}
+	p->is_check_due = false;
+	p->asked_ms = sched_now(p->u->env->sched);
+	p->read = (struct named){
+	    .store = p->u->env->source, .cb = check_cb, .data = p};
+	named_add(&p->read, slice_str(STORE_PREFIX_KEY));
+	scope_begin(p->u->run, &p->reading, cancel_check, &p->read);
+	named_start(&p->read);
+}
+
+/* ---- the interface ---- */
+
+void prefix_watch_follow(struct prefix_watch *p)
+{
+	const struct route_env *env = p->u->env;
+
+	p->is_on = prefix_value_is_copied(env->conf) &&
+		   store_has_prefix_key(env->source);
+	p->seen.is_known = false;
+	p->handed = 0;
+	p->denied_ms = 0;
+	if (p->is_on) {
+		open_watch(p);
+		start_check(p);
+	}
+}
+
+void prefix_watch_check(struct prefix_watch *p)
+{
+	if (p->is_on) {
+		p->is_check_due = true;
+		start_check(p);
+	}
+}
+
+bool prefix_watch_is_settled(const struct prefix_watch *p)
+{
+	return !p->is_check_due && !scope_is_pending(&p->reading) &&
+	       upkeep_is_reread(p->u, p->handed);
+}
+
+bool prefix_watch_has_as_of(struct prefix_watch *p, uint64_t when_ms)
+{
+	if (!p->is_on || when_ms + REPORTED_MS < sched_now(p->u->env->sched)) {
+		return true;
+	}
+	if (p->checked_ms > when_ms) {
+		return upkeep_is_reread(p->u, p->handed);
+	}
+	if (!scope_is_pending(&p->reading)) {
+		prefix_watch_check(p);
+	}
+	return false;
 }

@@ -140,8 +140,9 @@ routes:
     lease_ttl: 60s
 
     # The value stored at the prefix itself (in ZooKeeper, the data of the
-    # prefix's znode): skip (default) or copy.
-    prefix_value: skip
+    # prefix's znode): auto (default; copy it unless it is empty or the route
+    # has an include), skip, or copy (always).
+    prefix_value: auto
 
     # The counters of sequential names, from ZooKeeper to ZooKeeper:
     #   drop  start at 0 at the target (default)

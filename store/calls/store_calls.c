@@ -5,6 +5,7 @@
  *   check the result                  --> callback
  */
 #include "store/calls/store_impl.h"
+#include "store/internal/prefix_key.h"
 #include "store/internal/source.h"
 
 static void deliver_scan(struct store_req *r)
@@ -60,7 +61,8 @@ int scan_plain(struct store *st, struct store_scan *req)
 
 bool store_carries_prefix_value(const struct store *st)
 {
-	return (st->flags & STORE_PREFIX_VALUE) != 0 && st->uri->prefix_n > 0;
+	return (st->flags & STORE_PREFIX_VALUE) != 0 &&
+	       store_has_prefix_key(st);
 }
 
 int store_scan(struct store *st, struct store_scan *req)

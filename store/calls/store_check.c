@@ -7,6 +7,7 @@
 
 #include "store/calls/store_impl.h"
 #include "store/internal/limits.h"
+#include "store/internal/prefix_key.h"
 
 struct slice check_strip_dir(struct slice dir)
 {
@@ -33,7 +34,7 @@ int check_key(const struct store *st, struct slice key, struct kv_err *err)
 	char text[SLICE_PRINT_MAX];
 
 	if (store_is_prefix_key(key)) {
-		return st->uri->prefix_n > 0
+		return store_has_prefix_key(st)
 			   ? KV_OK
 			   : kv_fail_tagged(
 				 err, KV_INVALID_KEY, KV_TAG_NAMES_KEY,

@@ -11,6 +11,7 @@
 #include "store/base/text/host.h"
 #include "store/calls/store_impl.h"
 #include "store/internal/nesting.h"
+#include "store/internal/prefix_key.h"
 
 struct slice store_stored_key(const struct store *st, struct arena *a,
 			      struct slice key)
@@ -19,7 +20,7 @@ struct slice store_stored_key(const struct store *st, struct arena *a,
 	uint8_t *p;
 
 	if (store_is_prefix_key(key)) {
-		key.n = 0;
+		key = slice_str(st->uri->prefix_n > 0 ? "" : STORE_PREFIX_SLOT);
 	}
 	n = st->uri->prefix_n + key.n;
 	p = arena_alloc(a, n);

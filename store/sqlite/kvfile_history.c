@@ -6,16 +6,33 @@
  * search one of the tables to its end. */
 #include "store/sqlite/kvfile_sql.h"
 
+#include "store/internal/prefix_key.h"
+
 /* These bound the memory of a page, and the length of its transaction. */
 #define PAGE_EVENTS 2000U
 #define PAGE_BYTES ((size_t)4 << 20)
 
+static struct slice name_of(const struct store *st,
+			    const struct store_history *req,
+			    struct slice stored)
+{
+	if (req->key.n > 0) {
+		return req->key;
+	}
+	if (st->uri->prefix_n == 0 && store_carries_prefix_value(st) &&
+	    slice_eq(stored, slice_str(STORE_PREFIX_SLOT))) {
+		return slice_str(STORE_PREFIX_KEY);
+	}
+	return store_relative_key(st, stored);
+}
+
 /* The event has no time yet, and its bytes are valid until the next step. */
 static struct store_event event_of(const struct store *st,
+				   const struct store_history *req,
 				   const struct query *q)
 {
 	return (struct store_event){
-	    .key = store_relative_key(st, stmt_column(q->s, COLUMN_KEY)),
+	    .key = name_of(st, req, stmt_column(q->s, COLUMN_KEY)),
 	    .revision = query_uint(q, COLUMN_REVISION),
 	    .deleted = sqlite3_column_type(q->s, COLUMN_VALUE) == SQLITE_NULL,
 	    .value = stmt_column(q->s, COLUMN_VALUE)};
@@ -84,7 +101,7 @@ static int fill_page(struct kvfile *f, const struct store *st,
 	query_bind_uint(&q, 3, newest);
 	query_bind_uint(&q, 4, !req->names_only);
 	while (query_step(&q)) {
-		struct store_event e = event_of(st, &q);
+		struct store_event e = event_of(st, req, &q);
 		int rc;
 
 		if (sqlite3_errcode(f->h) == SQLITE_NOMEM) {

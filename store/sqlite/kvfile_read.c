@@ -80,13 +80,12 @@ static bool scan_range(const struct store *st, const struct store_scan *req,
 	return true;
 }
 
-/* Adds a row to the page. Its columns are key, revision and, if `value`, the
- * value. */
-static int add_pair(struct kvfile *f, const struct store *st, sqlite3_stmt *s,
+/* Adds a row to the page under the name `key`, unless that is empty. Its
+ * columns are key, revision and, if `value`, the value. */
+static int add_pair(struct kvfile *f, struct slice key, sqlite3_stmt *s,
 		    bool value, struct store_page *page, size_t *cap,
 		    struct kv_err *err)
 {
-	struct slice key = store_relative_key(st, stmt_column(s, 0));
 	struct store_pair *pair;
 
 	if (sqlite3_errcode(f->h) == SQLITE_NOMEM) {
@@ -187,7 +186,8 @@ static int scan_rows(struct kvfile *f, const struct store *st,
 			page->more = true;
 			return count_rest(f, st, req, &r, page);
 		}
-		rc = add_pair(f, st, s, value, page, &cap, &req->err);
+		rc = add_pair(f, store_relative_key(st, stmt_column(s, 0)), s,
+			      value, page, &cap, &req->err);
 		if (rc != KV_OK) {
 			return rc;
 		}
@@ -242,8 +242,8 @@ static int scan_keys(struct kvfile *f, const struct store *st,
 			return kvfile_fail(f, rc, "reading a key", &req->err);
 		}
 		if (s != NULL) {
-			rv = add_pair(f, st, s, !req->names_only, page, &cap,
-				      &req->err);
+			rv = add_pair(f, req->keys[i], s, !req->names_only,
+				      page, &cap, &req->err);
 		} else if (req->with_gone && !f->view.on) {
 			rv = add_gone(f, req->keys[i], stored, page, &cap,
 				      &req->err);
@@ -372,13 +372,20 @@ static bool is_lost(const struct kvfile_head *head, uint64_t after)
 	return after > head->index || after < head->floor;
 }
 
-/* Adds a row to the batch. Its columns are key, revision, value, and whether
- * the key is missing in kv. */
-static int add_change(struct kvfile *f, const struct store *st, sqlite3_stmt *s,
+static struct slice watched_name(const struct store *st,
+				 const struct kvfile_cursor *c,
+				 struct slice stored)
+{
+	return c->is_prefix_key ? slice_str(STORE_PREFIX_KEY)
+				: store_relative_key(st, stored);
+}
+
+/* Adds a row to the batch under the name `key`, unless that is empty. Its
+ * columns are key, revision, value, and whether the key is missing in kv. */
+static int add_change(struct kvfile *f, struct slice key, sqlite3_stmt *s,
 		      struct store_batch *batch, size_t *cap,
 		      struct kv_err *err)
 {
-	struct slice key = store_relative_key(st, stmt_column(s, 0));
 	bool gone = sqlite3_column_int(s, 3) != 0;
 	struct store_change *c;
 
@@ -434,7 +441,8 @@ static int change_rows(struct kvfile *f, const struct store *st,
 			c->lacks_room = true;
 			return KV_OK;
 		}
-		status = add_change(f, st, q.s, b, &cap, err);
+		status = add_change(f, watched_name(st, c, stmt_column(q.s, 0)),
+				    q.s, b, &cap, err);
 		if (status != KV_OK) {
 			return status;
 		}
@@ -481,7 +489,7 @@ static int add_present(struct kvfile *f, const struct store *st,
 	if (s == NULL) {
 		return KV_OK;
 	}
-	change = store_batch_add(b, &cap, store_relative_key(st, key),
+	change = store_batch_add(b, &cap, watched_name(st, c, key),
 				 stmt_column(s, 2));
 	if (change == NULL || sqlite3_errcode(f->h) == SQLITE_NOMEM) {
 		return no_memory(err);

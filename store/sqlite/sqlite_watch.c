@@ -14,6 +14,7 @@
  * file also wakes it.
  */
 #include "store/internal/allowance.h"
+#include "store/internal/prefix_key.h"
 #include "store/sqlite/sqlite_impl.h"
 
 static void submit_changes(struct sqlite_watch *wi)
@@ -118,8 +119,9 @@ static int make_range(struct store_watch *w, struct sqlite_watch *wi,
 	size_t n;
 	uint8_t *p;
 
-	if (store_is_prefix_key(name)) {
-		name.n = 0;
+	wi->cursor.is_prefix_key = store_is_prefix_key(name);
+	if (wi->cursor.is_prefix_key) {
+		name = slice_str(u->prefix_n > 0 ? "" : STORE_PREFIX_SLOT);
 	}
 	n = u->prefix_n + name.n;
 	p = kv_malloc(2 * (n + 1));

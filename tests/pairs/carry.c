@@ -715,15 +715,14 @@ static void history_is_not_carried(struct suite *s)
 	}
 }
 
-/* The key at the prefix itself is not in the tree. */
-static void prefix_is_no_key(struct suite *s)
+static void carries_prefix_value(struct suite *s)
 {
 	suite_route(s);
 	suite_put(s, SOURCE, "/k", "v");
 	suite_put(s, SOURCE, "", "at the prefix");
 	suite_once(s, 0, NULL);
-	CHECK(s, suite_count(s, TARGET) == 1);
-	CHECK(s, !suite_is(s, TARGET, "", "at the prefix"));
+	CHECK(s, suite_is(s, TARGET, "/k", "v"));
+	CHECK(s, suite_is(s, TARGET, "", "at the prefix"));
 }
 
 /* ---- all pairs ------------------------------------------------------------*/
@@ -740,7 +739,7 @@ static const struct row rows[] = {
     {"access_lists", access_lists, when_source_is_zk},
     {"carries_transactions", carries_transactions, when_transactions_show},
     {"history_is_not_carried", history_is_not_carried, NULL},
-    {"prefix_is_no_key", prefix_is_no_key, NULL},
+    {"carries_prefix_value", carries_prefix_value, NULL},
 };
 
 /* test_dir_mirror.sh checks what a folder carries. */

@@ -419,18 +419,7 @@ static int report_left_out(const struct job *j)
 {
 	const char *route = j->is_one_of_many ? j->label : "";
 	const char *colon = j->is_one_of_many ? ": " : "";
-	char bytes[32];
 
-	if (j->left_out.value > 0) {
-		(void)cli_complain(
-		    CLI_OK,
-		    "diff: %s%sthe value of the prefix itself (%s) is not "
-		    "compared; %s includes it",
-		    route, colon,
-		    summary_bytes(bytes, sizeof bytes, j->left_out.value),
-		    j->file != NULL ? "prefix_value: copy"
-				    : "--prefix-value copy");
-	}
 	if (j->left_out.names > 0) {
 		return cli_complain(CLI_DIFFERENT, "diff: %s%s%s", route, colon,
 				    j->left_out.text);

@@ -271,23 +271,6 @@ static int report_not_copied(struct sync_pass *s)
 	return code;
 }
 
-static void warn_of_prefix_value(const struct sync_pass *s)
-{
-	const struct route_status *st = &s->shot.last;
-	char bytes[32];
-
-	if (st->left_out_value > 0) {
-		(void)cli_complain(
-		    CLI_OK,
-		    "%s: the value of the prefix itself is left out (%s); "
-		    "use %s to include it",
-		    s->label,
-		    summary_bytes(bytes, sizeof bytes, st->left_out_value),
-		    s->file != NULL ? "`prefix_value: copy`"
-				    : "--prefix-value copy");
-	}
-}
-
 /* Has the route never had a key to copy, and must the pass fail for that? */
 static bool lacks_keys(const struct sync_pass *s)
 {
@@ -407,7 +390,6 @@ static int report_done(struct sync_pass *s)
 		code = report_left_out(s, report_plan(s));
 		return st->held != NULL ? code : report_no_keys(s, code);
 	}
-	warn_of_prefix_value(s);
 	oneshot_warn(&s->shot);
 	if (st->held != NULL || st->phase == ROUTE_HELD) {
 		(void)oneshot_report(&s->shot);

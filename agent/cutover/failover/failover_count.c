@@ -28,7 +28,8 @@ struct comparison {
 	struct key_table intended;
 	struct state *state;
 	int64_t ledger;
-	size_t at; /* the next pair of the page */
+	bool has_prefix_key; /* the scan would return STORE_PREFIX_KEY */
+	size_t at;	     /* the next pair of the page */
 };
 
 /* A key with the hash of its value, which is all zeros if it is absent. */
@@ -122,6 +123,10 @@ static void compare_row(struct comparison *x, const struct state_row *row)
 	const struct store_pair *pair = find_pair(x, row->key);
 	struct kv_hash hash = {{0}};
 
+	if (pair == NULL && slice_eq(row->key, slice_str(STORE_PREFIX_KEY)) &&
+	    !x->has_prefix_key) {
+		return; /* the scan leaves it out */
+	}
 	if (pair != NULL && is_at_source(x, row)) {
 		x->count->is_extra[x->at] = false;
 	}
@@ -178,6 +183,8 @@ static void compare_work(void *ctx)
 	struct cutover *c = ctx;
 	struct comparison x = {.count = &c->count,
 			       .state = c->agent->state,
+			       .has_prefix_key =
+				   store_carries_prefix_value(c->source),
 			       .ledger = c->failover.ledger};
 	struct slice after = c->count.scan.after;
 	struct arena pages[2] = {0};

@@ -12,7 +12,6 @@
 
 #include "agent/read/left_behind.h"
 #include "agent/rules/filter.h"
-#include "store/internal/refused.h"
 
 void merge_key_set(struct key_buf *b, struct slice key)
 {
@@ -152,6 +151,15 @@ static bool is_stand_in(const struct merge *m, const struct merge_item *item)
 	       content_stands_in(m->p.target, item->target, &item->row->hash);
 }
 
+void merge_check_target(const struct merge *m, struct merge_item *item)
+{
+	if (item->target != NULL && item->target->unreadable &&
+	    item->refused == NULL) {
+		item->refused = env_why_target_hides(m->p.target, item->key);
+		item->cause = STATE_CAUSE_TARGET_HIDDEN;
+	}
+}
+
 /* Reports the smallest key and moves past it, if merge_admits() it. False:
  * item() wants to pause. */
 static bool report_next_key(struct merge *m)
@@ -183,13 +191,7 @@ static bool report_next_key(struct merge *m)
 	}
 	item.may_exist = merge_is_hidden(m, item.key) && item.source == NULL &&
 			 !item.skipped;
-	if (item.target != NULL && item.target->unreadable &&
-	    item.refused == NULL) {
-		item.refused = store_has_refused_name(m->p.target, item.key)
-				   ? STORE_REFUSED_REASON
-				   : ENV_TARGET_HIDDEN;
-		item.cause = STATE_CAUSE_TARGET_HIDDEN;
-	}
+	merge_check_target(m, &item);
 	fill_source_key(m, &item);
 	if (item.outside) {
 		left_behind_check(&m->p, &item, &m->inverse);
@@ -248,7 +250,8 @@ static const struct kv_err *first_error(const struct merge *m)
 static bool is_busy(const struct merge *m)
 {
 	return m->source.busy || m->target.busy || m->ledger.busy ||
-	       named_is_busy(&m->reread);
+	       named_is_busy(&m->reread) || named_is_busy(&m->source.prefix) ||
+	       named_is_busy(&m->target.prefix);
 }
 
 static void free_merge(struct merge *m)
@@ -260,6 +263,7 @@ static void free_merge(struct merge *m)
 	for (int i = 0; i < 2; i++) {
 		store_page_free(sides[i]->page);
 		store_page_free(sides[i]->ahead);
+		named_free(&sides[i]->prefix);
 		merge_key_free(&sides[i]->after);
 		merge_key_free(&sides[i]->last_head);
 	}
@@ -309,11 +313,12 @@ void merge_step(struct merge *m)
 		bool source = merge_side_ready(&m->source);
 		bool target = merge_side_ready(&m->target);
 		bool ledger = merge_ledger_ready(m);
+		bool prefix = merge_prefix_ready(m);
 
 		if (first_error(m) != NULL) {
 			continue;
 		}
-		if (!source || !target || !ledger) {
+		if (!source || !target || !ledger || !prefix) {
 			ERGO(!source, m->source.busy);
 			ERGO(!target, m->target.busy);
 			ERGO(!ledger, m->ledger.busy);
@@ -321,6 +326,8 @@ void merge_step(struct merge *m)
 		}
 		if (m->source.has_head && m->source.head.key.n == 0) {
 			m->running = report_nameless(m) && m->running;
+		} else if (m->is_prefix_due) {
+			m->running = merge_report_prefix(m) && m->running;
 		} else if (merge_needs_limits(m)) {
 			merge_ask_limits(m);
 		} else if (is_at_end(m)) {
@@ -354,6 +361,7 @@ struct merge *merge_open(const struct merge_params *p)
 	m->target.store = p->target;
 	m->target.last_fetched = p->target == NULL;
 	m->target.epoch = p->target_epoch;
+	m->is_prefix_due = merge_wants_prefix(p);
 	m->task.run = task_run;
 	pace_start(&m->pace, sched_now(p->sched));
 	if (p->dir.n > 0) {
@@ -412,6 +420,8 @@ void merge_close(struct merge *m, void (*closed)(void *ctx), void *ctx)
 		paced_cancel(&m->target.scan);
 	}
 	named_cancel(&m->reread);
+	named_cancel(&m->source.prefix);
+	named_cancel(&m->target.prefix);
 	sched_post(m->p.sched, &m->task);
 }
 
@@ -427,7 +437,7 @@ struct slice merge_passed(const struct merge *m)
 
 bool merge_target_has_ended(const struct merge *m)
 {
-	return !m->target.has_head;
+	return !m->target.has_head && !m->is_prefix_due;
 }
 
 uint64_t merge_source_low(const struct merge *m)

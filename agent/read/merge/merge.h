@@ -108,6 +108,8 @@ struct merge_params {
 	/* Without a target: read only what is below this key of the source,
 	 * which must have a name at the target. It stays the caller's. */
 	struct slice dir;
+	/* Report a value at the target's prefix that is no key of the route. */
+	bool shows_foreign_prefix;
 	bool ends_with_source; /* report nothing after the source's last key */
 	/* Ask the source how many keys it has, see merge_progress. */
 	bool count;

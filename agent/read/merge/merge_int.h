@@ -40,6 +40,7 @@ struct side {
 	struct key_buf after;	  /* last key of the last page that came */
 	struct key_buf last_head; /* last head, to check the order */
 	struct store_origin origin;
+	struct named prefix; /* see merge_prefix.c */
 	/* The next key of the stream. */
 	bool has_head;
 	struct env_key head; /* valid with has_head */
@@ -81,6 +82,7 @@ struct merge {
 	struct named reread;
 	bool is_head_reread;
 	bool has_limits;
+	bool is_prefix_due;   /* see merge_prefix.c */
 	struct arena scratch; /* for the head of the source */
 	struct arena inverse; /* for merge_item.source_key */
 	struct sched_task task;
@@ -108,6 +110,16 @@ void merge_step(struct merge *m);
 void merge_key_set(struct key_buf *b, struct slice key);
 void merge_key_free(struct key_buf *b);
 struct slice merge_key_get(const struct key_buf *b);
+/* Sets item->refused if the target does not let its key be read. */
+void merge_check_target(const struct merge *m, struct merge_item *item);
+
+/* merge_prefix.c */
+/* Does such a merge read the value at the prefix by name? */
+bool merge_wants_prefix(const struct merge_params *p);
+/* Is that value read, or not due? False: wait for it, or an error is set. */
+bool merge_prefix_ready(struct merge *m);
+/* Reports it, if it is a key or has a row. False: item() wants to pause. */
+bool merge_report_prefix(struct merge *m);
 
 /* merge_side.c */
 /* Is the next key known, or the end? False: wait for a page, or s->err is set.

@@ -9,6 +9,7 @@
 #include "agent/context/text/escape.h"
 #include "store/base/hash.h"
 #include "store/base/log.h"
+#include "store/internal/prefix_key.h"
 
 #define SUFFIX_BYTES 17 /* "~" and a hash */
 #define LAST_SLOT 0	/* in place of a hash */
@@ -269,15 +270,12 @@ static int by_key(const void *x, const void *y)
 			  : (a->order > b->order) - (a->order < b->order);
 }
 
+/* The names of earlier values are made from the stored name. */
 static void rename_prefix_key(struct saving *s)
 {
 	for (size_t i = 0; i < s->n; i++) {
 		if (slice_eq(s->pairs[i].key, slice_str(STORE_PREFIX_KEY))) {
-			s->pairs[i].key = slice_str(SAVING_PREFIX_KEY);
-			LOG_WARN(
-			    "the value of the prefix itself is saved under "
-			    "another key, which `sync` leaves out",
-			    LOG_S("key", SAVING_PREFIX_KEY));
+			s->pairs[i].key = slice_str(STORE_PREFIX_SLOT);
 		}
 	}
 }

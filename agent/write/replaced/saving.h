@@ -22,9 +22,6 @@
 #define SAVING_KEYS 1000
 #define SAVING_BYTES ((size_t)512 * 1024)
 
-/* A file has no prefix, so STORE_PREFIX_KEY gets this name there. */
-#define SAVING_PREFIX_KEY CONF_META_DEFAULT "/prefix-value"
-
 struct saved_pair {
 	struct slice key, value;
 	size_t order; /* private */

@@ -44,14 +44,14 @@ await 30 "$KVMIRROR" store exists "$ZK" /live/1
 
 note "a source alone"
 check "inspect" inspect "$ZK" --json
-equal "totals" '[7,12,1,1,1,0]' "$(inspect_json '[.keys, .bytes, .leased, .sequential, .acls, .flags]')"
+equal "totals" '[8,15,1,1,1,0]' "$(inspect_json '[.keys, .bytes, .leased, .sequential, .acls, .flags]')"
 equal "subtrees" '"/a 9 3; /a/deep 5 1; /live 1 1; /queue 0 1"' "$(inspect_rows subtrees)"
 equal "children" '"/ 5; /a 2"' "$(inspect_rows 'most_children[:2]')"
-equal "values" '"/a/deep/er/k 5; /a/secret 3"' "$(inspect_rows 'largest_values[:2]')"
+equal "values" '"/a/deep/er/k 5; . 3; /a/secret 3"' "$(inspect_rows 'largest_values[:3]')"
 equal "names" '"/queue/n-0000000000 19"' "$(inspect_rows 'longest_names[:1]')"
 equal "leases" '"/live 1"' "$(inspect_rows leased_subtrees)"
 equal "counters" '"/ids 11 0; /queue 1 1"' "$(inspect_rows counters)"
-equal "findings" '"prefix_value 1 null"' "$(inspect_findings)"
+equal "findings" '""' "$(inspect_findings)"
 check "--depth" inspect "$ZK" --json --depth 1 --include '/a/**'
 equal "subtrees" '"/a 8 2"' "$(inspect_rows subtrees)"
 equal "counters" '""' "$(inspect_rows counters)"
@@ -63,8 +63,8 @@ printf '%s\n' "put /mixed/plain" "put /mixed/"{1..12} "del /mixed/"{1..12} | zk_
 check "a counter beside another child" inspect "$(zk_uri z /mixed)" --json
 equal "counters" '"/ 13 0"' "$(inspect_rows counters)"
 check "text" inspect "$ZK"
-said "7 keys with 12 B of values; 1 is on a lease or session"
-said "3 keys  ###############       /a"
+said "8 keys with 15 B of values; 1 is on a lease or session"
+said "3 keys  ############          /a"
 
 note "it writes nothing"
 check "inspect" inspect "$ZK" sqlite:new.db
@@ -75,7 +75,7 @@ refuse "overlap" 2 inspect "$ZK" "$(zk_uri z /app/copy)"
 
 note "four commands, one list"
 ETCD=$(etcd_uri a /app)
-LOST='"counters_lost 2 /ids; dropped 1 /a/secret; leases 1 /live/1; prefix_value 1 null"'
+LOST='"counters_lost 2 /ids; dropped 1 /a/secret; leases 1 /live/1"'
 check "inspect" inspect "$ZK" "$ETCD" --json
 equal "inspect" "$LOST" "$(inspect_findings)"
 check "dry run" "$KVMIRROR" sync "$ZK" "$ETCD" --dry-run --json

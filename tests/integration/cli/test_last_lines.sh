@@ -85,18 +85,15 @@ at_terminal 0 sync sqlite:many.db "$E/many" --max-bytes 100000
 grep -q '^Copying' said || fail "no 'Copying' in: $(cat said)"
 
 note "a warning appears once"
-expect_etcd_put /odd value
 expect_etcd_put /odd/leased 1 --lease "$(ectl e lease grant 3600 | cut -d ' ' -f 2)"
 expect_etcd_put bare/name 1
 echo "not a database, but long enough to be taken for one" >broken.db
 for how in piped at_terminal; do
 	expect_etcd_put "/$how/leased" theirs
 	$how 0 sync "$E/odd" "$E/$how"
-	one_line_with "prefix itself"
 	one_line_with "--leases skip"
 	one_line_with "replaced.sqlite"
 	$how 0 diff "$E/odd" "$E/$how-repaired" --repair
-	one_line_with "prefix itself"
 	one_line_with "--leases skip"
 	for command in sync "sync --dry-run" diff; do
 		# shellcheck disable=SC2086

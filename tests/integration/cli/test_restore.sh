@@ -145,12 +145,11 @@ done
 equal "JSON" '[2,"put"] [15,"delete"]' "$("$KVMIRROR" store history 'sqlite:own.db?prefix=/t' --json |
 	jq -c 'select(.key == ".") | [.revision, .action]' | paste -sd ' ')"
 
-note "a file without a prefix cannot take the prefix's value"
-agent_start top sync 'sqlite:tree.db?prefix=/s' sqlite:top.db --prefix-value copy --follow --state top.state
+note "a file without a prefix takes the prefix's value"
+agent_start top sync 'sqlite:tree.db?prefix=/s' sqlite:top.db --follow --state top.state
 check "wait" "$KVMIRROR" wait sync --state top.state --timeout 60s
 expect_sql tree.db "INSERT INTO kv VALUES('/s', 1), ('/s/k', 1)"
-is_quarantined() { "$KVMIRROR" status --state top.state --list quarantine | grep 'no prefix'; }
-await 30 is_quarantined
+await 30 "$KVMIRROR" store exists sqlite:top.db /.kvmirror/prefix-value
 await 30 "$KVMIRROR" store exists sqlite:top.db /k
 proc_kill top
 

@@ -38,7 +38,6 @@ proc_stop agent || fail "run ended with $?"
 for key in a b c tmp/1 tmp/2 gone; do
 	put_key "$A/app" "/$key" 1
 done
-ectl a put /app prefix >/dev/null
 put_key "$B/app" /theirs 1
 put_key "$A/held" /a 1
 put_key "$A/moved" /a 1
@@ -70,7 +69,7 @@ note "what differs, but does not block"
 delete "$A/app" /gone
 check "warnings" cutover_route app --dry-run --json
 equal "warnings" "warning revision 1 null; warning excluded 2 /tmp/1; warning foreign 1 /theirs;\
- warning stale 1 /gone; warning prefix_value 1 null" "$(preview_findings)"
+ warning stale 1 /gone" "$(preview_findings)"
 said_like "revision is $(server_revision a) in the old store and $(server_revision b) in the new one"
 check "closed znodes" cutover_route closed --dry-run --json
 equal "closed znodes" "warning dropped 1 /b" "$(preview_findings)"

@@ -43,7 +43,7 @@ check "an old file" "$KVMIRROR" store put 'sqlite:old.db?history=1d' /empty ''
 check "backup" "$KVMIRROR" sync "$(digest_uri /app)&acls=copy" sqlite:old.db --leases skip
 said "attributes=keep"
 equal "its version" 2 "$(format_version old.db)"
-equal "rows" "$(sqlite3 old.db 'SELECT * FROM kv')" "$(sqlite3 zk.db "SELECT substr(key, 5), value FROM kv WHERE key <> '/app'")"
+equal "rows" "$(sqlite3 old.db "SELECT * FROM kv WHERE key <> '/.kvmirror/prefix-value'")" "$(sqlite3 zk.db "SELECT substr(key, 5), value FROM kv WHERE key <> '/app'")"
 for file in sqlite:old.db "$FILE"; do
 	check "diff" "$KVMIRROR" diff "$(digest_uri /app)&acls=copy" "$file" --leases skip
 done

@@ -32,14 +32,34 @@ typed_at_etcd() {
 
 grant_mirror() {
 	typed_at_etcd old 's/readwrite/read/'
-	typed_at_etcd new 's|/app/|/copy/|; /\.kvmirror/s/readwrite/read/'
+	typed_at_etcd new 's|/app|/copy|; /\.kvmirror/s/readwrite/read/'
 	for name in old new; do
 		check "the marks at $name can be read" etcdctl --endpoints "$(etcd_endpoints "$name")" \
 			--user kvmirror:secret --command-timeout 60s get --prefix /.kvmirror/
 	done
 }
-grant_switch() { typed_at_etcd new 's|/app/|/copy/|'; }
+grant_switch() { typed_at_etcd new 's|/app|/copy|'; }
 grant_way_back() { typed_at_etcd old ''; }
+narrow() { echo "$(etcd_uri "$1" /narrow)?user=narrow&password=file:$T/etcd.password"; }
+after_sync() {
+	local name
+
+	note "a role without the prefix's own key"
+	for name in old new; do
+		typed_at_etcd "$name" 's/kvmirror\( \|$\)/narrow\1/g; /app$/d; s|/app/|/narrow/|'
+	done
+	printf 'put /narrow own\nput /narrow/k 1\n' | change_at old
+	check "at both stores" "$KVMIRROR" sync "$(narrow old)" "$(narrow new)" --stateless
+	check "diff" "$KVMIRROR" diff "$(narrow old)" "$(narrow new)"
+	agent_start narrow sync --follow "$(narrow old)" "$(narrow new)" --state narrow.state
+	check "wait" "$KVMIRROR" wait --state narrow.state --timeout 60s
+	check "health" "$KVMIRROR" health --state narrow.state
+	proc_stop narrow || fail "sync: exit code $? after SIGTERM"
+	refuse "a known value, and no right at the target" 1 \
+		"$KVMIRROR" sync "$SOURCE" "$(narrow new)" --stateless
+	said_like "grant access to that key"
+	has new /narrow "/k2 changed" || fail "the other keys were not copied"
+}
 scenario
 
 echo PASS

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # test_left_out.sh: what a URI leaves out is said, with what to write for it:
-# names without the '/' that others begin with, and the value of the prefix
-# itself, which prefix_value: copy carries between all kinds of stores. And leased
+# names without the '/' that others begin with. The value of the prefix
+# itself is not left out, between any kinds of stores. And leased
 # keys: counted where a single pass makes them lasting, left out by leases: skip.
 # And attributes that the target drops: counted, with an example.
 . "$(dirname "$0")/../../fixtures/lib.sh"
@@ -139,7 +139,7 @@ store_start z zk
 store_start f file
 consul_start c
 
-# carries FROM TO: the value crosses in a pass and in a stream, and goes.
+# carries FROM TO SETTING: the value crosses in a pass and in a stream, and goes.
 carries() {
 	local from to
 
@@ -148,17 +148,13 @@ carries() {
 	to=$(prefix_uri "$2" "/from-$1")
 	put_value "$1" /own first
 	put_value "$1" /own/below 1
-	exits_saying "$1: left out" 0 "" sync "$from" "$to"
-	grep -q "the value of the prefix itself is left out" "$T/err" ||
-		fail "$1: nothing says that the value is left out"
-	exits_saying "$1: diff without it" 0 "the prefix itself (5 B) is not compared" \
-		diff "$from" "$to"
-	exits_saying "$1: pass" 0 "" sync "$from" "$to" --prefix-value copy
-	grep -q "the value of the prefix" "$T/err" && fail "$1: $(cat "$T/err")"
+	exits_saying "$1: skipped" 0 "" sync "$from" "$to" --prefix-value skip
+	exits_saying "$1: diff without it" 0 "" diff "$from" "$to" --prefix-value skip
+	exits_saying "$1: diff" 1 "" diff "$from" "$to"
+	exits_saying "$1: pass" 0 "" sync "$from" "$to" --conflict stop
 	stored_value_is "$2" "/from-$1" first || fail "$2: $(value_of "$2" "/from-$1")"
-	exits_saying "$1: diff" 0 "" diff "$from" "$to" --prefix-value copy
-	grep -q "the value of the prefix" "$T/err" && fail "$1: $(cat "$T/err")"
-	agent_start "$1$2" sync "$from" "$to" --prefix-value copy --follow
+	exits_saying "$1: diff" 0 "" diff "$from" "$to"
+	agent_start "$1$2" sync "$from" "$to" --follow --prefix-value "$3"
 	put_value "$1" /own/below 2
 	await 60 stored_value_is "$2" "/from-$1/below" 2
 	put_value "$1" /own second
@@ -167,12 +163,112 @@ carries() {
 	await 60 stored_value_is "$2" "/from-$1" ""
 	stored_value_is "$2" "/from-$1/below" 2 || fail "$2: the rest went, too"
 	proc_stop "$1$2" || fail "$1$2 ended with $?"
-	exits_saying "$1: diff" 0 "" diff "$from" "$to" --prefix-value copy
+	exits_saying "$1: diff" 0 "" diff "$from" "$to" --prefix-value "$3"
 }
-carries e z
-carries z c
-carries c f
-carries f e
+carries e z auto
+carries z c auto
+carries c f auto
+carries f e copy
+
+note "a file without a prefix gives the value back, also from its past"
+put_value z /own kept
+BACKUP="sqlite:$T/own.db"
+exits_saying "backup" 0 "" sync "$(prefix_uri z /own)" "$BACKUP?history=1d"
+put_value z /own newer
+exits_saying "second backup" 0 "" sync "$(prefix_uri z /own)" "$BACKUP?history=1d"
+equal "history" 2 "$("$KVMIRROR" store history "$BACKUP" --json 2>/dev/null | grep -c '"key": *"\."')"
+exits_saying "restore" 0 "" sync "$BACKUP?at=0s" "$(prefix_uri z /restored)"
+stored_value_is z /restored newer || fail "the restore lacks the value"
+agent_start from-file sync "$BACKUP" "$E/from-file" --follow
+await 60 stored_value_is e /from-file newer
+check "put" "$KVMIRROR" store put "$BACKUP" /.kvmirror/prefix-value newest
+await 60 stored_value_is e /from-file newest
+proc_stop from-file || fail "sync ended with $?"
+
+note "the target's own value"
+own_stays() {
+	exits_saying "$*" 0 "" sync "$@"
+	stored_value_is e /theirs own || fail "$*: $(value_of e /theirs)"
+}
+put_value e /theirs own
+put_value z /bare/k 1
+own_stays "$(prefix_uri z /bare)" "$E/theirs" --delete all
+check "empty data" "$KVMIRROR" store put "$(prefix_uri z "")" /bare ""
+own_stays "$(prefix_uri z /bare)" "$E/theirs" --delete all
+own_stays "$(prefix_uri z /own)" "$E/theirs" --include /below
+exits_saying "a conflict" 0 "was saved and replaced" sync "$(prefix_uri z /own)" "$E/theirs"
+stored_value_is e /theirs newer || fail "the source has not won"
+saved=$(grep -o 'sqlite:[^ "]*replaced.sqlite' "$T/err" | tail -n 1)
+own_stays "$saved" "$E/theirs"
+exits_saying "over empty data" 0 "" sync "$E/theirs" "$(prefix_uri z /bare)" --conflict stop
+stored_value_is z /bare own || fail "empty data has stayed"
+ectl e put /theirs "" >/dev/null
+exits_saying "emptied" 0 "" sync "$E/theirs" "$(prefix_uri z /bare)" --conflict stop
+stored_value_is z /bare "" || fail "the copy was not emptied"
+
+note "routes that meet at a prefix"
+for key in /n/{base/in,extra,a/b,a/b/k,p/k}; do
+	put_value e $key "from-${key#/n/}"
+done
+put_value e /n/late/k 1
+put_value e /n/q from-q
+O=$(etcd_uri other)
+cat >"$T/nested.yaml" <<END
+state: $T/nested.state
+routes:
+  - {name: base, source: "$E/n/base", target: "$O/s", exclude: ["/in/**"], conflict: stop}
+  - {name: extra, source: "$E/n/extra", target: "$O/s/in", conflict: stop}
+  - {name: late, source: "$E/n/late", target: "$O/s/in", conflict: stop}
+  - {name: outer, source: "$E/n/a", target: "$O/a", exclude: ["/b/**"], conflict: stop}
+  - {name: inner, source: "$O/a/b", target: "$E/n/a/b", conflict: stop}
+  - {name: there, source: "$E/n/q", target: "$O/q", conflict: stop}
+  - {name: back, source: "$O/q", target: "$E/n/q", conflict: stop}
+  - {name: app, source: "$E/n/p", target: "$O/p"}
+END
+other_has() { [ "$(ectl other get "$1" --print-value-only)" = "$2" ]; }
+nested() { "$KVMIRROR" "$@" -c "$T/nested.yaml"; }
+agent_start nested run "$T/nested.yaml"
+await 30 other_has /s/in from-base/in
+del_value e /n/base/in
+await 30 other_has /s/in from-extra
+await 30 other_has /a/b from-a/b
+put_value e /n/a/b changed
+await 30 other_has /a/b changed
+await 30 other_has /q from-q
+ectl other put /q returned >/dev/null
+await 30 stored_value_is e /n/q returned
+for route in base extra late outer inner there back app; do
+	check "wait for $route" nested wait "$route" --timeout 60s
+done
+equal "conflicts" 0 "$(nested status --json | jq '[.routes[].conflicts] | add')"
+
+note "a value that is written just before a cutover, and one after it"
+check "cutover" nested cutover app --freeze "etcdctl --endpoints $(etcd_endpoints e) put /n/p last"
+other_has /p last || fail "the cutover has lost the value"
+ectl other put /p later >/dev/null
+await 30 stored_value_is e /n/p later
+stop_cleanly nested
+ectl other del "" --prefix >/dev/null
+
+note "a target without a place for it"
+for to in "dir:$T/own" "dir:$T/own2?prefix=/app" "$E?raw_prefix=placeless/"; do
+	exits_saying "$to" 1 "1 key could not be copied" sync "$(prefix_uri z /own)" "$to"
+	grep -q -- "--prefix-value skip" "$T/err" || fail "no remedy: $(cat "$T/err")"
+	exits_saying "$to: planned" 1 "" sync "$(prefix_uri z /own)" "$to" --dry-run --json
+	equal "$to: the finding" prefix_value "$(jq -r '.findings[] | select(.level == "blocking") | .kind' "$T/out")"
+	exits_saying "$to: the rest" 0 "" diff "$(prefix_uri z /own)" "$to" --prefix-value skip
+	exits_saying "$to: accepted" 0 "" sync "$(prefix_uri z /own)" "$to" --prefix-value skip
+done
+quarantined_are() {
+	[ "$("$KVMIRROR" status --state "$T/placeless.state" --json | jq '.routes[0].quarantine')" = "$1" ]
+}
+agent_start placeless sync "$E/from-file" "dir:$T/own3" --follow --state "$T/placeless.state"
+await 30 quarantined_are 1
+ectl e put /from-file "" >/dev/null
+await 30 quarantined_are 0
+put_value e /from-file again
+await 30 quarantined_are 1
+proc_stop placeless || fail "sync ended with $?"
 
 # ---- the key exactly at a raw_prefix -----------------------------------------
 raw_is() { [ "$(ectl e get "$1" --print-value-only)" = "$2" ]; }

@@ -120,7 +120,7 @@ note "the value of the prefix itself"
 store_put e /own ours
 store_put z /own theirs
 route e /own z /own
-check "sync" sync_route --prefix-value copy
+check "sync" sync_route
 equal "the value" '/.kvmirror/prefix-value theirs' "$(saved_in_file "$(saved_paths)")"
 
 note "the source is restored from an old backup"

@@ -39,6 +39,7 @@ $SOURCES        | max_delete: 100%
 $SOURCES        | keep_replaced: off
 $SOURCES        | escape: percent
 $INDEXED        | prefix_value: copy
+$SOURCES        | prefix_value: auto
 $SOURCES        | include: ['/[a-l]*']
 $SOURCES        | exclude: [/private]
 $SOURCES        | limit: all, max_writes: 1000, max_bytes: 10M

@@ -52,7 +52,7 @@ check "inspect" kvmirror inspect "$FILE"
 said Flags
 check "dry run" kvmirror sync "$FILE" "$C/copy" --dry-run
 said /binary
-check "to Consul" kvmirror sync "$FILE" "$C/copy" --prefix-value copy
+check "to Consul" kvmirror sync "$FILE" "$C/copy"
 check "the copy" diff consul.json <(consul_kv export copy | sed 's/"copy/"app/')
 check "diff" kvmirror diff "$C/copy" "$FILE"
 check "put" consul_kv put -flags=7 copy/binary @binary
@@ -60,7 +60,7 @@ refuse "other Flags" 1 kvmirror diff "$FILE" "$C/copy"
 said "changed /binary"
 check "to etcd" kvmirror sync "$FILE" "$E/app"
 said "drops the Flags of 1 key"
-said "the prefix itself is left out"
+check "the value of the prefix" kvmirror store exists "$E" /app
 check "to a backup" kvmirror sync file:below.json sqlite:backup.db
 refuse "another prefix" 1 kvmirror sync 'file:consul.json?prefix=/ap' "$E/none"
 said "no key of the file is below the prefix"

@@ -64,8 +64,10 @@ is_mirrored_from() {
 
 with_sync() {
 	note "sync"
+	echo "put /app own" | change_at old
 	check "a first copy" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state sync.state
 	check "the copy" trees_are_equal
+	equal "the value of the prefix" own "$("$KVMIRROR" store get "${TARGET/\/copy?/?}" /copy)"
 	printf 'put /app/k2 changed\ndel /app/k3\n' | change_at old
 	check "a second pass" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state sync.state
 	check "the changes" trees_are_equal
