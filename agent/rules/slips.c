@@ -108,6 +108,18 @@ static bool renames_every_key(const struct uri *source,
 	       slice_starts(slice_str(target->scheme), slice_str("etcd"));
 }
 
+int slips_check_slashes(const struct uri *source, const struct uri *target,
+			struct kv_err *err)
+{
+	if (renames_every_key(source, target)) {
+		return refuse(err, "the keys come from a URI with an empty "
+				   "raw_prefix, so /x becomes //x; add "
+				   "raw_prefix= to the target's URI, or "
+				   "prefix=/ if you mean it");
+	}
+	return KV_OK;
+}
+
 static int check_uris(const struct uri *source, const struct uri *target,
 		      struct kv_err *err)
 {
@@ -120,13 +132,7 @@ static int check_uris(const struct uri *source, const struct uri *target,
 	if (check_prefix(target, err) != KV_OK) {
 		return kv_wrap(err, "target");
 	}
-	if (renames_every_key(source, target)) {
-		return refuse(err, "target: every name would get another "
-				   "slash, so that /x becomes //x; add "
-				   "raw_prefix= to this URI too, or prefix=/ "
-				   "if you mean it");
-	}
-	return KV_OK;
+	return slips_check_slashes(source, target, err);
 }
 
 /* ---- patterns ---- */

@@ -20,4 +20,8 @@ struct slice pattern_base(const struct uri *u);
  * refused for repeating the prefix. Free it with kv_free. */
 char *pattern_for_source(const char *glob, const char *source) KV_MUSTCHECK;
 
+/* The part of that check which compares the two URIs. */
+int slips_check_slashes(const struct uri *source, const struct uri *target,
+			struct kv_err *err) KV_MUSTCHECK;
+
 #endif /* KV_RULES_SLIPS_H */

@@ -66,20 +66,31 @@ static bool names_tree(const struct uri *u)
 	return has_option || u->prefix_given;
 }
 
-static void warn_of_other_names(const struct uri *file,
-				const struct uri *target)
+/* A whole snapshot below a new prefix disturbs nothing. A tree at the root of a
+ * server lands among the keys of all its applications. */
+static int check_other_names(const struct uri *file, const struct uri *target,
+			     struct kv_err *err)
 {
 	char *from = command_prefix_option(file);
 	char *to = command_prefix_option(target);
+	bool differ = target->path == NULL && strcmp(from, to) != 0;
+	int status = KV_OK;
 
-	if (target->path == NULL && names_tree(file) != names_tree(target) &&
-	    strcmp(from, to) != 0) {
+	if (differ && !names_tree(target)) {
+		status = kv_fail(err, KV_BAD_ARGUMENT,
+				 "only the snapshot's URI has a prefix, so its "
+				 "keys would land at the target's root; add %s "
+				 "to the target's URI, or prefix=/ if you mean "
+				 "the root",
+				 from);
+	} else if (differ && !names_tree(file)) {
 		LOG_WARN("only one URI has a prefix, so the keys get other "
 			 "names than in the snapshot",
-			 LOG_S("snapshot", from), LOG_S("target", to));
+			 LOG_S("target", to));
 	}
 	kv_free(from);
 	kv_free(to);
+	return status;
 }
 
 int snapshot_check_place(const struct store_registry *registry,
@@ -96,8 +107,8 @@ int snapshot_check_place(const struct store_registry *registry,
 
 		status = nesting_check(&keys, "", store_uri(target), err);
 		if (status == KV_OK && store_is_snapshot(source)) {
-			warn_of_other_names(store_uri(source),
-					    store_uri(target));
+			status = check_other_names(store_uri(source),
+						   store_uri(target), err);
 		}
 	}
 	store_forget(source);

@@ -7,8 +7,8 @@
 #include "store/store.h"
 
 /* KV_BAD_ARGUMENT: the source is such a view, and has keys below the target's
- * prefix. Finding that out reads the source. Also warns if a prefix seems to be
- * missing in either URI. */
+ * prefix. Finding that out reads the source. Or it is a snapshot's tree, and
+ * the target's URI names none. */
 int snapshot_check_place(const struct store_registry *registry,
 			 const struct conf_route *route,
 			 struct kv_err *err) KV_MUSTCHECK;

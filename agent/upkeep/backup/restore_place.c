@@ -6,6 +6,7 @@
 #include "agent/context/text/escape.h"
 #include "agent/read/prefix/nesting.h"
 #include "agent/rules/coverage.h"
+#include "agent/rules/slips.h"
 
 static bool prefix_ends_in(const struct uri *u, struct slice end)
 {
@@ -56,6 +57,20 @@ static int refuse(const struct store_manifest *backup, const struct uri *file,
 	return status;
 }
 
+static int check_slashes(const struct store_manifest *backup,
+			 const struct uri *target, struct kv_err *err)
+{
+	struct uri *origin = NULL;
+	int status = KV_OK;
+
+	if (uri_parse(coverage_setting(backup, "source"), &origin, NULL) ==
+	    KV_OK) {
+		status = slips_check_slashes(origin, target, err);
+	}
+	uri_free(origin);
+	return status;
+}
+
 /* Has the URI left out the prefix of a backup in the file? */
 static int check_trees(const struct store_peek *peek, const struct uri *file,
 		       const struct uri *target, struct kv_err *err)
@@ -66,7 +81,8 @@ static int check_trees(const struct store_peek *peek, const struct uri *file,
 		const struct store_manifest *backup = &peek->manifests[i];
 
 		if (backup->tree.n == 0) {
-			return KV_OK; /* the URI names this backup */
+			/* The URI names this backup. */
+			return check_slashes(backup, target, err);
 		}
 		if (is_origin(backup, peek->n_manifests == 1, target) ||
 		    (nested == NULL && prefix_ends_in(target, backup->tree))) {

@@ -258,7 +258,7 @@ equal "one below a key" digest:31 "$(acl_of /dirs2/open/k/new)"
 equal "an open directory" world:31 "$(acl_of /dirs2/open)"
 equal "the directory of a lock that was just taken" 1 "$(zk_lines "next /dirs2/lock")"
 zk_lines "delall /dirs"
-check "backup" "$KVMIRROR" sync "$(digest_uri /dirs)&acls=copy" sqlite:dirs.db --state lost.state
+check "backup" "$KVMIRROR" sync "$(digest_uri /dirs)&acls=copy" sqlite:dirs.db --state lost.state --allow-empty
 check "restore" "$KVMIRROR" sync sqlite:dirs.db "$(digest_uri /dirs)"
 equal "the prefix of keys that stayed in the file" digest:31 "$(acl_of /dirs)"
 

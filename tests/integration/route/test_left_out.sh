@@ -74,6 +74,10 @@ equal "as told" "/http/1 1 /http/2 2 /http/3 3" \
 etcd_start other
 exits_saying "every key" 0 "" sync "$E?raw_prefix=" "$(etcd_uri other)?raw_prefix="
 equal "every key" "$(ectl e get "" --prefix)" "$(ectl other get "" --prefix)"
+exits_saying "a backup of every key" 0 "" sync "$E?raw_prefix=" "sqlite:$T/raw.db"
+exits_saying "its restore" 2 "add raw_prefix= to the target's URI" sync "sqlite:$T/raw.db" "$(etcd_uri other)"
+exits_saying "as told" 0 "" sync "sqlite:$T/raw.db" "$(etcd_uri other)?raw_prefix="
+equal "the restored keys" "$(ectl e get "" --prefix)" "$(ectl other get "" --prefix)"
 exits_saying "both URIs" 1 "add ?raw_prefix= to both URIs" diff "$E" "$(etcd_uri other)"
 ectl other del "" --prefix >/dev/null
 cat >"$T/raw.yaml" <<END
