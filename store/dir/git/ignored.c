@@ -190,6 +190,21 @@ static void write_path(const struct folder *f, const struct dir_entry *e,
 	}
 }
 
+/* Conflict markers would be published, and the keys of a missing submodule
+ * would be deleted. */
+static void refuse_unfinished(struct ignored *ig, struct dir_entry *e)
+{
+	char path[PATH_BYTES];
+	const char *end = stpcpy(stpcpy(path, ig->f->real), e->path);
+	const struct scope *in =
+	    scope_of(ig, path, folder_part(path, (size_t)(end - path)));
+
+	if (in != NULL && in->repository != NULL) {
+		entry_refuse(e,
+			     repository_why_unfinished(in->repository, path));
+	}
+}
+
 void ignored_look(const struct folder *f, int at, const char *name,
 		  struct dir_entry *e)
 {
@@ -220,6 +235,9 @@ void ignored_look(const struct folder *f, int at, const char *name,
 	if (!is_own_or_above(ig, path) || e->kind == ENTRY_FILE) {
 		e->is_ignored = (e->is_link && is_ignored(ig, link)) ||
 				is_ignored(ig, path);
+		if (!e->is_ignored) {
+			refuse_unfinished(ig, e);
+		}
 	}
 }
 

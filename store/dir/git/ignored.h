@@ -33,7 +33,9 @@ void ignored_free(struct ignored *ig);
 /* Begins a walk or a series of reads, after folder_enter(). */
 void ignored_begin(struct ignored *ig, bool is_whole_walk);
 /* Like entry_look(), but also sets e->is_ignored. On entry, that is set as it
- * was for the folder. A link is also ignored if what it leads to is. */
+ * was for the folder. A link is also ignored if what it leads to is. A file
+ * with a merge conflict, and a submodule that is not checked out, are
+ * unreadable. */
 void ignored_look(const struct folder *f, int at, const char *name,
 		  struct dir_entry *e);
 /* Returns the job's error, if git could not be asked. Since then, every name

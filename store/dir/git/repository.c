@@ -1,6 +1,7 @@
 /* repository.c: reads a repository's settings and index with libgit2. */
 #include "store/dir/git/repository.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <git2.h>
 #include <stdio.h>
@@ -283,6 +284,46 @@ int repository_tracks(struct repository *r, const char *path, bool *tracks,
 	}
 	*tracks = *tracks || git_index_find(NULL, r->index, name) == 0;
 	return KV_OK;
+}
+
+static bool is_empty_folder(const char *path)
+{
+	DIR *dir = opendir(path);
+	const struct dirent *d;
+
+	if (dir == NULL) {
+		return false;
+	}
+	do {
+		d = readdir(dir);
+	} while (d != NULL &&
+		 (strcmp(d->d_name, ".") == 0 || strcmp(d->d_name, "..") == 0));
+	(void)closedir(dir);
+	return d == NULL;
+}
+
+const char *repository_why_unfinished(struct repository *r, const char *path)
+{
+	const git_index_entry *entry;
+	struct kv_err unused = {0};
+	size_t at;
+
+	if (r->has_unreadable_index || need_index(r, &unused) != KV_OK) {
+		r->has_unreadable_index = true;
+		return NULL;
+	}
+	if (git_index_find(&at, r->index, path + strlen(r->top)) != 0) {
+		return NULL;
+	}
+	entry = git_index_get_byindex(r->index, at);
+	if (git_index_entry_is_conflict(entry)) {
+		return "it has a merge conflict; resolve that, and run git add";
+	}
+	if (entry->mode == GIT_FILEMODE_COMMIT && is_empty_folder(path)) {
+		return "the submodule is not checked out; run git submodule "
+		       "update --init --recursive, or exclude it";
+	}
+	return NULL;
 }
 
 /* A .gitignore applies even if a sparse checkout leaves it out. */

@@ -22,6 +22,7 @@ struct repository {
 	struct git_index *index; /* read when it is first needed */
 	bool folds_case;
 	bool is_sparse;
+	bool has_unreadable_index;
 };
 
 /* The repositories that are open. Fill it with zeros, and set `folder`. */
@@ -52,6 +53,10 @@ int repository_read_rules(struct repository *r, const char *folder,
  * submodule, or any file in that folder? */
 int repository_tracks(struct repository *r, const char *path, bool *tracks,
 		      struct kv_err *err) KV_MUSTCHECK;
+
+/* Why is the file or folder at this absolute path not what any commit has, so
+ * that it must not be copied? NULL: it may be, or the index cannot be read. */
+const char *repository_why_unfinished(struct repository *r, const char *path);
 
 /* Sets err to the refusal of this working copy, and returns its status. */
 int repository_refuse(const struct repository *r, const char *why,

@@ -128,6 +128,27 @@ check "excludes accept them" "$KVMIRROR" sync "$SOURCE" "$TARGET" --delete all \
 check "the option ends the listing" "$KVMIRROR" sync "$SOURCE&ignored=copy" "$TARGET" --state s.db
 equal "the keys" "$ALL" "$(keys_in "$TARGET")"
 
+note "an unfinished checkout"
+rm -rf repo
+make_files repo a b
+repo_git init -q && repo_git add . && repo_git commit -qm one
+check "sync" "$KVMIRROR" sync dir:repo sqlite:merge.db
+echo stashed >repo/a && repo_git stash -q
+echo committed >repo/a && repo_git commit -qam two
+repo_git stash pop >/dev/null
+echo new >repo/b
+refuse "a conflict" 1 "$KVMIRROR" sync dir:repo sqlite:merge.db
+said "merge conflict"
+check "its key keeps its value" key_is sqlite:merge.db /a 'v: 1'
+check "the others are copied" key_is sqlite:merge.db /b new
+echo resolved >repo/a && repo_git add a
+check "sync" "$KVMIRROR" sync dir:repo sqlite:merge.db
+check "the resolved value" key_is sqlite:merge.db /a resolved
+mkdir repo/tools
+repo_git update-index --add --cacheinfo "160000,$(repo_git rev-parse HEAD),tools"
+refuse "a missing submodule" 1 "$KVMIRROR" sync dir:repo sqlite:merge.db
+check "an excluded one" "$KVMIRROR" sync dir:repo sqlite:merge.db --exclude /tools
+
 note "following"
 rm -rf repo s.db* target.db*
 make_files repo app/{host,forced.log,late,gone}

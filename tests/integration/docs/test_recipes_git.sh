@@ -67,6 +67,13 @@ note "an ignored file, and a missing submodule"
 rm -rf repo
 check "clone" git clone origin repo
 echo private >repo/secret.txt
+before=$(names_below traefik/)
+refuse "load" 1 load
+said "git submodule update --init --recursive"
+equal "the submodule's keys stay" "$before" "$(names_below traefik/)"
+check "the advice" git -C repo submodule update --init --recursive
+check "load" load
+check "a commit without the submodule" git -C repo rm -q http/middlewares
 check "load" load
 equal "the keys" "$OWN" "$(names_below traefik/)"
 
