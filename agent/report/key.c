@@ -163,6 +163,11 @@ static const char *explain(const struct known *k)
 		return "missing at the source, along with too many other keys: "
 		       "its delete is held until you release it";
 	}
+	if (k->quarantined != NULL &&
+	    (k->quarantined->cause == STATE_CAUSE_LEFT_BEHIND ||
+	     k->quarantined->cause == STATE_CAUSE_OMITTED)) {
+		return "left out, and listed until you decide";
+	}
 	if (k->quarantined != NULL) {
 		return "cannot be copied; tried again whenever it changes";
 	}

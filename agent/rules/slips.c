@@ -220,6 +220,15 @@ static const char *after_prefix(const char *glob, const struct uri *source)
 	return rest[0] == '/' ? rest : NULL;
 }
 
+/* The same pattern, with another spelling of its first name. A backslash is the
+ * second choice, because YAML's double quotes would consume it. */
+static char *respelled(const char *glob)
+{
+	return isalnum((unsigned char)glob[1])
+		   ? kv_asprintf("/[%c]%s", glob[1], glob + 2)
+		   : kv_asprintf("/\\%s", glob + 1);
+}
+
 char *pattern_for_source(const char *glob, const char *source)
 {
 	struct uri *u = NULL;
@@ -227,22 +236,27 @@ char *pattern_for_source(const char *glob, const char *source)
 		       after_prefix(glob, u) != NULL;
 
 	uri_free(u);
-	return repeats ? kv_asprintf("/\\%s", glob + 1) : kv_strdup(glob);
+	return repeats ? respelled(glob) : kv_strdup(glob);
 }
 
 static int check_relative(const char *setting, const char *glob,
 			  const struct uri *source, struct kv_err *err)
 {
 	const char *relative = after_prefix(glob, source);
+	char *literal;
+	int rv;
 
 	if (relative == NULL) {
 		return KV_OK;
 	}
-	return kv_fail(err, KV_BAD_ARGUMENT,
-		       "%s '%.100s' begins with the source's prefix, but "
-		       "patterns are relative to it; write '%.100s', or "
-		       "'/\\%.100s' if the path repeats below the prefix",
-		       setting, glob, relative, glob + 1);
+	literal = respelled(glob);
+	rv = kv_fail(err, KV_BAD_ARGUMENT,
+		     "%s '%.100s' begins with the source's prefix, but "
+		     "patterns are relative to it; write '%.100s', or "
+		     "'%.100s' if the path repeats below the prefix",
+		     setting, glob, relative, literal);
+	kv_free(literal);
+	return rv;
 }
 
 /* An exclude that spells out the extension of a stripped or expanded file is
@@ -257,8 +271,21 @@ static bool may_name_file(const char *glob, const struct uri *source)
 	       strpbrk(extension, "/*?[") == NULL;
 }
 
+/* A route from /app to the root of the same store has to exclude /app, or it
+ * would write to its own source. */
+static bool keeps_trees_apart(const char *glob, const struct uri *source,
+			      const struct uri *target)
+{
+	const char *relative = after_prefix(glob, source);
+
+	return relative != NULL && strcmp(relative, "/**") == 0 &&
+	       target != NULL && strcmp(source->scheme, target->scheme) == 0 &&
+	       !slice_eq(pattern_base(source), pattern_base(target));
+}
+
 static int check_all_relative(const struct conf_route *route,
-			      const struct uri *source, struct kv_err *err)
+			      const struct uri *source,
+			      const struct uri *target, struct kv_err *err)
 {
 	int rv = KV_OK;
 
@@ -266,7 +293,8 @@ static int check_all_relative(const struct conf_route *route,
 		rv = check_relative("include", route->include[i], source, err);
 	}
 	for (size_t i = 0; i < route->n_exclude && rv == KV_OK; i++) {
-		if (!may_name_file(route->exclude[i], source)) {
+		if (!may_name_file(route->exclude[i], source) &&
+		    !keeps_trees_apart(route->exclude[i], source, target)) {
 			rv = check_relative("exclude", route->exclude[i],
 					    source, err);
 		}
@@ -289,7 +317,7 @@ int slips_check(const struct conf_route *route, struct kv_err *err)
 		rv = check_uris(source, target, err);
 	}
 	if (rv == KV_OK && source != NULL) {
-		rv = check_all_relative(route, source, err);
+		rv = check_all_relative(route, source, target, err);
 	}
 	uri_free(source);
 	uri_free(target);

@@ -119,6 +119,7 @@ await 30 file_names_are kept.db "$KEPT"
 
 mkdir repo/secrets
 echo 1 >repo/secrets/note.txt
-await 30 grep -q "does not leave out the keys below it, such as /secrets/note" agent.log
+await_checkout
+equal "a new folder" "$KEPT" "$(names_in_file kept.db)"
 stop_agent
 echo PASS

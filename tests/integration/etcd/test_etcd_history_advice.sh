@@ -57,6 +57,20 @@ a_wrong_uri_gets_the_right_one() {
 	out_has "the delete" "delete	/bare/db"
 }
 
+# The commands restore single keys that have other keys below them, in a tree whose name repeats.
+keys_below_do_not_fail_the_command() {
+	local key words
+
+	for key in a a/kept b b/kept; do check "put" ectl e put "/rep/rep/$key" v; done
+	put_many e /rep/rep/b/gone 20
+	printf '\ndel /rep/rep/a\ndel /rep/rep/b\ndel --prefix /rep/rep/b/gone/\n\n\n' >three.txn
+	check "the deletes" ectl e txn <three.txn
+	run_expecting "list" 0 store history "$(etcd_uri e /rep)"
+	words=$(sed -n 's/^  kvmirror //p' out)
+	eval "run_expecting 'the command' 0 $words"
+	equal "keys" 24 "$(ectl e get --prefix /rep/ --keys-only | grep -c .)"
+}
+
 the_trees_own_key_gets_a_command() {
 	local uri words
 
@@ -227,6 +241,7 @@ etcd_start e
 a_wrong_uri_gets_the_right_one
 a_folder_as_key_gets_its_uri
 the_trees_own_key_gets_a_command
+keys_below_do_not_fail_the_command
 a_wrong_file_gets_advice
 a_run_is_found_in_a_busy_folder
 status_names_the_history

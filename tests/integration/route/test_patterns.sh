@@ -131,13 +131,14 @@ WEB='sqlite:from.db?prefix=/web'
 put_key "$WEB" /web/a v
 for command in sync diff inspect; do
 	refuse "$command" 2 "$KVMIRROR" "$command" "$WEB" sqlite:web.db --exclude /web/tls.key
-	said "write '/tls.key', or '/\web/tls.key'"
+	said "write '/tls.key', or '/[w]eb/tls.key'"
 done
 refuse "the target exists" 1 test -e web.db
-check "the path repeats" "$KVMIRROR" sync "$WEB" sqlite:web.db --exclude '/\web/a'
+check "the path repeats" "$KVMIRROR" sync "$WEB" sqlite:web.db --exclude '/[w]eb/a'
 equal "keys" /tls.key "$("$KVMIRROR" store list sqlite:web.db)"
 refuse "an overlap" 2 "$KVMIRROR" sync "$WEB" "$WEB/web"
-said "exclude '/\web', or"
+said "exclude '/[w]eb', or"
+check "an exclude that a route within one store needs" "$KVMIRROR" sync "$WEB" "$WEB/web" --exclude /web --exclude '/web/**' --dry-run
 
 # check_route_with SOURCE SETTING
 check_route_with() {

@@ -40,7 +40,7 @@ within() {
 		sync "$root" "$inner"
 	overlap_refused "$kind: children only" overlap sync "$root" "$inner" \
 		--exclude '/new/app/*'
-	overlap_refused "$kind: source inside" "exclude '/new/app', or" \
+	overlap_refused "$kind: source inside" "exclude '/[n]ew/app', or" \
 		sync "$inner" "$root"
 
 	check "$kind: sync" "$KVMIRROR" sync "$root" "$inner" "${apart[@]}"
