@@ -246,6 +246,7 @@ static void on_asked(struct follow *f, uint64_t index, uint64_t asked_ms)
 	struct route *r = f->ctx;
 
 	lag_asked(&r->lag, index, asked_ms);
+	prefix_watch_asked(&r->prefix, index);
 	incidents_update(&r->incidents, lag_ms(&r->lag));
 	live_note_lag(&r->live, lag_ms(&r->lag));
 	backup_step(&r->files.backup);

@@ -50,10 +50,9 @@ static void see(struct prefix_watch *p, const struct store_pair *pair)
 
 /* ---- the watch ---- */
 
-static void open_watch(void *ctx);
 static void read_next(struct prefix_watch *p);
 
-/* Closes the watch. Unless the route stops, another one is opened later. */
+/* The next check opens another one. */
 static void close_watch(void *ctx)
 {
 	struct prefix_watch *p = ctx;
@@ -62,8 +61,7 @@ static void close_watch(void *ctx)
 		store_watch_close(p->watch);
 		p->watch = NULL;
 	}
-	scope_timer_start(p->u->run, &p->timer, KV_MAX(p->denied_ms, RETRY_MS),
-			  open_watch, p);
+	p->index = 0;
 }
 
 static void see_batch(struct prefix_watch *p, const struct store_batch *batch)
@@ -82,27 +80,17 @@ static void see_batch(struct prefix_watch *p, const struct store_batch *batch)
 	}
 }
 
-static void note_denial(struct prefix_watch *p)
-{
-	p->denied_ms =
-	    KV_MIN(KV_MAX(2 * p->denied_ms, RETRY_MS), DENIED_MAX_MS);
-	see(p, &(struct store_pair){.key = slice_str(STORE_PREFIX_KEY),
-				    .unreadable = true});
-}
-
 static void next_cb(struct store_next *req)
 {
 	struct prefix_watch *p = req->data;
-	bool goes_on = scope_end(&p->pulling) && !p->u->draining;
+	bool goes_on = scope_end(&p->pulling) && !p->u->draining &&
+		       req->err.status == KV_OK;
 
-	if (goes_on && req->err.status == KV_OK) {
-		p->denied_ms = 0;
+	if (goes_on) {
 		see_batch(p, req->batch);
-	} else if (goes_on && req->err.status == KV_DENIED) {
-		note_denial(p);
 	}
 	store_batch_free(req->batch);
-	if (goes_on && req->err.status == KV_OK) {
+	if (goes_on) {
 		read_next(p);
 	} else {
 		close_watch(p);
@@ -119,12 +107,11 @@ static void read_next(struct prefix_watch *p)
 	}
 }
 
-static void open_watch(void *ctx)
+static void open_watch(struct prefix_watch *p)
 {
-	struct prefix_watch *p = ctx;
 	struct store_watch_params params = {.key = slice_str(STORE_PREFIX_KEY)};
 
-	if (upkeep_may_work(p->u)) {
+	if (p->watch == NULL && !scope_is_pending(&p->pulling)) {
 		p->watch = store_watch_open(p->u->env->source, &params);
 		read_next(p);
 	}
@@ -134,6 +121,19 @@ static void open_watch(void *ctx)
 
 static void start_check(void *ctx);
 
+static void take_check(struct prefix_watch *p, const struct store_pair *pair)
+{
+	bool is_denied = pair != NULL && pair->unreadable;
+
+	p->checked_ms = p->asked_ms;
+	p->denied_ms =
+	    is_denied ? KV_MIN(2 * p->denied_ms + RETRY_MS, DENIED_MAX_MS) : 0;
+	see(p, pair);
+	if (!is_denied && prefix_value_is_set(pair)) {
+		open_watch(p);
+	}
+}
+
 static void check_cb(struct named *read)
 {
 	struct prefix_watch *p = read->data;
@@ -141,8 +141,7 @@ static void check_cb(struct named *read)
 	bool has_failed = read->page == NULL;
 
 	if (goes_on && !has_failed) {
-		p->checked_ms = p->asked_ms;
-		see(p, named_find(read, slice_str(STORE_PREFIX_KEY)));
+		take_check(p, named_find(read, slice_str(STORE_PREFIX_KEY)));
 	}
 	named_free(read);
 	p->is_check_due = p->is_check_due || has_failed;
@@ -185,15 +184,27 @@ void prefix_watch_follow(struct prefix_watch *p)
 	p->seen.is_known = false;
 	p->handed = 0;
 	p->denied_ms = 0;
-	if (p->is_on) {
-		open_watch(p);
-		start_check(p);
+	p->index = 0;
+	prefix_watch_check(p);
+}
+
+void prefix_watch_asked(struct prefix_watch *p, uint64_t index)
+{
+	bool is_due = index != p->index;
+
+	if (p->denied_ms > 0) {
+		is_due =
+		    sched_now(p->u->env->sched) >= p->checked_ms + p->denied_ms;
+	}
+	if (is_due && p->watch == NULL) {
+		p->index = index;
+		prefix_watch_check(p);
 	}
 }
 
 void prefix_watch_check(struct prefix_watch *p)
 {
-	if (p->is_on) {
+	if (p->is_on && upkeep_may_work(p->u)) {
 		p->is_check_due = true;
 		start_check(p);
 	}

@@ -1,9 +1,16 @@
 /* prefix.h: follows the value at the source's prefix itself
  * (agent/rules/prefix_value.h).
  *
- * The watch of a tree does not report it, so a route that follows also watches
- * that one key. When the route begins to follow, and after each change, both
- * stores are read (reread.h). */
+ * The watch of a tree does not report it. Most prefixes have no value, and a
+ * second watch would cost each route a stream or a connection. Therefore:
+ *
+ *   no value     it is read by name when the source's index has moved, which
+ *                the route learns every few seconds anyway
+ *   denied       it is read again after a growing pause
+ *   a value      it is watched
+ *
+ * When the route begins to follow, and after each change, both stores are read
+ * (reread.h). */
 #ifndef KV_UPKEEP_PREFIX_H
 #define KV_UPKEEP_PREFIX_H
 
@@ -29,9 +36,9 @@ struct prefix_watch {
 	struct store_watch *watch;
 	struct store_next next;
 	struct scope_work pulling;
-	struct scope_timer timer;
-	uint64_t denied_ms; /* the last pause after the watch was denied */
 
+	uint64_t index;	     /* the source's, before the last check */
+	uint64_t denied_ms;  /* the pause after it, if it was denied */
 	bool is_check_due;   /* see prefix_watch_check() */
 	uint64_t asked_ms;   /* when `read` began */
 	uint64_t checked_ms; /* the same for the last one that succeeded */
@@ -42,6 +49,9 @@ struct prefix_watch {
 
 /* Call this when the route begins to follow. */
 void prefix_watch_follow(struct prefix_watch *p);
+
+/* The source has reported its latest index. */
+void prefix_watch_asked(struct prefix_watch *p, uint64_t index);
 
 /* Reads the value now, in case the watch has yet to report a change. */
 void prefix_watch_check(struct prefix_watch *p);

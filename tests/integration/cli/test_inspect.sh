@@ -113,7 +113,7 @@ note "what is at the target"
 check "put" ectl a put /app/a other
 check "put" ectl a put /app/theirs t
 check "inspect" inspect "$ZK" "$ETCD" --json
-equal "target" '{"keys":8,"equal":6,"different":1,"extra":1}' "$(inspect_json .target)"
+equal "target" '{"keys":9,"equal":7,"different":1,"extra":1}' "$(inspect_json .target)"
 refuse "a conflict that stops" 1 inspect "$ZK" "$ETCD" --conflict stop
 
 note "keys that would not arrive"

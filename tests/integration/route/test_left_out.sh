@@ -165,6 +165,12 @@ carries() {
 	await 60 stored_value_is "$2" "/from-$1" second
 	del_value "$1" /own
 	await 60 stored_value_is "$2" "/from-$1" ""
+	proc_stop "$1$2" || fail "$1$2 ended with $?"
+	# A route that begins without a value does not watch it.
+	agent_start "$1$2" sync "$from" "$to" --follow --prefix-value "$3" --state "$T/$1$2.state"
+	check "wait" "$KVMIRROR" wait --state "$T/$1$2.state" --timeout 60s
+	put_value "$1" /own third
+	await 60 stored_value_is "$2" "/from-$1" third
 	stored_value_is "$2" "/from-$1/below" 2 || fail "$2: the rest went, too"
 	proc_stop "$1$2" || fail "$1$2 ended with $?"
 	exits_saying "$1: diff" 0 "" diff "$from" "$to" --prefix-value "$3"
