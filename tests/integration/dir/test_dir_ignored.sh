@@ -128,6 +128,17 @@ check "excludes accept them" "$KVMIRROR" sync "$SOURCE" "$TARGET" --delete all \
 check "the option ends the listing" "$KVMIRROR" sync "$SOURCE&ignored=copy" "$TARGET" --state s.db
 equal "the keys" "$ALL" "$(keys_in "$TARGET")"
 
+note "a key that another route copies is not listed"
+make_files common a.log
+printf '%s\n' 'state: two.db' 'routes:' \
+	'  - {name: common, source: "dir:common", target: "sqlite:shared.db"}' \
+	'  - {name: site, source: "dir:repo", target: "sqlite:shared.db"}' >two.yaml
+check "the first copy" "$KVMIRROR" sync -c two.yaml
+check "the next one" "$KVMIRROR" sync -c two.yaml
+put_key sqlite:shared.db /secrets.yml 1
+refuse "a key of no route" 1 "$KVMIRROR" sync -c two.yaml
+said secrets.yml
+
 note "an unfinished checkout"
 rm -rf repo
 make_files repo a b
