@@ -45,12 +45,12 @@ static void glob_cb(void *ctx, const char *glob)
 	pattern_use_note_exclude(count->patterns, glob);
 }
 
-static void key_cb(void *ctx, struct slice key)
+static void key_cb(void *ctx, struct slice key, enum store_exclusion by)
 {
 	struct count *count = ctx;
 
 	pattern_use_add_match(count->patterns, key);
-	if (count->keys != NULL) {
+	if (count->keys != NULL && by == STORE_EXCLUDED_BY_PATTERN) {
 		finding_add_key(count->keys, key);
 	}
 }

@@ -22,7 +22,7 @@ void excluded_files_hide(const struct conf_route *conf, struct store *source);
 bool excluded_files_took(const struct store *source,
 			 const struct store_change *c);
 
-/* Notes which patterns have matched a file, and counts the files' keys in
+/* Notes which patterns have matched a file, and counts those files' keys in
  * `keys` unless that is NULL. */
 void excluded_files_count(const struct store *source,
 			  struct pattern_use *patterns, struct finding *keys);

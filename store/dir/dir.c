@@ -10,7 +10,7 @@
 
 #include "store/base/hash.h"
 #include "store/dir/busy.h"
-#include "store/dir/git/ignored.h"
+#include "store/dir/ignored.h"
 #include "store/dir/list.h"
 #include "store/dir/lookup.h"
 #include "store/dir/place.h"

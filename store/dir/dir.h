@@ -8,7 +8,7 @@
  *   read      reads one file
  *   expanded  keeps the files that were parsed
  *   excluded  keeps the files that a pattern or git leaves out
- *   git/      finds out which files git ignores
+ *   ignored   finds out which files git ignores, from a `repository` and git/
  *   busy      waits for git, and for files that are being written
  *   lookup    reads one key
  *   list      lists keys: chooses what to `walk`, and delivers what was `found`

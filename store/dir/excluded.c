@@ -165,7 +165,7 @@ static bool add_file(struct excluded *x, const struct found_file *found)
 	file->is_ignored = found->is_ignored;
 	file->is_folder = found->is_folder;
 	if (found->is_folder) {
-		return true;
+		return add_key(file, found->top, slice_str("/"));
 	}
 	if (found->expanded == NULL) {
 		return add_key(file, found->top, slice_of(NULL, 0));
@@ -316,7 +316,7 @@ static enum store_exclusion exclusion_in(const struct search *s,
 			   ? STORE_EXCLUDED_BY_PATTERN
 			   : STORE_EXCLUDED_BY_GIT;
 	}
-	if (file == NULL || file->top_n != top.n) {
+	if (file == NULL || file->is_folder || file->top_n != top.n) {
 		return STORE_NOT_EXCLUDED;
 	}
 	/* Without an extension, what cannot be read may be a folder. */
@@ -414,7 +414,10 @@ void excluded_visit(const struct excluded *x,
 			    store_relative_key(x->st, file->keys.items[k]->key);
 
 			if (key.n > 0) {
-				visitor.key(visitor.ctx, key);
+				visitor.key(visitor.ctx, key,
+					    file->is_ignored
+						? STORE_EXCLUDED_BY_GIT
+						: STORE_EXCLUDED_BY_PATTERN);
 			}
 		}
 	}

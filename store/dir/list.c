@@ -5,7 +5,7 @@
 #include <errno.h>
 
 #include "store/dir/busy.h"
-#include "store/dir/git/ignored.h"
+#include "store/dir/ignored.h"
 
 /* How often the folder is walked if it is disturbed meanwhile. */
 #define TRIES 5

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "store/dir/git/ignored.h"
+#include "store/dir/ignored.h"
 
 struct lookup {
 	const struct folder *f;

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "store/base/log.h"
-#include "store/dir/git/ignored.h"
+#include "store/dir/ignored.h"
 
 #define CHECK_MS 250
 

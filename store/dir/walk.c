@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "store/dir/busy.h"
-#include "store/dir/git/ignored.h"
+#include "store/dir/ignored.h"
 
 struct walk_version {
 	uint64_t stamp; /* see read_stamp() */

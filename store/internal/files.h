@@ -32,7 +32,8 @@ enum store_exclusion {
 
 struct store_files_visitor {
 	void (*glob)(void *ctx, const char *glob); /* one that matches a file */
-	void (*key)(void *ctx, struct slice key);
+	/* An ignored folder is one key, with a slash at the end. */
+	void (*key)(void *ctx, struct slice key, enum store_exclusion by);
 	void *ctx;
 };
 

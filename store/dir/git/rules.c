@@ -2,14 +2,13 @@
  * and asks that about paths. */
 #include "store/dir/git/rules.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <git2.h>
 #include <git2/sys/repository.h>
+#include <limits.h>
 #include <stdio.h>
-#include <unistd.h>
 
-#include "store/dir/read.h"
+#include "store/base/mem.h"
+#include "store/base/status.h"
 
 #define BOM "\xef\xbb\xbf"
 /* The first pattern. Without its first byte, it ignores everything. */
@@ -81,55 +80,6 @@ bool ignore_rules_set_unknown(struct ignore_rules *r, const char *path,
 		       slice_print(slice_str(path), shown, sizeof shown), why);
 	r->why_unknown = kv_strdup(text);
 	return r->why_unknown != NULL;
-}
-
-/* Reads it like a key's file, so that it is never seen half written. */
-static bool read_regular_file(struct ignore_rules *r, const struct folder *f,
-			      int at, const char *path)
-{
-	bool is_inside = slice_starts(slice_str(path), slice_str(f->real));
-	struct dir_entry e = {.kind = ENTRY_FILE};
-	struct arena arena = {0};
-	struct slice text;
-	bool ok = true;
-
-	(void)snprintf(e.path, sizeof e.path, "%s",
-		       is_inside ? path + strlen(f->real) : path);
-	if (entry_read(f, at, &e, &arena, &text)) {
-		ok = ignore_rules_parse(r, text);
-	} else if (e.kind == ENTRY_UNREADABLE) {
-		ok = ignore_rules_set_unknown(r, path, e.why);
-	} else if (e.kind == ENTRY_FAILED) {
-		ok = ignore_rules_set_unknown(r, path, strerror(e.errnum));
-	}
-	arena_free(&arena);
-	return ok;
-}
-
-bool ignore_rules_read(struct ignore_rules *r, const struct folder *f,
-		       const char *path)
-{
-	char folder[PATH_MAX];
-	mode_t type;
-	bool ok;
-	int at;
-
-	if (!folder_type_of(AT_FDCWD, path, &type)) {
-		return ignore_rules_set_unknown(r, path, strerror(errno));
-	}
-	if (type != S_IFREG) {
-		return true;
-	}
-	(void)snprintf(folder, sizeof folder, "%.*s",
-		       (int)folder_part(path, strlen(path)), path);
-	at = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	if (at < 0) {
-		return folder_is_absent(errno) ||
-		       ignore_rules_set_unknown(r, path, strerror(errno));
-	}
-	ok = read_regular_file(r, f, at, path);
-	(void)close(at);
-	return ok;
 }
 
 enum ignore_verdict ignore_rules_match(const struct ignore_rules *r,

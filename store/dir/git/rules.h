@@ -8,7 +8,7 @@
 #ifndef KV_DIR_RULES_H
 #define KV_DIR_RULES_H
 
-#include "store/dir/folder.h"
+#include "store/base/slice.h"
 
 struct git_repository;
 
@@ -30,12 +30,9 @@ enum ignore_verdict {
 	IGNORE_NO_MEMORY
 };
 
-/* These three fill in rules that have no patterns yet; set folds_case first.
+/* These two fill in rules that have no patterns yet; set folds_case first.
  * False: memory is out. */
 bool ignore_rules_parse(struct ignore_rules *r, struct slice text) KV_MUSTCHECK;
-/* `path` is absolute. A link, or anything but a file, has no patterns. */
-bool ignore_rules_read(struct ignore_rules *r, const struct folder *f,
-		       const char *path) KV_MUSTCHECK;
 bool ignore_rules_set_unknown(struct ignore_rules *r, const char *path,
 			      const char *why) KV_MUSTCHECK;
 

@@ -30,7 +30,7 @@ copies_as_git() {
 	copies "$1" "dir:$2" "$(git -C "$2" ls-files --cached --others --exclude-standard |
 		while read -r path; do [ ! -e "$2/$path" ] || echo "$path"; done | LC_ALL=C sort | xargs)"
 }
-is_refused() {
+cannot_ask_git() {
 	refuse "$1" 1 "$KVMIRROR" sync "dir:$2" sqlite:refused.db
 	said ignored=copy
 	equal "$1: keys" "" "$(keys_in sqlite:refused.db)"
@@ -89,10 +89,10 @@ if [ "$(id -u)" = 0 ]; then
 	copies "another owner" dir:repo/nested ".gitignore a.log"
 fi
 mkdir unmounted && echo "gitdir: $T/missing" >unmounted/.git && make_files unmounted a
-is_refused "a worktree without its repository" unmounted
+cannot_ask_git "a worktree without its repository" unmounted
 copies "the remedy" "dir:unmounted?ignored=copy" a
 echo damaged >repo/nested/.git/index
-is_refused "a damaged index" repo/nested
+cannot_ask_git "a damaged index" repo/nested
 make_files plain a && echo a >plain/.gitignore
 copies "no repository" dir:plain ".gitignore a"
 
@@ -112,11 +112,13 @@ note "keys at the target are spared and listed"
 SOURCE='dir:repo?expand=yaml,json&strip=log&hidden=skip'
 TARGET=sqlite:target.db
 ALL="a app/local app/v big/a big/b/v host secrets/v"
-listed() { "$KVMIRROR_RELEASE" status --state s.db --json | jq .routes[0].quarantine; }
-listed_are() { [ "$(listed)" = "$1" ]; }
+quarantine_size() { "$KVMIRROR_RELEASE" status --state s.db --json | jq .routes[0].quarantine; }
+listed_are() { [ "$(quarantine_size)" = "$1" ]; }
 check "all files" "$KVMIRROR" sync "$SOURCE&ignored=copy" "$TARGET" --state s.db
 refuse "with a ledger" 1 "$KVMIRROR" sync "$SOURCE" "$TARGET" --state s.db
-equal "listed keys" 5 "$(listed)"
+equal "listed keys" 5 "$(quarantine_size)"
+check "inspect" "$KVMIRROR" inspect "$SOURCE" --exclude '/big/**'
+not_said warning
 put_key "$TARGET" /big/foreign 1
 put_key "$TARGET" /app/foreign 1
 refuse "a dry run" 1 "$KVMIRROR" sync "$SOURCE" "$TARGET" --dry-run
@@ -130,14 +132,19 @@ equal "the keys" "$ALL" "$(keys_in "$TARGET")"
 
 note "a key that another route copies is not listed"
 make_files common a.log
-printf '%s\n' 'state: two.db' 'routes:' \
-	'  - {name: common, source: "dir:common", target: "sqlite:shared.db"}' \
-	'  - {name: site, source: "dir:repo", target: "sqlite:shared.db"}' >two.yaml
-check "the first copy" "$KVMIRROR" sync -c two.yaml
-check "the next one" "$KVMIRROR" sync -c two.yaml
+printf '%s\n' 'state: s.db' 'routes:' \
+	'  - {name: site, source: "dir:repo", target: "sqlite:shared.db"}' \
+	'  - {name: common, source: "dir:common", target: "sqlite:shared.db"}' >run.yaml
+rm s.db*
+start_here
+await 30 key_is sqlite:shared.db /a.log 'v: 1'
+check "wait" kv_here wait common
 put_key sqlite:shared.db /secrets.yml 1
-refuse "a key of no route" 1 "$KVMIRROR" sync -c two.yaml
+check "a comparison" kv_here ctl reconcile site
+await 30 listed_are 1
+check "the list" kv_here status site --list quarantine
 said secrets.yml
+stop_agent
 
 note "an unfinished checkout"
 rm -rf repo
@@ -165,12 +172,12 @@ rm -rf repo s.db* target.db*
 make_files repo app/{host,forced.log,late,gone}
 echo '*.log' >repo/.gitignore
 repo_git init -q && repo_git add -f .gitignore app/{host,forced.log} && repo_git commit -qm one
-keys_are() { [ "$(keys_in "$TARGET")" = "$1" ]; }
+target_has_only() { [ "$(keys_in "$TARGET")" = "$1" ]; }
 agent_start agent sync --follow dir:repo/app "$TARGET" --state s.db
-await 30 keys_are "forced.log gone host late"
+await 30 target_has_only "forced.log gone host late"
 echo secret >>repo/.gitignore
 make_files repo app/{secret,one}
-await 30 keys_are "forced.log gone host late one"
+await 30 target_has_only "forced.log gone host late one"
 printf '%s\n' .gitignore late gone >repo/app/.gitignore
 await 30 listed_are 2
 repo_git rm -q --cached app/forced.log
@@ -180,7 +187,7 @@ repo_git add -f app/{late,forced.log}
 await 30 listed_are 1
 rm repo/app/gone
 await 60 listed_are 0
-await 30 keys_are "forced.log host late one"
+await 30 target_has_only "forced.log host late one"
 repo_git rm -qf app/forced.log
-await 30 keys_are "host late one"
+await 30 target_has_only "host late one"
 stop_agent

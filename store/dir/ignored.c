@@ -1,6 +1,6 @@
 /* ignored.c: applies git's patterns from the top of the working copy downwards,
  * in git's order of precedence. */
-#include "store/dir/git/ignored.h"
+#include "store/dir/ignored.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,8 +1,9 @@
 /* repository.c: reads a repository's settings and index with libgit2. */
-#include "store/dir/git/repository.h"
+#include "store/dir/repository.h"
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <git2.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -76,6 +77,59 @@ bool repositories_have_changed(const struct repositories *all)
 	return false;
 }
 
+/* ---- files with patterns ---- */
+
+/* Reads it like a key's file, so that it is never seen half written. */
+static bool read_regular_file(struct ignore_rules *r, const struct folder *f,
+			      int at, const char *path)
+{
+	bool is_inside = slice_starts(slice_str(path), slice_str(f->real));
+	struct dir_entry e = {.kind = ENTRY_FILE};
+	struct arena arena = {0};
+	struct slice text;
+	bool ok = true;
+
+	(void)snprintf(e.path, sizeof e.path, "%s",
+		       is_inside ? path + strlen(f->real) : path);
+	if (entry_read(f, at, &e, &arena, &text)) {
+		ok = ignore_rules_parse(r, text);
+	} else if (e.kind == ENTRY_UNREADABLE) {
+		ok = ignore_rules_set_unknown(r, path, e.why);
+	} else if (e.kind == ENTRY_FAILED) {
+		ok = ignore_rules_set_unknown(r, path, strerror(e.errnum));
+	}
+	arena_free(&arena);
+	return ok;
+}
+
+/* `path` is absolute. A link, or anything but a file, has no patterns. False:
+ * memory is out. */
+static bool read_rules(struct ignore_rules *r, const struct folder *f,
+		       const char *path)
+{
+	char folder[PATH_MAX];
+	mode_t type;
+	bool ok;
+	int at;
+
+	if (!folder_type_of(AT_FDCWD, path, &type)) {
+		return ignore_rules_set_unknown(r, path, strerror(errno));
+	}
+	if (type != S_IFREG) {
+		return true;
+	}
+	(void)snprintf(folder, sizeof folder, "%.*s",
+		       (int)folder_part(path, strlen(path)), path);
+	at = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	if (at < 0) {
+		return folder_is_absent(errno) ||
+		       ignore_rules_set_unknown(r, path, strerror(errno));
+	}
+	ok = read_regular_file(r, f, at, path);
+	(void)close(at);
+	return ok;
+}
+
 /* ---- settings ---- */
 
 static const char *join(char path[DOT_GIT_PATH_MAX], const char *start,
@@ -143,8 +197,8 @@ static bool read_exclude_file(struct repository *r, const char *path,
 
 	rules->folds_case = r->folds_case;
 	return note_file(r->all, path) &&
-	       ignore_rules_read(rules, r->all->folder,
-				 realpath(path, real) != NULL ? real : path);
+	       read_rules(rules, r->all->folder,
+			  realpath(path, real) != NULL ? real : path);
 }
 
 static bool read_exclude_files(struct repository *r, git_config *config)
@@ -370,6 +424,5 @@ int repository_read_rules(struct repository *r, const char *folder,
 	if (r->is_sparse && access(path, F_OK) != 0 && errno == ENOENT) {
 		return read_rules_from_index(r, path, rules, err);
 	}
-	return ignore_rules_read(rules, f, path) ? KV_OK
-						 : no_memory(r->all, err);
+	return read_rules(rules, f, path) ? KV_OK : no_memory(r->all, err);
 }

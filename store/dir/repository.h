@@ -8,6 +8,7 @@
 #define KV_DIR_REPOSITORY_H
 
 #include "store/base/slice_map.h"
+#include "store/dir/folder.h"
 #include "store/dir/git/rules.h"
 
 struct git_index;

@@ -11,8 +11,8 @@
 #ifndef KV_DIR_IGNORED_H
 #define KV_DIR_IGNORED_H
 
-#include "store/dir/git/repository.h"
 #include "store/dir/read.h"
+#include "store/dir/repository.h"
 
 /* All zeros: nothing is ignored. */
 struct ignored {
