@@ -175,7 +175,12 @@ static bool is_ignored(struct ignored *ig, const char *path)
 	if (s == NULL || s->is_ignored) {
 		return true;
 	}
-	return part < n && judge(ig, s, path, match_name(s, path));
+	if (part == n || s->repository == NULL) {
+		return false;
+	}
+	/* Most files are tracked, and the index is faster than patterns. */
+	return !repository_surely_tracks(s->repository, path) &&
+	       judge(ig, s, path, match_name(s, path));
 }
 
 /* ---- jobs ---- */

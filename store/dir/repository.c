@@ -356,9 +356,9 @@ static bool is_empty_folder(const char *path)
 	return d == NULL;
 }
 
-const char *repository_why_unfinished(struct repository *r, const char *path)
+/* NULL: there is none, or the index cannot be read. */
+static const git_index_entry *find_entry(struct repository *r, const char *path)
 {
-	const git_index_entry *entry;
 	struct kv_err unused = {0};
 	size_t at;
 
@@ -369,7 +369,21 @@ const char *repository_why_unfinished(struct repository *r, const char *path)
 	if (git_index_find(&at, r->index, path + strlen(r->top)) != 0) {
 		return NULL;
 	}
-	entry = git_index_get_byindex(r->index, at);
+	return git_index_get_byindex(r->index, at);
+}
+
+bool repository_surely_tracks(struct repository *r, const char *path)
+{
+	return find_entry(r, path) != NULL;
+}
+
+const char *repository_why_unfinished(struct repository *r, const char *path)
+{
+	const git_index_entry *entry = find_entry(r, path);
+
+	if (entry == NULL) {
+		return NULL;
+	}
 	if (git_index_entry_is_conflict(entry)) {
 		return "it has a merge conflict; resolve that, and run git add";
 	}

@@ -55,6 +55,9 @@ int repository_read_rules(struct repository *r, const char *folder,
 int repository_tracks(struct repository *r, const char *path, bool *tracks,
 		      struct kv_err *err) KV_MUSTCHECK;
 
+/* The same for a file, but false if the index cannot be read. */
+bool repository_surely_tracks(struct repository *r, const char *path);
+
 /* Why is the file or folder at this absolute path not what any commit has, so
  * that it must not be copied? NULL: it may be, or the index cannot be read. */
 const char *repository_why_unfinished(struct repository *r, const char *path);

@@ -112,7 +112,7 @@ note "keys at the target are spared and listed"
 SOURCE='dir:repo?expand=yaml,json&strip=log&hidden=skip'
 TARGET=sqlite:target.db
 ALL="a app/local app/v big/a big/b/v host secrets/v"
-quarantine_size() { "$KVMIRROR_RELEASE" status --state s.db --json | jq .routes[0].quarantine; }
+quarantine_size() { "$KVMIRROR_RELEASE" status --state s.db --json | jq '[.routes[].quarantine] | add'; }
 listed_are() { [ "$(quarantine_size)" = "$1" ]; }
 check "all files" "$KVMIRROR" sync "$SOURCE&ignored=copy" "$TARGET" --state s.db
 refuse "with a ledger" 1 "$KVMIRROR" sync "$SOURCE" "$TARGET" --state s.db
