@@ -112,7 +112,7 @@ check "a folder is copied" store_has e /us/fresh 2
 note "only a variable that chooses the changed tree counts"
 write_app_conf edit.db "$SOURCE" "$SITES" "rollback: follow"
 site_pass eu 0
-write_app_conf edit.db "sqlite:s.db?prefix=/none" "$SITES" "rollback: follow"
+write_app_conf edit.db "sqlite:s.db?prefix=/none" "$SITES" "rollback: follow, allow_empty: yes"
 site_pass eu 0
 not_said "$ADVICE"
 write_app_conf edit.db "$SOURCE" 'sqlite:t.db?prefix=/${SITE}&history=${KEEP:-1d}' "rollback: hold"
