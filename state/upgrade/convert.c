@@ -127,7 +127,7 @@ const char *convert_filters(const char *stores, const char *filters,
 		}
 		if (field_is(&f, "drift")) {
 			add_setting(&text, all, "leases", "drop");
-			add_setting(&text, all, "prefix_value", "skip");
+			add_setting(&text, all, "prefix_value", "auto");
 		}
 		is_outdated |= field_is(&f, "exclude") &&
 			       was_narrower(slice_str(stores), all, f.value);

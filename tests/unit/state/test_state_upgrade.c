@@ -15,7 +15,7 @@
 
 #define POLICIES \
 	"8:conflict=11:source-wins\n6:delete=5:owned\n5:drift=6:repair\n"
-#define DEFAULTS POLICIES "6:leases=4:drop\n12:prefix_value=4:skip\n"
+#define DEFAULTS POLICIES "6:leases=4:drop\n12:prefix_value=4:auto\n"
 #define OUTDATED "8:outdated=3:yes\n"
 
 static const struct route {
@@ -23,7 +23,7 @@ static const struct route {
 } routes[] = {
     {"full",
      POLICIES
-     "6:leases=4:keep\n12:prefix_value=4:skip\n7:exclude=5:*.key\n" OUTDATED,
+     "6:leases=4:keep\n12:prefix_value=4:auto\n7:exclude=5:*.key\n" OUTDATED,
      "etcd 1", "a@b",
      "index=1 complete exact source_index=2 source_run=-1 former_source=49 "
      "earlier_source=50 target_index=3 former_target=51 earlier_target=52 "

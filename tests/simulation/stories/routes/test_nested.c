@@ -208,6 +208,7 @@ static void routes_that_have_both_switched_can_merge(void **state KV_UNUSED)
 	begin_nested(OUTER INNER);
 	run(host_a, "cutover app app/in", 0, "");
 	reload(host_a, APP);
+	pass_time(SECONDS); /* until the wider filters apply */
 	put(west, "/app/in/a", "new");
 	AWAIT(has(east, "/app/in/a", "new"));
 	run(host_a, "cutover app --back", 0, "");
