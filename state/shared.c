@@ -5,7 +5,8 @@
 
 #include "state/state_int.h"
 
-#include "store/pair.h"
+/* As STORE_PREFIX_KEY, which this layer does not see. */
+#define PREFIX_KEY "."
 
 struct slice state_other_key(const struct state_other *o, struct slice key,
 			     struct arena *arena)
@@ -13,11 +14,11 @@ struct slice state_other_key(const struct state_other *o, struct slice key,
 	uint8_t *p;
 
 	/* The prefix of the inner tree is an ordinary key of the outer one. */
-	if (slice_eq(key, slice_str(STORE_PREFIX_KEY)) && o->add.n > 0) {
+	if (slice_eq(key, slice_str(PREFIX_KEY)) && o->add.n > 0) {
 		return slice_dup(arena, o->add);
 	}
 	if (o->cut.n > 0 && slice_eq(key, o->cut)) {
-		return slice_str(STORE_PREFIX_KEY);
+		return slice_str(PREFIX_KEY);
 	}
 	if (o->cut.n > 0) {
 		return slice_below(key, o->cut)

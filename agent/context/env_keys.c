@@ -121,8 +121,8 @@ struct slice env_source_key(const struct route_env *env, struct slice key,
 {
 	struct slice source_key;
 
-	if (is_prefix_key(key) && !(prefix_value_is_copied(env->conf) &&
-				    store_has_prefix_key(env->source))) {
+	if (is_prefix_key(key) &&
+	    !prefix_value_is_read(env->conf, env->source)) {
 		return slice_of(NULL, 0);
 	}
 	if (mapping_to_source(env->mapping, key, arena, &source_key, NULL) !=

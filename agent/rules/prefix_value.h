@@ -19,6 +19,12 @@
 /* Can it be a key of the route? */
 bool prefix_value_is_copied(const struct conf_route *conf);
 
+/* The same, if the route reads this source. That may have no such key. With
+ * `auto`, ZooKeeper's data=leaves leaves it out, like the data of any parent.
+ */
+bool prefix_value_is_read(const struct conf_route *conf,
+			  const struct store *source);
+
 /* Is it this key, and does the rule of `auto` apply to it? */
 bool prefix_value_is_auto(const struct conf_route *conf, struct slice key);
 

@@ -3,7 +3,6 @@
 
 #include "agent/rules/prefix_value.h"
 #include "agent/write/reread.h"
-#include "store/internal/prefix_key.h"
 
 #define RETRY_MS 2000
 /* A login that may not read the key is common, and each attempt is a warning in
@@ -179,8 +178,7 @@ void prefix_watch_follow(struct prefix_watch *p)
 {
 	const struct route_env *env = p->u->env;
 
-	p->is_on = prefix_value_is_copied(env->conf) &&
-		   store_has_prefix_key(env->source);
+	p->is_on = prefix_value_is_read(env->conf, env->source);
 	p->seen.is_known = false;
 	p->handed = 0;
 	p->denied_ms = 0;

@@ -29,6 +29,12 @@ int check_dir(struct slice dir, struct kv_err *err)
 	return KV_OK;
 }
 
+bool store_has_prefix_key(const struct store *st)
+{
+	/* Only SQLite has `peek`. */
+	return st->uri->prefix_n > 0 || st->ops->peek != NULL;
+}
+
 int check_key(const struct store *st, struct slice key, struct kv_err *err)
 {
 	char text[SLICE_PRINT_MAX];

@@ -14,8 +14,7 @@ bool merge_wants_prefix(const struct merge_params *p)
 		return false;
 	}
 	return p->conf->prefix_value == CONF_PREFIX_VALUE_AUTO &&
-	       prefix_value_is_copied(p->conf) &&
-	       store_has_prefix_key(p->source);
+	       prefix_value_is_read(p->conf, p->source);
 }
 
 static void read_cb(struct named *read)

@@ -40,7 +40,7 @@ grant_mirror() {
 }
 grant_switch() { typed_at_etcd new 's|/app|/copy|'; }
 grant_way_back() { typed_at_etcd old ''; }
-narrow() { echo "$(etcd_uri "$1" /narrow)?user=narrow&password=file:$T/etcd.password"; }
+narrow_uri() { echo "$(etcd_uri "$1" /narrow)?user=narrow&password=file:$T/etcd.password"; }
 after_sync() {
 	local name
 
@@ -49,14 +49,14 @@ after_sync() {
 		typed_at_etcd "$name" 's/kvmirror\( \|$\)/narrow\1/g; /app$/d; s|/app/|/narrow/|'
 	done
 	printf 'put /narrow own\nput /narrow/k 1\n' | change_at old
-	check "at both stores" "$KVMIRROR" sync "$(narrow old)" "$(narrow new)" --stateless
-	check "diff" "$KVMIRROR" diff "$(narrow old)" "$(narrow new)"
-	agent_start narrow sync --follow "$(narrow old)" "$(narrow new)" --state narrow.state
+	check "at both stores" "$KVMIRROR" sync "$(narrow_uri old)" "$(narrow_uri new)" --stateless
+	check "diff" "$KVMIRROR" diff "$(narrow_uri old)" "$(narrow_uri new)"
+	agent_start narrow sync --follow "$(narrow_uri old)" "$(narrow_uri new)" --state narrow.state
 	check "wait" "$KVMIRROR" wait --state narrow.state --timeout 60s
 	check "health" "$KVMIRROR" health --state narrow.state
 	proc_stop narrow || fail "sync: exit code $? after SIGTERM"
 	refuse "a known value, and no right at the target" 1 \
-		"$KVMIRROR" sync "$SOURCE" "$(narrow new)" --stateless
+		"$KVMIRROR" sync "$SOURCE" "$(narrow_uri new)" --stateless
 	said_like "grant access to that key"
 	has new /narrow "/k2 changed" || fail "the other keys were not copied"
 }

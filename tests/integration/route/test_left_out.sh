@@ -206,6 +206,7 @@ own_stays "$(prefix_uri z /bare)" "$E/theirs" --delete all
 check "empty data" "$KVMIRROR" store put "$(prefix_uri z "")" /bare ""
 own_stays "$(prefix_uri z /bare)" "$E/theirs" --delete all
 own_stays "$(prefix_uri z /own)" "$E/theirs" --include /below
+own_stays "$(prefix_uri z /own)?data=leaves" "$E/theirs"
 exits_saying "a conflict" 0 "was saved and replaced" sync "$(prefix_uri z /own)" "$E/theirs"
 stored_value_is e /theirs newer || fail "the source has not won"
 saved=$(grep -o 'sqlite:[^ "]*replaced.sqlite' "$T/err" | tail -n 1)
