@@ -127,20 +127,28 @@ static enum export_share share_of(const struct export_keys *keys,
 	return t.below == t.keys ? EXPORT_ALL_KEYS : EXPORT_SOME_KEYS;
 }
 
-/* The prefix that a server's names have lost in the file, as a new string.
- * NULL: they were changed in another way, or are not a server's. */
+/* Do the names in the file end as those of a server did? */
+static bool has_names_of(const struct store_manifest *backup,
+			 const struct uri *origin)
+{
+	if (origin->path != NULL || uri_option(origin, "raw_prefix") != NULL) {
+		return false;
+	}
+	return backup->tree.n == 0 || prefix_ends_in(origin, backup->tree);
+}
+
+/* The prefix that those names have lost, as a new string; or NULL. */
 static char *root_of(const struct store_manifest *backup)
 {
+	const char *source = coverage_setting(backup, "source");
 	struct uri *origin = NULL;
 	char *root = NULL;
 
-	if (uri_parse(coverage_setting(backup, "source"), &origin, NULL) ==
-		KV_OK &&
-	    origin->path == NULL && uri_option(origin, "raw_prefix") == NULL &&
-	    (backup->tree.n == 0 || prefix_ends_in(origin, backup->tree))) {
-		root = kv_asprintf("%.*s",
-				   (int)(origin->prefix_n - backup->tree.n),
-				   origin->prefix);
+	if (uri_parse(source, &origin, NULL) == KV_OK &&
+	    has_names_of(backup, origin)) {
+		size_t n = origin->prefix_n - backup->tree.n;
+
+		root = kv_asprintf("%.*s", (int)n, origin->prefix);
 	}
 	uri_free(origin);
 	return root;

@@ -80,8 +80,8 @@ printf '  - {name: other, source: "file:app.json", target: "%s"}\n' "$E/other" >
 nests prefix=/app sync -c nest.yaml app
 agent_start agent run -c nest.yaml
 await 30 etcd_has /other/app/a 1
-is_refused() { kvmirror status app -c nest.yaml --json | jq -e '.routes[0] | .phase == "FAILED" and (tostring | test("own prefix"))'; }
-await 30 is_refused
+has_refused_nesting() { kvmirror status app -c nest.yaml --json | jq -e '.routes[0] | .phase == "FAILED" and (tostring | test("own prefix"))'; }
+await 30 has_refused_nesting
 check "stop" proc_stop agent
 equal "nothing is written" "" "$(names_in "$E/app")$(names_in "$E/prod")$(names_in "$C/app")$(names_in "$C/all")"
 echo '{"app": {"a": 1}}' >settings.json
@@ -91,7 +91,7 @@ for uris in "file:app.json?prefix=/ $C/app" "file:app.json?prefix=/app/ $C/app/d
 done
 
 note "another export under the same name"
-load() { # KEYS FILE [OPTION...]: replaces the file with one that has these keys, and loads it
+load_anew() { # KEYS FILE [OPTION...]: replaces the file with one that has these keys, and loads it
 	rm -f "$2"*
 	jq -n --args '[{key: $ARGS.positional[]}]' "${1:0:1}" "${1:1}" >keys.json
 	case $2 in
@@ -102,20 +102,20 @@ load() { # KEYS FILE [OPTION...]: replaces the file with one that has these keys
 }
 for file in export.json backup.db; do
 	tree=$E/twice/${file#*.}
-	load ab "$file"
-	load bc "$file"
+	load_anew ab "$file"
+	load_anew bc "$file"
 	equal "$file deletes nothing" "/a /b /c" "$(names_in "$tree")"
-	load cd "$file" --delete all
+	load_anew cd "$file" --delete all
 	equal "with --delete all" "/c /d" "$(names_in "$tree")"
 done
-load cd export.json --state twice.state
-load de export.json --state twice.state
+load_anew cd export.json --state twice.state
+load_anew de export.json --state twice.state
 equal "with --state" "/d /e" "$(names_in "$E/twice/json")"
 echo '{"x": 1, "y": 1}' >export.json
 check "a configuration file" kvmirror sync file:export.json "$E/twice/json"
 echo '{"x": 1}' >export.json
 check "its next version" kvmirror sync file:export.json "$E/twice/json"
-load de export.json
+load_anew de export.json
 equal "it deletes, and an export ignores its state file" "/d /e /x" "$(names_in "$E/twice/json")"
 
 note "a hand-written file for consul kv import"
