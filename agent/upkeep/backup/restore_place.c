@@ -181,7 +181,8 @@ int restore_check_place(const struct store *source, const struct store *target,
 	struct store_peek peek = {0};
 	int status;
 
-	if (!store_keeps_backups(source)) {
+	/* A copy within one file is nested on purpose. */
+	if (!store_keeps_backups(source) || store_overlap(source, target)) {
 		return KV_OK;
 	}
 	status = store_peek(source, &peek, err);

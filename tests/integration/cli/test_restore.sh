@@ -163,7 +163,7 @@ check "a backup of all keys" "$KVMIRROR" sync sqlite:tree.db sqlite:plain.db
 check "put" "$KVMIRROR" store put sqlite:tree.db /s/new 1
 check "restore" "$KVMIRROR" sync sqlite:plain.db sqlite:tree.db --delete all
 refuse "a newer key" 1 "$KVMIRROR" store exists sqlite:tree.db /s/new
-check "a part" "$KVMIRROR" sync sqlite:plain.db sqlite:part.db --include /s
+check "a part" "$KVMIRROR" sync sqlite:plain.db sqlite:part.db --include /s --exclude '/s/**'
 equal "records of a restore" "" "$(sqlite3 part.db '.tables kv_backups')"
 
 note "a restore that matches nothing"
