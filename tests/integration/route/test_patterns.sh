@@ -44,8 +44,8 @@ for pattern in /secrets /secrets/ '*secret*' '/s*'; do
 done
 
 note "earlier copies below it are listed until the cause is gone"
-# pass CODE OPTION...
-pass() {
+# sync_exits_with CODE OPTION...
+sync_exits_with() {
 	local code=0
 	"$KVMIRROR" sync sqlite:from.db sqlite:to.db "${@:2}" >check.out 2>&1 || code=$?
 	equal "exit code of sync ${*:2}: $(cat check.out)" "$1" "$code"
@@ -53,26 +53,26 @@ pass() {
 copy_afresh
 put_key sqlite:from.db /secrets/db newer
 for option in --dry-run --delete=all --quiet; do
-	pass 1 --exclude /secrets "$option"
+	sync_exits_with 1 --exclude /secrets "$option"
 	check "the copy stays" key_is sqlite:to.db /secrets/db v
 done
 check "status" "$KVMIRROR" status --list quarantine
 said "exclude '/secrets/**' too"
-pass 0 --conflict stop
+sync_exits_with 0 --conflict stop
 check "it is copied again, without a conflict" key_is sqlite:to.db /secrets/db newer
-pass 1 --exclude /secrets
-pass 0 --exclude /secrets --exclude '/secrets/**'
-pass 0
-pass 1 --exclude /secrets
+sync_exits_with 1 --exclude /secrets
+sync_exits_with 0 --exclude /secrets --exclude '/secrets/**'
+sync_exits_with 0
+sync_exits_with 1 --exclude /secrets
 check "delete" "$KVMIRROR" store delete sqlite:to.db /secrets/db
-pass 0 --exclude /secrets
+sync_exits_with 0 --exclude /secrets
 
 note "the keys below an include without wildcards are listed"
 for pattern in /secrets /secrets/; do
 	rm -rf to.db* state
-	pass 1 --include "$pattern" --dry-run
-	pass 1 --include "$pattern" --escape percent --stateless
-	pass 1 --include "$pattern"
+	sync_exits_with 1 --include "$pattern" --dry-run
+	sync_exits_with 1 --include "$pattern" --escape percent --stateless
+	sync_exits_with 1 --include "$pattern"
 	equal "keys" "" "$(copied_keys)"
 	check "status" "$KVMIRROR" status --list quarantine
 	below=$(grep -o "exclude '[^']*'" check.out | cut -d "'" -f 2)
@@ -80,8 +80,8 @@ for pattern in /secrets /secrets/; do
 	refuse "diff" 1 "$KVMIRROR" diff sqlite:from.db sqlite:to.db --include "$pattern"
 	refuse "inspect" 1 "$KVMIRROR" inspect sqlite:from.db sqlite:to.db --include "$pattern"
 	said "neither included nor excluded"
-	pass 0 --include "$pattern" --include /app --exclude "$below"
-	pass 0 --include "$pattern" --include "$below"
+	sync_exits_with 0 --include "$pattern" --include /app --exclude "$below"
+	sync_exits_with 0 --include "$pattern" --include "$below"
 	equal "keys" "/app /secrets/db" "$(copied_keys)"
 done
 
