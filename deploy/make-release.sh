@@ -21,7 +21,7 @@ usage() {
 		  --image    the chart's default image, without a tag (default: $CHART_IMAGE)
 		  --contact  the maintainer of the Debian packages (default: the commit's author)
 		  --sources  also download the sources of the bundled libraries (about 200 MB),
-		             which the LGPL requires you to offer if you publish the archives
+		             which their licences require you to offer with the archives
 
 		FOLDER gets:
 		  kvmirror-VERSION-linux-ARCH.tar.gz    the archives for amd64 and arm64

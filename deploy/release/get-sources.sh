@@ -1,6 +1,6 @@
 #!/bin/bash
 # get-sources.sh WORK FOLDER ARCHIVE...: a step of ../make-release.sh. It downloads the
-# Debian sources of the archives' libraries into FOLDER. Some are under the LGPL, so
+# Debian sources of the archives' libraries into FOLDER. Some are under the (L)GPL, so
 # their source must be offered with them, and Debian's mirrors drop old versions.
 set -eu
 set -o pipefail

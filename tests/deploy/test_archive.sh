@@ -25,7 +25,8 @@ check "its size" test "$(stat -c %s "$name.tar.gz")" -le 20000000
 equal "its folders" "$name" "$(tar -tf "$name.tar.gz" | cut -d/ -f1 | sort -u)"
 check unpack tar -xf "$name.tar.gz"
 for file in $(grep -o '^share/[^ ]*' "$name/README.txt") share/man/man1/kvmirror.1.gz \
-	share/bash-completion/completions/kvmirror licenses/{libssl3.txt,common-licenses/LGPL-2.1}; do
+	share/bash-completion/completions/kvmirror licenses/{libssl3.txt,libgit2-1.5.txt} \
+	licenses/common-licenses/{LGPL-2.1,GPL-2}; do
 	check "a part of the archive" test -s "$name/$file"
 done
 equal "what ldconfig would find in /usr/local/lib" '' "$(find "$name/lib" -maxdepth 1 -type f)"
