@@ -346,6 +346,9 @@ static void a_route_with_other_stores_is_a_new_one(void **state KV_UNUSED)
 	kill_agent(host_a);
 	machine_write_conf(host_a, APP);
 	start_agent(host_a);
+	pass_time(30 * SECONDS);
+	run(host_a, "status", 0, "--rejoin");
+	run(host_a, "failover app --rejoin", 0, "");
 	mirrors_from(host_a, "app", west);
 }
 
