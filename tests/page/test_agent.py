@@ -24,6 +24,7 @@ admin:
 routes:
   - name: app
     source: sqlite:{folder}/source.db
+    rollback: follow
     target: sqlite:{folder}/target.db
 """
 

@@ -193,7 +193,7 @@ check "restore" "$KVMIRROR" sync "sqlite:set.db?at=$moment&prefix=/set" "$(diges
 equal "the directory's earlier ACL" digest:31 "$(acl_of /set3/dir)"
 
 note "a leaf does not get the ACL that it had later, as a directory"
-backup_of() { "$KVMIRROR" sync "$(digest_uri "/$1")&acls=copy" "sqlite:$1.db?history=1d"; }
+backup_of() { "$KVMIRROR" sync "$(digest_uri "/$1")&acls=copy" "sqlite:$1.db?history=1d" "${@:2}"; }
 zk_lines "null /leaf/dir" "put /leaf/queue"
 check "backup" backup_of leaf
 moment=$(newest leaf.db)
@@ -207,7 +207,7 @@ whole=$(zk_contents /leaf)
 zk_lines "delall /leaf"
 refuse "a backup that holds the deletes" 1 backup_of leaf
 zk_lines "put /leaf/dir/k v" "put /leaf/queue"
-check "backup" backup_of leaf
+check "backup" backup_of leaf --rollback follow
 check "restore" "$KVMIRROR" sync 'sqlite:leaf.db?at=0s' "$(digest_uri /leaf)"
 equal "everything" "$whole" "$(zk_contents /leaf)"
 
