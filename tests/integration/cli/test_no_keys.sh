@@ -26,13 +26,13 @@ for how in --dry-run --quiet --stateless; do
 	check "accepted, $how" "$KVMIRROR" sync "$TYPO" sqlite:backup.db --allow-empty "$how"
 	not_said "$WARNING"
 done
-job() {
+sync_job() {
 	echo "routes: [{name: typo, source: '$TYPO', target: 'sqlite:job.db', ${1:-}}]" >job.yaml
 	"$KVMIRROR" sync -c job.yaml
 }
-refuse "a job" 1 job
+refuse "a job" 1 sync_job
 said 'allow_empty: yes'
-check "an accepted job" job 'allow_empty: yes'
+check "an accepted job" sync_job 'allow_empty: yes'
 
 note "a source that was lost together with the state file"
 put_key sqlite:standby.db /a 1
