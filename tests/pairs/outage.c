@@ -398,8 +398,9 @@ static void target_replaced(struct suite *s, void (*replace)(struct place *p))
 	replace(s->place[TARGET]);
 	if (restored && s->kind[TARGET] == PLACE_CONSUL) {
 		/* Consul takes an older state in under living connections, and
-		 * its index goes on. `wait` brings the next check forward. */
-		CHECK(s, program_wait(&s->agent) == 0);
+		 * its index goes on. `wait` brings the next check forward, and
+		 * fails for the held deletes. */
+		CHECK(s, program_wait(&s->agent) == 1);
 	}
 	suite_put(s, SOURCE, "/k21", "alive");
 	AWAIT(s, suite_same(s, back));

@@ -84,6 +84,7 @@ EDITS = [
     *options("sqlite", "history=1d", "attributes=keep", sides="target"),
     *options("dir", "mode=0640", "quiet=100", "poll=2s", "wait=0"),
     *options("dir", "trim=yes", "strip=txt", "expand=yaml", "expand=yaml&lists=numbered", "hidden=skip", sides="source"),
+    *options("dir", "ignored=copy", sides="source"),
     *options("file", "format=json", "lists=numbered", "quiet=100", "wait=0", sides="source"),
 
     # Settings of a route.

@@ -58,7 +58,7 @@ NO_POLICY='name source target counters prefer cut allow_empty'
 NO_POLICY+=' prefix raw_prefix at dc namespace partition base_path reader'
 NO_POLICY+=' ca cert key server_name insecure_skip_verify user password token digest sasl'
 NO_POLICY+=' sasl_server timeout_ms session_timeout_ms busy_timeout poll quiet wait'
-NO_POLICY+=' format expand lists strip max_txn_ops txn_max_bytes jute_maxbuffer max_session_bytes'
+NO_POLICY+=' format expand lists strip ignored max_txn_ops txn_max_bytes jute_maxbuffer max_session_bytes'
 NO_POLICY+=' log mode history attributes acls inherit_acls'
 
 # ---- the table is complete ---------------------------------------------------

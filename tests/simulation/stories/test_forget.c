@@ -185,6 +185,7 @@ static void only_later_conflicts_get_a_command(void **state KV_UNUSED)
 	log_set_sink(count_commands, NULL);
 	start_agent(host_a);
 	AWAIT(saved_files == 1);
+	run(host_a, "wait app", 0, "");
 	assert_int_equal(commands, 0);
 
 	put(west, "/app/a", "client");

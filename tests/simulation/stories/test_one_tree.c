@@ -220,6 +220,9 @@ static void a_balancer_keeps_its_connections(void **state KV_UNUSED)
 	begin_mirror(APP);
 	pass_time(10 * SECONDS);
 	fake_redirect(west, east);
+	/* Only a refused write shows it, so the first change must last. */
+	put(east, "/app/a", "2");
+	pass_time(SECONDS);
 	expect_no_writes(east, "app");
 }
 

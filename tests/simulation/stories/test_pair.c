@@ -246,7 +246,8 @@ static void waiting_keys_do_not_hide_an_empty_source(void **state KV_UNUSED)
 	infer_deletes(east);
 	infer_deletes(west);
 	fake_restore(west, delete_after_backup(HOLDS), false);
-	settle();
+	pass_time(10 * SECONDS);
+	run(host_a, "wait app", 1, "the deletes are held");
 	assert_string_equal(look(APP_ROUTE).reason, "target_went_back");
 	erase(east, "/app/c");
 	pass_time(MINUTE);

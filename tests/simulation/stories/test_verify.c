@@ -98,7 +98,7 @@ static void held_deletes_are_differences(void **state KV_UNUSED)
 	erase(east, "/app/a");
 	erase(east, "/app/b");
 	erase(east, "/app/c");
-	run(host_a, "wait app", 0, "");
+	run(host_a, "wait app", 1, "the deletes are held");
 	run(host_a, VERIFY, 1,
 	    "keys missing at the source, with the delete held");
 }

@@ -679,7 +679,8 @@ static void the_ways_admit_earlier_deletes(void **state KV_UNUSED)
 	infer_deletes(east);
 	begin_mirror(APP);
 	erase(east, KEY);
-	AWAIT(has(west, KEY, NULL));
+	run(host_a, "wait app", 0, "");
+	assert_true(has(west, KEY, NULL));
 	erase(east, "/app/b");
 	erase(east, "/app/c");
 	pass_time(60 * SECONDS);
@@ -701,7 +702,7 @@ static void and_deletes_during_the_hold(void **state KV_UNUSED)
 	}
 	pass_time(60 * SECONDS);
 	erase(east, KEY);
-	run(host_a, "wait app", 0, "");
+	run(host_a, "wait app", 1, "the deletes are held");
 	assert_true(has(west, KEY, NULL));
 	run(host_a, "refill app --dry-run", 0, "are gone from both stores");
 }

@@ -36,13 +36,13 @@ static void set_leases(struct world *w, const char *value)
 	}
 }
 
-static void clear_excludes(struct conf_route *conf)
+static void clear_globs(char ***globs, size_t *n)
 {
-	while (conf->n_exclude > 0) {
-		kv_free(conf->exclude[--conf->n_exclude]);
+	while (*n > 0) {
+		kv_free((*globs)[--*n]);
 	}
-	kv_free(conf->exclude);
-	conf->exclude = NULL;
+	kv_free(*globs);
+	*globs = NULL;
 }
 
 static void do_set(const char *name, const char *value)
@@ -65,7 +65,7 @@ static void do_set(const char *name, const char *value)
 	} else if (is(name, "max_delete")) {
 		PART(conf)->max_delete = max_delete_of(value);
 	} else if (is(name, "exclude") && is(value, "nothing")) {
-		clear_excludes(PART(conf));
+		clear_globs(&PART(conf)->exclude, &PART(conf)->n_exclude);
 	} else if (is(name, "leases")) {
 		set_leases(the_world(), value);
 	} else if (conf_route_set(PART(conf), name, value, &err) != KV_OK) {
@@ -304,6 +304,8 @@ static void begin_run(uint64_t run)
 
 static void end_run(void)
 {
+	struct conf_route conf = *PART(conf);
+
 	if (story.lab != NULL) {
 		if (!story.lab_finished) {
 			lab_finish(story.lab);
@@ -314,6 +316,8 @@ static void end_run(void)
 	} else {
 		world_finish(story.world);
 	}
+	clear_globs(&conf.include, &conf.n_include);
+	clear_globs(&conf.exclude, &conf.n_exclude);
 	assert_int_equal(story.answers, story.commands);
 	script.n_variables = 0;
 }
