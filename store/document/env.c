@@ -3,8 +3,8 @@
  * The format has no specification, so three rules decide:
  *
  *   - A value is what a POSIX shell reads.
- *   - A line on which a shell only fails, such as `a.b = two words`, is read as
- *     the dotenv libraries read it.
+ *   - A line from which a shell gets no value, such as `a.b = two words` or
+ *     `URL=x?a=1&b=2`, is read as the dotenv libraries read it.
  *   - A value is refused if a shell would expand it, or if those libraries
  *     commonly give it another meaning. */
 #include "store/document/reader.h"
@@ -147,6 +147,17 @@ static void read_blanks(struct doc_reader *r, bool is_exported)
 	}
 }
 
+/* `A=1;` and `A=1; export A` are from a script, but `A=Host=x;Port=1;` is one
+ * value. */
+static bool ends_command(const struct doc_reader *r)
+{
+	bool has_settings =
+	    r->value.n > 0 && memchr(r->value.p, '=', r->value.n) != NULL;
+
+	return doc_at(r->rest, 0, ";") && !has_settings &&
+	       (r->rest.n == 1 || doc_at(r->rest, 1, BLANKS LINE_ENDS));
+}
+
 static bool is_special(const struct doc_reader *r)
 {
 	const struct doc_buffer *value = &r->value;
@@ -157,7 +168,7 @@ static bool is_special(const struct doc_reader *r)
 	if (doc_at(r->rest, 0, "(")) {
 		return value->n == 0; /* an array of bash */
 	}
-	return doc_at(r->rest, 0, "\\;&|<>");
+	return doc_at(r->rest, 0, "\\") || ends_command(r);
 }
 
 static void read_bare(struct doc_reader *r, bool is_exported)

@@ -20,9 +20,11 @@
 
 /* No word is a command, and the shell gets no PATH. */
 static const char *const pieces[] = {
-    "a",  "n", "x1", "B", "B=", " ", "\t", "\n", "#",	" #",	"'",	   "\"",
-    "\\", "$", "`",  "~", ":",	"=", "/",  "*",	 "{",	"}",	"(",	   ")",
-    ";",  "&", "|",  "!", "-",	"%", "@",  "?",	 "\\'", "\\\"", "\xc3\xbc"};
+    "a",  "n", "x1", "B", "B=", " ",   "\t",   "\n",	   "#", " #", "'", "\"",
+    "\\", "$", "`",  "~", ":",	"=",   "/",    "*",	   "{", "}",  "(", ")",
+    "!",  "-", "%",  "@", "?",	"\\'", "\\\"", "\xc3\xbc", ";", "&",  "|"};
+/* Outside of quotes, these last pieces are read as the dotenv libraries do. */
+#define OPERATORS 3
 
 static void add_value(FILE *f, unsigned *seed)
 {
@@ -31,7 +33,9 @@ static void add_value(FILE *f, unsigned *seed)
 
 	fputs(quote, f);
 	for (int i = rand_r(seed) % 6; i > 0; i--) {
-		fputs(PICK(seed, pieces), f);
+		fputs(
+		    pieces[rand_r(seed) % ((int)KV_COUNT(pieces) - OPERATORS)],
+		    f);
 	}
 	fputs(quote, f);
 }
