@@ -232,10 +232,11 @@ void failover_print_forget(struct out *o, const json_t *c, const char *store,
 void failover_print_no_mark(struct out *o, const json_t *c)
 {
 	if (json_text_of(c, "unmarked")[0] != '\0') {
-		out_text(o,
-			 "%s, so only a running agent's state file would know "
-			 "of the switch; grant access, set meta_prefix, or add "
-			 "`cut: yes` afterwards\n",
-			 json_text_of(c, "unmarked"));
+		out_text(
+		    o,
+		    "%s, so only the state file would know of the switch; "
+		    "grant access, or add `cut: yes` to the route, which a "
+		    "failover without that file needs first\n",
+		    json_text_of(c, "unmarked"));
 	}
 }

@@ -119,6 +119,16 @@ static enum keeper_stage refuse_unmarked(struct keeper *k, const char *verb)
 	return KEEPER_ANSWER;
 }
 
+/* A command without an agent may lack a state file that it can write. */
+static bool is_recorded_without_mark(const struct keeper *k)
+{
+	const struct agent_route *r = agent_find(k->agent, k->cut->name);
+	bool saves =
+	    (k->agent->p.state_flags & (STATE_READ | STATE_MEMORY)) == 0;
+
+	return saves || (r != NULL && r->conf.cut == CONF_CUT_YES);
+}
+
 /* Switches without a mark, if anything else will remember it. */
 static enum keeper_stage switch_unmarked(struct keeper *k, const char *verb)
 {
@@ -131,12 +141,12 @@ static enum keeper_stage switch_unmarked(struct keeper *k, const char *verb)
 	if (q->what == PRIMARY_PLEDGE) {
 		return KEEPER_PREPARE;
 	}
-	if (k->agent->p.idle) {
+	if (!is_recorded_without_mark(k)) {
 		(void)kv_fail(
 		    &k->err, KV_REFUSED,
-		    "%.300s, and no agent is running to record the switch: "
-		    "grant access, or set meta_prefix, or add `cut: yes` to "
-		    "route %s before any agent starts",
+		    "%.300s, and no state file here can record the switch; add "
+		    "`cut: yes` to route %s in every agent's configuration and "
+		    "in this one, and repeat the command",
 		    q->unmarked, k->cut->name);
 		return KEEPER_ANSWER;
 	}

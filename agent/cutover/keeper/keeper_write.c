@@ -158,13 +158,12 @@ void keeper_refuse_unmarked(struct keeper *k, const char *verb)
 	const struct store *store = k->stores.named[k->decision.side];
 	char *grant = grant_for(store, meta_of(k));
 
-	(void)kv_fail(&k->err, KV_DENIED,
-		      "the primary mark below %.60s cannot be %s at %.100s, so "
-		      "after a loss of the state file, the old store would "
-		      "overwrite it; %s, or set meta_prefix; --without-mark "
-		      "accepts that risk",
-		      meta_of(k), verb, shown_store(k, k->decision.side),
-		      grant);
+	(void)kv_fail(
+	    &k->err, KV_DENIED,
+	    "the primary mark below %.60s cannot be %s at %.100s, so "
+	    "after a loss of the state file, the old store would "
+	    "overwrite it; %s, or accept that risk with --without-mark",
+	    meta_of(k), verb, shown_store(k, k->decision.side), grant);
 	kv_free(grant);
 }
 
