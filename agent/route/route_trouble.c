@@ -150,7 +150,10 @@ static void stop_at_mark(struct route *r, const struct kv_err *err)
 
 bool route_stop_at_new_mark(struct route *r)
 {
-	if (r->u.mode < UPKEEP_RECONCILES || !env_meets_new_mark(&r->env)) {
+	/* A dry run goes on in doubt, to show what a release would change. */
+	bool may_write = r->u.mode >= UPKEEP_RECONCILES && !r->p.dry_run;
+
+	if (!may_write || !env_meets_new_mark(&r->env)) {
 		return false;
 	}
 	route_restart(r, "the primary marks have changed");

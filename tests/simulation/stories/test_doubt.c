@@ -326,6 +326,32 @@ static void an_idle_route_finds_the_mark(void **state KV_UNUSED)
 	assert_int_equal(count_keys(disk, "/b", "1"), 1);
 }
 
+#define SYNC \
+	"sync fake://east:1/app fake://west:1/app --state /nonexistent/a.db"
+
+static void a_dry_run_lists_each_key_once(void **state KV_UNUSED)
+{
+	fail_over_elsewhere();
+	kill_agent(host_a);
+	put_many(east, "/app/k", 3000);
+	for (unsigned i = 0; i < 5; i++) {
+		run(host_a, SYNC " --dry-run", 1, "3,000 keys to copy");
+	}
+}
+
+static void the_option_accepts_no_later_mark(void **state KV_UNUSED)
+{
+	put(east, "/app/a", "1");
+	start(host_a, SYNC " --follow --not-old-store");
+	AWAIT(has(west, "/app/a", "1"));
+	machine_write_conf(host_b, RENAMED);
+	machine_cut_link(host_b, SITE_EAST, SITE_FOREVER);
+	run(host_b, "failover app", 0, "failed over");
+	put(east, "/app/a", "stray");
+	pass_time(LONG_MS);
+	assert_true(has(west, "/app/a", "1"));
+}
+
 /* ---- --forget ---- */
 
 static void forget_with(const char *conf)
@@ -398,6 +424,8 @@ int main(int argc, char **argv)
 	    STORY(of_two_marks_the_target_is_chosen),
 	    STORY(of_two_marks_the_source_is_chosen),
 	    STORY(an_idle_route_finds_the_mark),
+	    STORY(a_dry_run_lists_each_key_once),
+	    STORY(the_option_accepts_no_later_mark),
 	    STORY(forget_saves_the_routes_own_copies),
 	    STORY(forget_saves_them_with_ha),
 	    STORY(a_yielded_key_survives_a_rollback),
