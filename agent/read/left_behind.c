@@ -38,6 +38,11 @@ static char *why_below_exclude(const struct merge_params *p,
 		return NULL;
 	}
 	below = glob_below(glob);
+	/* The key /a of the pattern /a/ is not below it. */
+	if (!glob_match(below, item->source_key)) {
+		kv_free(below);
+		below = glob_of_bytes(item->source_key);
+	}
 	why = kv_asprintf(
 	    "exclude '%.100s' also covers this key, so its copy is not "
 	    "updated; delete the copy, exclude '%.110s' too to leave it as it "

@@ -240,9 +240,15 @@ char *pattern_for_source(const char *glob, const char *source)
 }
 
 static int check_relative(const char *setting, const char *glob,
-			  const struct uri *source, struct kv_err *err)
+			  const struct uri *source, const struct uri *target,
+			  struct kv_err *err)
 {
-	const char *relative = after_prefix(glob, source);
+	/* The keys of a file or a folder are known by their names at the
+	 * target. */
+	bool uses_target = target != NULL && source->path != NULL &&
+			   pattern_base(source).n == 0;
+	const char *relative =
+	    after_prefix(glob, uses_target ? target : source);
 	char *literal;
 	int rv;
 
@@ -251,24 +257,22 @@ static int check_relative(const char *setting, const char *glob,
 	}
 	literal = respelled(glob);
 	rv = kv_fail(err, KV_BAD_ARGUMENT,
-		     "%s '%.100s' begins with the source's prefix, but "
+		     "%s '%.100s' begins with the %s's prefix, but "
 		     "patterns are relative to it; write '%.100s', or "
 		     "'%.100s' if the path repeats below the prefix",
-		     setting, glob, relative, literal);
+		     setting, glob, uses_target ? "target" : "source", relative,
+		     literal);
 	kv_free(literal);
 	return rv;
 }
 
-/* An exclude that spells out the extension of a stripped or expanded file is
- * also compared with its whole path (store/dir/excluded.c). */
-static bool may_name_file(const char *glob, const struct uri *source)
+static bool have_same_address(const struct uri *a, const struct uri *b)
 {
-	const char *extension = strrchr(glob, '.');
-	bool drops_extensions = uri_option(source, "expand") != NULL ||
-				uri_option(source, "strip") != NULL;
-
-	return drops_extensions && extension != NULL &&
-	       strpbrk(extension, "/*?[") == NULL;
+	if (a->path != NULL && b->path != NULL) {
+		return strcmp(a->path, b->path) == 0;
+	}
+	return a->n_endpoints > 0 && globs_eq(a->endpoints, a->n_endpoints,
+					      b->endpoints, b->n_endpoints);
 }
 
 /* A route from /app to the root of the same store has to exclude /app, or it
@@ -279,7 +283,7 @@ static bool keeps_trees_apart(const char *glob, const struct uri *source,
 	const char *relative = after_prefix(glob, source);
 
 	return relative != NULL && strcmp(relative, "/**") == 0 &&
-	       target != NULL && strcmp(source->scheme, target->scheme) == 0 &&
+	       target != NULL && have_same_address(source, target) &&
 	       !slice_eq(pattern_base(source), pattern_base(target));
 }
 
@@ -290,13 +294,13 @@ static int check_all_relative(const struct conf_route *route,
 	int rv = KV_OK;
 
 	for (size_t i = 0; i < route->n_include && rv == KV_OK; i++) {
-		rv = check_relative("include", route->include[i], source, err);
+		rv = check_relative("include", route->include[i], source,
+				    target, err);
 	}
 	for (size_t i = 0; i < route->n_exclude && rv == KV_OK; i++) {
-		if (!may_name_file(route->exclude[i], source) &&
-		    !keeps_trees_apart(route->exclude[i], source, target)) {
+		if (!keeps_trees_apart(route->exclude[i], source, target)) {
 			rv = check_relative("exclude", route->exclude[i],
-					    source, err);
+					    source, target, err);
 		}
 	}
 	return rv;

@@ -67,6 +67,15 @@ sync_exits_with 1 --exclude /secrets
 check "delete" "$KVMIRROR" store delete sqlite:to.db /secrets/db
 sync_exits_with 0 --exclude /secrets
 
+note "the advice also ends the listing of a folder's own key"
+put_key sqlite:from.db /secrets top
+sync_exits_with 0
+sync_exits_with 1 --exclude /secrets/ --exclude '/secrets/**'
+check "status" "$KVMIRROR" status --list quarantine
+said "exclude '/secrets' too"
+sync_exits_with 0 --exclude /secrets/ --exclude '/secrets/**' --exclude /secrets
+check "delete" "$KVMIRROR" store delete sqlite:from.db /secrets
+
 note "the keys below an include without wildcards are listed"
 for pattern in /secrets /secrets/; do
 	rm -rf to.db* state

@@ -21,6 +21,12 @@ refuse "sync" 2 "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude '/secrets
 said "several patterns"
 refuse "diff" 2 "$KVMIRROR" diff sqlite:from.db 'sqlite:from.db?prefix=/*'
 said "target: a * in a prefix"
+mkdir -p folder/app
+refuse "a file below the prefix" 2 "$KVMIRROR" sync 'dir:folder?prefix=/app&expand=yaml' sqlite:to.db --exclude /app/tls.key
+said "write '/tls.key'"
+refuse "a restore" 2 "$KVMIRROR" sync sqlite:from.db 'sqlite:to.db?prefix=/app' --exclude /app/secrets
+said "begins with the target's prefix"
+refuse "another store" 2 "$KVMIRROR" sync 'sqlite:from.db?prefix=/web' sqlite:to.db --exclude /web
 write_routes_excluding '/secrets/**, /tmp/**'
 refuse "check" 2 "$KVMIRROR" check run.yaml
 said "run.yaml:2: route 'app': exclude"
