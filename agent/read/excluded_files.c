@@ -35,7 +35,7 @@ bool excluded_files_took(const struct store *source,
 
 struct count {
 	struct pattern_use *patterns;
-	struct finding *keys;
+	struct finding *excluded, *ignored;
 };
 
 static void glob_cb(void *ctx, const char *glob)
@@ -50,15 +50,18 @@ static void key_cb(void *ctx, struct slice key, enum store_exclusion by)
 	struct count *count = ctx;
 
 	pattern_use_add_match(count->patterns, key);
-	if (count->keys != NULL && by == STORE_EXCLUDED_BY_PATTERN) {
-		finding_add_key(count->keys, key);
+	if (by == STORE_EXCLUDED_BY_PATTERN) {
+		finding_add_key(count->excluded, key);
+	} else if (filter_pass(count->patterns->conf, key)) {
+		finding_add_key(count->ignored, key);
 	}
 }
 
 void excluded_files_count(const struct store *source,
-			  struct pattern_use *patterns, struct finding *keys)
+			  struct pattern_use *patterns,
+			  struct finding *excluded, struct finding *ignored)
 {
-	struct count count = {patterns, keys};
+	struct count count = {patterns, excluded, ignored};
 
 	store_visit_excluded_files(
 	    source, (struct store_files_visitor){glob_cb, key_cb, &count});

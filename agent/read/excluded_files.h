@@ -23,9 +23,10 @@ bool excluded_files_took(const struct store *source,
 			 const struct store_change *c);
 
 /* Notes which patterns have matched a file, and counts those files' keys in
- * `keys` unless that is NULL. */
+ * `excluded`. Those that only git leaves out are counted in `ignored`. */
 void excluded_files_count(const struct store *source,
-			  struct pattern_use *patterns, struct finding *keys);
+			  struct pattern_use *patterns,
+			  struct finding *excluded, struct finding *ignored);
 
 /* The target's keys that belong to excluded files. Zero-fill it before use. */
 struct excluded_copies {

@@ -207,10 +207,23 @@ static bool names_flaw(const struct filter_log *l, const struct pattern *p)
 	return flaw == PATTERN_UNMATCHED && l->names_unmatched;
 }
 
+static void count_excluded_files(struct filter_log *l)
+{
+	struct finding excluded = {0}, ignored = {0};
+
+	excluded_files_count(l->source, &l->patterns, &excluded, &ignored);
+	if (ignored.n > 0 && l->names_omissions) {
+		LOG_WARN("files that git ignores are not copied; add "
+			 "ignored=copy to the source's URI if you need them",
+			 LOG_S("route", l->patterns.conf->name),
+			 LOG_S("example", ignored.example));
+	}
+}
+
 void filter_log_end(struct filter_log *l)
 {
-	if (l->patterns.n > 0) {
-		excluded_files_count(l->source, &l->patterns, NULL);
+	if (l->source != NULL) {
+		count_excluded_files(l);
 	}
 	for (size_t i = 0; i < l->patterns.n; i++) {
 		const struct pattern *p = &l->patterns.patterns[i];

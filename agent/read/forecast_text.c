@@ -118,6 +118,8 @@ static void describe_selection(struct forecast *f)
 		 has_options ? "left out by --include or --exclude"
 			     : "excluded by the route's filter",
 		 "excluded keys are not copied");
+	add_keys(f, FINDING_IGNORED, "left out because of git's ignore rules",
+		 "add ignored=copy to the source's URI to copy ignored files");
 	add_keys(f, FINDING_OMITTED, "neither included nor excluded",
 		 "change the patterns");
 	for (size_t i = 0; i < f->patterns.n && !f->conf->way_back; i++) {
@@ -455,7 +457,8 @@ void forecast_finish(struct forecast *f)
 	outline_finish(&f->outline);
 	if (f->purpose == FORECAST_COPY) {
 		excluded_files_count(f->source, &f->patterns,
-				     &f->seen[FINDING_EXCLUDED]);
+				     &f->seen[FINDING_EXCLUDED],
+				     &f->seen[FINDING_IGNORED]);
 	}
 	add(f, FINDING_LEFT_OUT, f->saved.left_out, "%s",
 	    f->saved.left_out_text);

@@ -26,6 +26,7 @@
 	X(LEASES,       "leases",          false) \
 	X(REVISION,     "revision",        false) \
 	X(EXCLUDED,     "excluded",        false) \
+	X(IGNORED,      "ignored",         false) \
 	X(FOREIGN,      "foreign",         false) \
 	X(EXPIRED,      "expired",         false) \
 	X(STALE,        "stale",           false) \

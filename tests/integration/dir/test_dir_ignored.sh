@@ -54,6 +54,9 @@ ln -s ../negation repo/linked/.gitignore
 echo '!*.new' >repo/only/sub/.gitignore
 make_files repo only/sub/c.new
 copies_as_git "a working copy" repo
+said "files that git ignores are not copied"
+check "a dry run" "$KVMIRROR" sync dir:repo/app sqlite:planned.db --dry-run --exclude /global
+said "3 keys are left out because of git's ignore rules"
 copies_as_git "a subfolder" repo/app
 copies "an ignored folder" dir:repo/out "a sub/b"
 copies "an ignored prefix" "dir:repo?prefix=/build" "a sub/b tracked"
@@ -118,7 +121,8 @@ check "all files" "$KVMIRROR" sync "$SOURCE&ignored=copy" "$TARGET" --state s.db
 refuse "with a ledger" 1 "$KVMIRROR" sync "$SOURCE" "$TARGET" --state s.db
 equal "listed keys" 5 "$(quarantine_size)"
 check "inspect" "$KVMIRROR" inspect "$SOURCE" --exclude '/big/**'
-not_said warning
+said "because of git's ignore rules"
+not_said "matches no key"
 put_key "$TARGET" /big/foreign 1
 put_key "$TARGET" /app/foreign 1
 refuse "a dry run" 1 "$KVMIRROR" sync "$SOURCE" "$TARGET" --dry-run
