@@ -35,8 +35,7 @@ struct cli_args {
 	struct conf_route route; /* --conflict, --include ... */
 	bool route_given;	 /* at least one of these was given */
 	bool restores;		 /* SOURCE is a view of the past */
-	bool
-	    loads_export; /* SOURCE is an export or a backup, without --state */
+	bool loads_export;	 /* SOURCE is an export, without --state */
 	/* --stateless, one of those two, or a pipe without --state. The
 	 * ledger of an earlier run would make this one delete what that one
 	 * wrote. */

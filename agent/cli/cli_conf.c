@@ -171,7 +171,7 @@ int cli_check_conf(const struct cli *cli, const char *path,
 		}
 		conf_drop_mistaken(*out);
 		if (status == KV_OK) {
-			check_yield_prefix_values(cli->registry, *out);
+			check_assign_prefix_values(cli->registry, *out);
 			status = check_ha(cli->registry, *out, path, all, err);
 		}
 	} else {
@@ -302,7 +302,7 @@ int cli_state_path(const struct cli *cli, const struct cli_args *args,
 			    err, KV_BAD_ARGUMENT, "diff: %s; remove --owned",
 			    args->restores
 				? "a view (at=) or a snapshot has no state file"
-				: "a pipe, an export or a backup has no state "
+				: "a pipe or an export has no state "
 				  "file without --state");
 		}
 		if (args->state != NULL) {

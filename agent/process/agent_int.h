@@ -95,6 +95,9 @@ struct agent_route {
 	struct store *named_target;
 	/* By agent_check_cut, or if `cut` by agent_check_frozen. */
 	bool refused;
+	/* It would copy the wrong keys, or to the wrong place. That fails only
+	 * this route, which can still be failed over. */
+	bool has_slip;
 	struct agent_pass pass;
 	/* Of a ROUTE-back: its watch of the old store, or NULL, and the keys
 	 * that clients have changed there. Set by agent/cutover/old_store.c.

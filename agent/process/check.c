@@ -203,8 +203,30 @@ int check_find_partners(const struct store_registry *registry,
 	return rv;
 }
 
-void check_yield_prefix_values(const struct store_registry *registry,
-			       struct conf *conf)
+static bool copies_prefix_by_default(const struct conf_route *r)
+{
+	return r->prefix_value == CONF_PREFIX_VALUE_AUTO &&
+	       prefix_value_is_copied(r);
+}
+
+static void take_from_outer_routes(struct conf *conf,
+				   const struct pair_end *end)
+{
+	const struct conf_route *outer;
+	char *exclude = NULL;
+
+	while ((outer = prefix_owner_find_outer(end, &exclude)) != NULL) {
+		struct kv_err err = {0};
+		int rv = conf_route_set(&conf->routes[outer - conf->routes],
+					"exclude", exclude, &err);
+
+		POST(rv == KV_OK);
+		kv_free(exclude);
+	}
+}
+
+void check_assign_prefix_values(const struct store_registry *registry,
+				struct conf *conf)
 {
 	struct stores_of_conf p = {0};
 	struct kv_err later = {0};
@@ -212,12 +234,14 @@ void check_yield_prefix_values(const struct store_registry *registry,
 			name_stores(registry, conf, "", &p, &later) == KV_OK;
 
 	for (size_t i = 0; is_valid && i < p.n; i++) {
-		struct conf_route *r = &conf->routes[i];
-
-		if (r->prefix_value == CONF_PREFIX_VALUE_AUTO &&
-		    prefix_value_is_copied(r) &&
+		if (copies_prefix_by_default(&conf->routes[i])) {
+			take_from_outer_routes(conf, &p.ends[i]);
+		}
+	}
+	for (size_t i = 0; is_valid && i < p.n; i++) {
+		if (copies_prefix_by_default(&conf->routes[i]) &&
 		    prefix_owner_is_other(&p.ends[i])) {
-			r->prefix_value = CONF_PREFIX_VALUE_SKIP;
+			conf->routes[i].prefix_value = CONF_PREFIX_VALUE_SKIP;
 		}
 	}
 	forget_stores(&p);

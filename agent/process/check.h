@@ -22,10 +22,11 @@ int check_find_partners(const struct store_registry *registry,
 			const struct conf_route ***out,
 			struct kv_err *err) KV_MUSTCHECK;
 
-/* Turns `prefix_value: auto` into `skip` where another route decides about that
- * key (prefix_owner.h). Mistakes are left to be reported later. */
-void check_yield_prefix_values(const struct store_registry *registry,
-			       struct conf *conf);
+/* Gives the value at each prefix to one route (prefix_owner.h). Another gets an
+ * `exclude`, or `prefix_value: skip`. Mistakes are left to be reported later.
+ */
+void check_assign_prefix_values(const struct store_registry *registry,
+				struct conf *conf);
 
 /* Refuses the routes that cannot run with `ha`, if the file at `path` has it.
  * Call it before ways back are added. `all` is as for conf_mistake. */

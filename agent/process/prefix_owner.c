@@ -1,8 +1,9 @@
-/* prefix_owner.c: leaves the value at a route's prefix to another route. */
+/* prefix_owner.c: decides which route copies the value at a prefix. */
 #include "agent/process/prefix_owner.h"
 
 #include "agent/rules/filter.h"
 #include "agent/rules/prefix_value.h"
+#include "agent/rules/slips.h"
 #include "store/internal/nesting.h"
 #include "store/uri.h"
 
@@ -37,6 +38,42 @@ static bool copies_as_key(const struct pair_end *route,
 	kv_free(read);
 	kv_free(written);
 	return does;
+}
+
+/* The pattern for the key at the top of `inner`, if `outer` leaves out all keys
+ * below it. Otherwise NULL. */
+static char *exclude_for_top(const struct pair_end *outer,
+			     const struct pair_end *inner)
+{
+	char *key = key_of_prefix(outer->source, inner->source);
+	char *begin = kv_asprintf("%s/", key);
+	char *glob = glob_of_bytes(slice_str(key)), *exclude = NULL;
+
+	if (filter_leaves_out_below(outer->conf, slice_str(begin))) {
+		char *for_source =
+		    pattern_for_source(glob, outer->conf->source);
+
+		exclude = pattern_for_source(for_source, outer->conf->target);
+		kv_free(for_source);
+	}
+	kv_free(glob);
+	kv_free(begin);
+	kv_free(key);
+	return exclude;
+}
+
+const struct conf_route *prefix_owner_find_outer(const struct pair_end *end,
+						 char **exclude)
+{
+	struct tree_walk w = trees_walk(end, TREE_WRITERS);
+
+	for (const struct pair_end *other; (other = trees_next(&w)) != NULL;) {
+		if (copies_as_key(other, end->source, end->target) &&
+		    (*exclude = exclude_for_top(other, end)) != NULL) {
+			return other->conf;
+		}
+	}
+	return NULL;
 }
 
 static bool decides(const struct pair_end *other, const struct pair_end *end)

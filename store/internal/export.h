@@ -30,7 +30,7 @@ bool store_reads_exports(const struct store *st);
 bool store_check_exports(struct store *st, export_check_fn *check,
 			 const char *target) KV_MUSTCHECK;
 
-/* Is the named store an export, a dump, or a file with a backup? It reads the
+/* Is the named store an export or a dump? It reads the
  * file, and blocks meanwhile. A file that cannot be read yet may be one, so it
  * counts. PRE: it is not a stream. */
 bool store_is_export(const struct store *st);

@@ -358,7 +358,7 @@ static int open_all(struct job *j)
 	if (status == KV_OK) {
 		status = open_store(j, "target", j->conf->target, &j->target);
 	}
-	if (status == KV_OK && j->file == NULL) {
+	if (status == KV_OK && !j->conf->way_back) {
 		status = restore_check_place(j->source, j->target, &j->err);
 	}
 	if (status == KV_OK) {

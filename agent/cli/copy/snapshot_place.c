@@ -99,7 +99,8 @@ int snapshot_check_place(const struct store_registry *registry,
 	struct store *source = NULL, *target = NULL;
 	int status = KV_OK;
 
-	if (store_name(registry, route->source, &source, NULL) == KV_OK &&
+	if (route->target != NULL &&
+	    store_name(registry, route->source, &source, NULL) == KV_OK &&
 	    store_name(registry, route->target, &target, NULL) == KV_OK &&
 	    store_is_past(source) && !store_keeps_backups(source)) {
 		struct export_keys keys = {store_uri(source), share_of,

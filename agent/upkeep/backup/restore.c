@@ -6,7 +6,6 @@
 
 #include "agent/rules/filter.h"
 #include "agent/upkeep/backup/restore_dirs.h"
-#include "agent/upkeep/backup/restore_place.h"
 #include "store/history.h"
 
 /* A running backup is confirmed at least this often. */
@@ -201,10 +200,6 @@ int restore_open(struct restore *r, const struct conf_route *conf,
 	const struct uri *u = store_uri(source);
 	int rv;
 
-	if ((conf->is_once || conf->is_file_pass) &&
-	    restore_check_place(source, target, err) != KV_OK) {
-		return err->status;
-	}
 	if (!conf->is_once || !store_keeps_backups(source)) {
 		r->result.is_on = store_is_past(source);
 		return KV_OK;

@@ -179,19 +179,20 @@ int restore_check_place(const struct store *source, const struct store *target,
 			struct kv_err *err)
 {
 	struct store_peek peek = {0};
-	int status;
+	struct kv_err ignored = {0};
+	int status = KV_OK;
 
 	/* A copy within one file is nested on purpose. */
 	if (!store_keeps_backups(source) || store_overlap(source, target)) {
 		return KV_OK;
 	}
-	status = store_peek(source, &peek, err);
-	if (status == KV_OK) {
+	if (store_peek(source, &peek, &ignored) == KV_OK) {
 		status = check_trees(&peek, store_uri(source),
 				     store_uri(target), err);
-	}
-	if (status == KV_OK) {
-		status = check_parts(&peek, source, store_uri(target), err);
+		if (status == KV_OK) {
+			status =
+			    check_parts(&peek, source, store_uri(target), err);
+		}
 	}
 	store_peek_free(&peek);
 	return status;

@@ -10,8 +10,8 @@
 #include "store/internal/backup.h"
 
 /* KV_BAD_ARGUMENT: the text says what to add to the command. It reads the
- * source if that is a file that can be a backup, and has the errors of
- * store_peek(). */
+ * source if that is a file that can be a backup. A file that it cannot
+ * read passes: the caller reports that when it reads the keys. */
 int restore_check_place(const struct store *source, const struct store *target,
 			struct kv_err *err) KV_MUSTCHECK;
 

@@ -73,15 +73,20 @@ nests prefix=/app sync file:app.json "$E/prod/app"
 nests raw_prefix=/app/ sync file:app.json "$E?raw_prefix=/app/"
 nests prefix=/all sync "$E?at=r$(ectl e get / -w json | jq .header.revision)" "$C/all"
 check "a whole backup" kvmirror sync "$E" sqlite:whole.db
-nests prefix=/all sync sqlite:whole.db "$C/all"
+for command in sync 'sync --follow' inspect; do
+	# shellcheck disable=SC2086
+	nests prefix=/all $command sqlite:whole.db "$C/all"
+done
 nests prefix=/all/db diff sqlite:whole.db "$C/all/db"
 printf 'routes:\n  - {name: app, source: "file:app.json", target: "%s"}\n' "$E/app" >nest.yaml
 printf '  - {name: other, source: "file:app.json", target: "%s"}\n' "$E/other" >>nest.yaml
+printf '  - {name: backup, source: "sqlite:whole.db", target: "%s"}\n' "$C/all" >>nest.yaml
 nests prefix=/app sync -c nest.yaml app
 agent_start agent run -c nest.yaml
 await 30 etcd_has /other/app/a 1
-has_refused_nesting() { kvmirror status app -c nest.yaml --json | jq -e '.routes[0] | .phase == "FAILED" and (tostring | test("own prefix"))'; }
-await 30 has_refused_nesting
+has_refused_nesting() { kvmirror status "$1" -c nest.yaml --json | jq -e '.routes[0] | .phase == "FAILED" and (tostring | test("own prefix"))'; }
+await 30 has_refused_nesting app
+await 30 has_refused_nesting backup
 check "stop" proc_stop agent
 equal "nothing is written" "" "$(names_in "$E/app")$(names_in "$E/prod")$(names_in "$C/app")$(names_in "$C/all")"
 echo '{"app": {"a": 1}}' >settings.json
@@ -92,22 +97,14 @@ done
 
 note "another export under the same name"
 load_anew() { # KEYS FILE [OPTION...]: replaces the file with one that has these keys, and loads it
-	rm -f "$2"*
-	jq -n --args '[{key: $ARGS.positional[]}]' "${1:0:1}" "${1:1}" >keys.json
-	case $2 in
-	*.db) check "a backup" kvmirror sync file:keys.json "sqlite:$2" && set -- "$1" "sqlite:$2" "${@:3}" ;;
-	*) cp keys.json "$2" && set -- "$1" "file:$2" "${@:3}" ;;
-	esac
-	check "load $*" kvmirror sync "$2" "$E/twice/${2#*.}" "${@:3}"
+	jq -n --args '[{key: $ARGS.positional[]}]' "${1:0:1}" "${1:1}" >"$2"
+	check "load $*" kvmirror sync "file:$2" "$E/twice/json" "${@:3}"
 }
-for file in export.json backup.db; do
-	tree=$E/twice/${file#*.}
-	load_anew ab "$file"
-	load_anew bc "$file"
-	equal "$file deletes nothing" "/a /b /c" "$(names_in "$tree")"
-	load_anew cd "$file" --delete all
-	equal "with --delete all" "/c /d" "$(names_in "$tree")"
-done
+load_anew ab export.json
+load_anew bc export.json
+equal "it deletes nothing" "/a /b /c" "$(names_in "$E/twice/json")"
+load_anew cd export.json --delete all
+equal "with --delete all" "/c /d" "$(names_in "$E/twice/json")"
 load_anew cd export.json --state twice.state
 load_anew de export.json --state twice.state
 equal "with --state" "/d /e" "$(names_in "$E/twice/json")"
@@ -117,6 +114,18 @@ echo '{"x": 1}' >export.json
 check "its next version" kvmirror sync file:export.json "$E/twice/json"
 load_anew de export.json
 equal "it deletes, and an export ignores its state file" "/d /e /x" "$(names_in "$E/twice/json")"
+
+note "a SQLite file that sync has written passes on its deletes, and an older one is held"
+check "a relay" kvmirror sync file:export.json sqlite:relay.db
+check "its first load" kvmirror sync sqlite:relay.db "$E/twice/db"
+cp relay.db older.db
+check "delete" kvmirror store delete sqlite:relay.db /d
+check "put" kvmirror store put sqlite:relay.db /f 1
+check "its second load" kvmirror sync sqlite:relay.db "$E/twice/db"
+equal "the delete" "/e /f" "$(names_in "$E/twice/db")"
+mv older.db relay.db
+refuse "an older file" 1 kvmirror sync sqlite:relay.db "$E/twice/db"
+equal "the live keys" "/e /f" "$(names_in "$E/twice/db")"
 
 note "a hand-written file for consul kv import"
 cat >hand.json <<'END'
