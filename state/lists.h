@@ -118,6 +118,8 @@ struct state_list_counts {
 	 * was. 0: none wait. */
 	uint64_t hold;
 	uint64_t keys; /* as state_ledger_count */
+	/* One of them, and not a yielded one, is the value at the prefix. */
+	bool has_prefix_value;
 };
 int state_count_lists(struct state *st, int64_t route,
 		      struct state_list_counts *counts,

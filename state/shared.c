@@ -5,9 +5,6 @@
 
 #include "state/state_int.h"
 
-/* As STORE_PREFIX_KEY, which this layer does not see. */
-#define PREFIX_KEY "."
-
 struct slice state_other_key(const struct state_other *o, struct slice key,
 			     struct arena *arena)
 {

@@ -27,6 +27,9 @@
 #include "state/ledger/spaced.h"
 #include "state/sql.h"
 
+/* As STORE_PREFIX_KEY, which this layer does not see. */
+#define PREFIX_KEY "."
+
 struct memory;
 struct state_stamp;
 

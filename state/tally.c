@@ -153,9 +153,15 @@ int state_ledger_count(struct state *st, int64_t route, uint64_t *n,
 int state_count_lists(struct state *st, int64_t route,
 		      struct state_list_counts *counts, struct kv_err *err)
 {
+	struct slice prefix_key = slice_str(PREFIX_KEY);
+	struct state_row row = {0};
 	struct row_tally t;
 	int status = tally_get(st, route, &t, err);
 
+	if (status == KV_OK) {
+		status = state_ledger_get(st, route, &prefix_key, 1, &row, err);
+	}
+	counts->has_prefix_value = state_row_is_ours(&row);
 	counts->quarantine = tally_count(t.quarantine);
 	counts->classes[STATE_CLASS_OTHER] = counts->quarantine;
 	for (int c = STATE_CLASS_OTHER + 1; c < STATE_CLASSES; c++) {

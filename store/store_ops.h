@@ -346,6 +346,8 @@ struct store_ops {
 	int (*peek)(const struct store *st, struct store_peek *peek,
 		    struct kv_err *err);
 	unsigned kept; /* enum store_kept: what a backup keeps by default */
+	/* It has STORE_PREFIX_KEY also without a prefix; see prefix_key.h. */
+	bool has_prefix_slot;
 	/* export.h */
 	bool (*check_exports)(struct store *st,
 			      int (*check)(const struct export_keys *keys,

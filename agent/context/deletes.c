@@ -53,6 +53,11 @@ enum delete_why delete_why_of(const struct route_env *env, bool is_delete,
 	return env->fuse.tripped ? DELETE_DOUBTED : DELETE_ABSENT;
 }
 
+uint64_t delete_ignored_rows(const struct state_list_counts *lists)
+{
+	return lists->yielded + (lists->has_prefix_value ? 1 : 0);
+}
+
 /* What the fuse compares with its peak. Held keys count until they are deleted:
  * otherwise a hold would use up the hour's limit, and its release would lower a
  * peak that never included them. */
@@ -150,7 +155,7 @@ static enum state_hold_cause judge_load(const struct route_env *env,
 			     .directories = load->directories,
 			     .foreign = load->foreign,
 			     .ledger = load->keys,
-			     .yielded = load->yielded,
+			     .ignored = load->ignored,
 			     .source_empty = load->source_empty,
 			     .follows = env->follows,
 			     .is_from_file = conf_is_from_file(env->conf),
@@ -213,7 +218,7 @@ static bool is_every_key(const struct route_env *env, uint64_t missing)
 	bool holds_revived = env->pos.cp.hold.cause == STATE_HOLD_REVIVED;
 	uint64_t keys = holds_revived ? present_keys(env) : env->lists.keys;
 
-	return missing + env->lists.yielded >= keys;
+	return missing + delete_ignored_rows(&env->lists) >= keys;
 }
 
 /* The list does not name deletes that already wait, so it is judged by itself:
@@ -225,7 +230,7 @@ static bool may_delete_list(struct route_env *env, uint64_t missing)
 {
 	struct delete_load load = {.ours = missing,
 				   .keys = env->lists.keys,
-				   .yielded = env->lists.yielded,
+				   .ignored = delete_ignored_rows(&env->lists),
 				   .source_empty = is_every_key(env, missing)};
 	struct state_hold alone = {.keys = present_keys(env)};
 	char reason[KV_ERR_TEXT_MAX];
@@ -243,7 +248,7 @@ bool delete_would_wait(const struct route_env *env, uint64_t missing)
 {
 	struct delete_load load = {.ours = missing,
 				   .keys = env->lists.keys,
-				   .yielded = env->lists.yielded};
+				   .ignored = delete_ignored_rows(&env->lists)};
 	struct state_hold alone = {.keys = present_keys(env)};
 	char reason[KV_ERR_TEXT_MAX];
 

@@ -100,9 +100,13 @@ struct delete_load {
 	uint64_t directories; /* of them: see gone_directories.h */
 	uint64_t foreign;     /* of others, which `delete: all` asks for */
 	uint64_t keys;	      /* all keys in the ledger */
-	uint64_t yielded;     /* of them, those that the target has won */
+	uint64_t ignored;     /* of them: see delete_ignored_rows() */
 	bool source_empty;
 };
+
+/* The rows that the source is empty in spite of: the keys that the target has
+ * won, and the value at the prefix. */
+uint64_t delete_ignored_rows(const struct state_list_counts *lists);
 
 /* Must these deletes wait? Returns STATE_HOLD_NONE if not. Otherwise `reason`
  * says why, and what to do about it. */

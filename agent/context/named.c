@@ -146,17 +146,35 @@ uint64_t named_created(const struct named *n, struct slice key)
 }
 
 /* See store_node.other_index. */
-static uint64_t other_index_of(const struct named *n, struct slice key)
+static const struct store_node *node_of(const struct named *n, struct slice key)
 {
 	for (size_t i = 0; i < n->n_scans; i++) {
 		for (const struct store_node *node = n->scans[i].page->nodes;
 		     node != NULL; node = node->next) {
 			if (slice_eq(node->key, key)) {
-				return node->other_index;
+				return node;
 			}
 		}
 	}
-	return 0;
+	return NULL;
+}
+
+static uint64_t other_index_of(const struct named *n, struct slice key)
+{
+	const struct store_node *node = node_of(n, key);
+
+	return node == NULL ? 0 : node->other_index;
+}
+
+struct slice named_attrs(const struct named *n, struct slice key)
+{
+	const struct store_pair *pair = named_find(n, key);
+	const struct store_node *node = node_of(n, key);
+
+	if (pair != NULL) {
+		return pair->attrs;
+	}
+	return node == NULL ? slice_of(NULL, 0) : node->attrs;
 }
 
 enum row_finding named_compare(const struct named *n, struct slice key,

@@ -8,6 +8,7 @@
 #include "agent/cutover/cutover_int.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/filter.h"
+#include "agent/rules/prefix_value.h"
 #include "store/base/point.h"
 #include "store/base/text/shown.h"
 #include "store/internal/paging.h"
@@ -369,6 +370,9 @@ void cutover_begin_left_out(struct cutover *c)
 
 	scope_begin(&c->scope, &look->reading, cancel_left_out,
 		    &look->left_out);
+	look->left_out.wants_value =
+	    c->st.order.kind == CUTOVER_PLANNED &&
+	    prefix_value_is_read(&c->live->conf, c->source);
 	left_out_find(&look->left_out, c->source, is_empty, left_out_cb);
 }
 
@@ -376,6 +380,16 @@ enum cutover_result cutover_check_left_out(struct cutover *c)
 {
 	left_out_finish_forecast(&c->look.left_out, c->look.forecast);
 	cutover_take_forecast(c, c->look.forecast);
+	/* A route goes on without that value, but a cutover would lose it. */
+	if (c->look.left_out.wants_value && c->look.left_out.is_value_denied) {
+		cutover_find(
+		    c, FINDING_PREFIX_VALUE, 1,
+		    "%s does not let kvmirror read the key of the prefix "
+		    "itself, so a "
+		    "value there would be left behind; grant access to "
+		    "that key, or set `prefix_value: skip`",
+		    cutover_old_label(&c->st));
+	}
 	return CUTOVER_PROCEED;
 }
 

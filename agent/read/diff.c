@@ -8,6 +8,7 @@
 #include "agent/rules/backoff.h"
 #include "agent/rules/content.h"
 #include "agent/rules/filter.h"
+#include "agent/rules/prefix_value.h"
 #include "agent/rules/reconcile.h"
 #include "agent/write/replaced/bring_back.h"
 #include "state/lists.h"
@@ -187,6 +188,9 @@ static void update_pending(struct diff *d)
 			e->source = diff_source_side(&d->read, d->p.conf,
 						     e->source_key);
 			e->source_at = d->read.page->at;
+			if (e->needs_value && e->source.is_empty) {
+				e->source = diff_side_of(NULL);
+			}
 		} else {
 			e->target = diff_side_of(
 			    e->only_source ? NULL
@@ -402,6 +406,8 @@ static void add_pending(struct diff *d, const struct merge_item *item)
 
 	*e = (struct diff_entry){
 	    .only_source = item->refused != NULL && item->target == NULL,
+	    .needs_value = prefix_value_is_auto(d->p.conf, item->key) &&
+			   !prefix_value_is_key(NULL, item->row),
 	    .key = slice_dup(&d->arena, item->key),
 	    .source_key = slice_dup(&d->arena, item->source_key)};
 	d->pending_bytes += item->key.n;

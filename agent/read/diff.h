@@ -35,6 +35,7 @@ struct diff_entry {
 	struct slice key;	 /* the target's */
 	struct slice source_key; /* n == 0: no source key maps to `key` */
 	bool only_source;	 /* the target cannot hold a key of this name */
+	bool needs_value;	 /* an empty prefix is no key of the source */
 	uint64_t source_at; /* the source's index as of which it has this */
 	struct diff_side source;
 	struct diff_side target;

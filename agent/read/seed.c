@@ -451,6 +451,8 @@ void seed_start(struct seed *s, bool dry)
 	    .state = env->state,
 	    .route = env->route,
 	    .has_new_filters = s->has_new_filters,
+	    .shows_foreign_prefix =
+		env->adopt != NULL && env->adopt->overwrites,
 	    .source_epoch = &env->history.source_epoch,
 	    .target_epoch = &env->history.target_epoch,
 	    .reads = &env->pace.bytes_in,

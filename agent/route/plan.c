@@ -52,7 +52,7 @@ void plan_begin(struct plan *p)
 	p->directories = (struct gone_directories){0};
 	p->foreign = 0;
 	p->keys = p->env->lists.keys;
-	p->yielded = p->env->lists.yielded;
+	p->ignored = delete_ignored_rows(&p->env->lists);
 }
 
 /* ---- counting ---- */
@@ -63,8 +63,16 @@ static bool is_key(enum state_row_kind kind)
 	       kind == STATE_ROW_YIELDED;
 }
 
+/* See delete_ignored_rows(). */
+static bool is_ignored(struct slice key, enum state_row_kind kind)
+{
+	return kind == STATE_ROW_YIELDED ||
+	       (is_key(kind) && slice_eq(key, slice_str(STORE_PREFIX_KEY)));
+}
+
 /* Counts what the decision makes of the key's row in the ledger. */
-static void count_row(struct plan *p, const struct reconcile_in *in,
+static void count_row(struct plan *p, struct slice key,
+		      const struct reconcile_in *in,
 		      const struct reconcile_out *out)
 {
 	enum state_row_kind was = state_row_base_kind(in->row);
@@ -74,12 +82,15 @@ static void count_row(struct plan *p, const struct reconcile_in *in,
 	    out->verdict == RECONCILE_STOP) {
 		/* The ledger has the key until the delete is carried out. */
 		p->keys += !is_key(was) && in->n_intents > 0 ? 1 : 0;
+		/* A delete is counted among `ours` instead. */
+		p->ignored -=
+		    was != STATE_ROW_YIELDED && is_ignored(key, was) ? 1 : 0;
 		return;
 	}
 	p->keys += is_key(is) ? 1 : 0;
 	p->keys -= is_key(was) ? 1 : 0;
-	p->yielded += is == STATE_ROW_YIELDED ? 1 : 0;
-	p->yielded -= was == STATE_ROW_YIELDED ? 1 : 0;
+	p->ignored += is_ignored(key, is) ? 1 : 0;
+	p->ignored -= is_ignored(key, was) ? 1 : 0;
 }
 
 /* Counts a delete for the fuse. A key of ours that the source has leased
@@ -145,7 +156,7 @@ void plan_add(struct plan *p, const struct seed_decision *d)
 		plan.value_bytes = d->item->source->value.n;
 		plan.is_new = !d->in->target.present;
 	}
-	count_row(p, d->in, d->out);
+	count_row(p, d->item->key, d->in, d->out);
 	if (p->n > 0 || plan.verdict == RECONCILE_DELETE ||
 	    (plan.verdict == RECONCILE_PUT && p->env->lists.quarantine > 0)) {
 		queue_line(p, &plan, d->in);
@@ -193,7 +204,7 @@ static void decide_again(struct plan *p, struct plan_line *line,
 	in->same_data = kv_hash_eq(&in->source.hash, &in->target.hash);
 	reconcile_keep_index(in);
 	out = reconcile(in);
-	count_row(p, in, &out);
+	count_row(p, line->plan.key, in, &out);
 	line->plan.bytes =
 	    line->plan.key.n + content_size(content_of_pair(pair));
 	line->plan.verdict = out.verdict;

@@ -41,10 +41,11 @@ struct plan {
 	uint64_t ours;
 	uint64_t foreign;
 	struct gone_directories directories; /* among `ours` */
-	/* Keys that the ledger would have then, and how many of them yielded.
+	/* Keys that the ledger would have then, and delete_ignored_rows() of
+	 * them.
 	 */
 	uint64_t keys;
-	uint64_t yielded;
+	uint64_t ignored;
 	/* Set these after plan_init. */
 	void (*report)(struct plan *p, const struct route_plan *line);
 	/* The queue is empty: the end of plan_flush. */

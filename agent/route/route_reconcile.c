@@ -159,13 +159,13 @@ void route_begin_watch(struct route *r)
  * key by name, and upkeep/held.c judges again those that it confirms. */
 static bool scan_deletes_must_wait(struct route *r, char *reason, size_t cap)
 {
-	struct delete_load load = {.ours = r->seed.deletes,
-				   .directories = r->seed.directories.n,
-				   .foreign = r->seed.foreign_deletes,
-				   .keys =
-				       KV_MAX(r->env.lists.keys, r->scan.keys),
-				   .yielded = r->env.lists.yielded,
-				   .source_empty = r->held.source_empty};
+	struct delete_load load = {
+	    .ours = r->seed.deletes,
+	    .directories = r->seed.directories.n,
+	    .foreign = r->seed.foreign_deletes,
+	    .keys = KV_MAX(r->env.lists.keys, r->scan.keys),
+	    .ignored = delete_ignored_rows(&r->env.lists),
+	    .source_empty = r->held.source_empty};
 
 	if (!delete_judge_scan(&r->env, &load, reason, cap)) {
 		return false;
@@ -193,7 +193,7 @@ static void end_dry_run(struct route *r)
 					.directories = r->plan.directories.n,
 					.foreign = r->plan.foreign,
 					.keys = r->plan.keys,
-					.yielded = r->plan.yielded};
+					.ignored = r->plan.ignored};
 	char reason[KV_ERR_TEXT_MAX];
 
 	if (route_end_count(r)) {

@@ -34,7 +34,7 @@ bool fuse_has_lost_data(const struct state_hold *hold)
 
 static bool lacks_every_key(const struct fuse_in *in)
 {
-	return in->deletes + in->yielded >= keys_before(in);
+	return in->deletes + in->ignored >= keys_before(in);
 }
 
 /* The deletes that the limit ignores. A percentage ignores none, because
@@ -42,7 +42,7 @@ static bool lacks_every_key(const struct fuse_in *in)
 static uint64_t exempt_deletes(const struct fuse_in *in)
 {
 	if (in->rule.kind != CONF_FUSE_COUNT || fuse_has_lost_data(&in->hold) ||
-	    exceeds(in->deletes + in->yielded, FUSE_WIPED_PERCENT,
+	    exceeds(in->deletes + in->ignored, FUSE_WIPED_PERCENT,
 		    keys_before(in))) {
 		return 0;
 	}

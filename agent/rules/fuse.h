@@ -36,7 +36,7 @@ struct fuse_in {
 	uint64_t recent;      /* deletes of this kind in the last hour */
 	uint64_t recent_all;  /* also those that new keys offset; or 0 */
 	uint64_t ledger;      /* mirrored keys before these deletes */
-	uint64_t yielded;     /* of them, those that the target has won */
+	uint64_t ignored; /* of them, those that show no data at the source */
 	bool source_empty;
 	bool follows;	   /* kvmirror ctl reaches the route while it runs */
 	bool is_from_file; /* `run` could start it, and it takes no options */

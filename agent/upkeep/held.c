@@ -94,11 +94,22 @@ static int save_hold(struct held *h)
 	return rv == KV_OK ? state_commit(h->u->env->state, &c, &h->err) : rv;
 }
 
-/* Does the source lack every key that the route has not yielded? */
-static bool has_only_yielded_keys(const struct state_list_counts *counts)
+/* The value at the prefix counts only once if its own delete waits. It is then
+ * the first row. */
+static uint64_t ignored_rows(const struct held *h)
 {
-	return counts->held > 0 && counts->yielded > 0 &&
-	       counts->held + counts->yielded >= counts->keys;
+	bool is_prefix_held =
+	    h->n > 0 && slice_eq(h->rows[0].key, slice_str(STORE_PREFIX_KEY));
+
+	return is_prefix_held ? h->counts.yielded
+			      : delete_ignored_rows(&h->counts);
+}
+
+/* Does the source lack every key that the route has not yielded? */
+static bool has_only_yielded_keys(const struct held *h)
+{
+	return h->counts.held > 0 && h->counts.yielded > 0 &&
+	       h->counts.held + ignored_rows(h) >= h->counts.keys;
 }
 
 static int add_directories(struct held *h, const struct state_held *page,
@@ -187,7 +198,7 @@ static void judge_work(void *ctx)
 		end_release(h);
 	}
 	if (!h->released && h->err.status == KV_OK &&
-	    has_only_yielded_keys(&h->counts)) {
+	    has_only_yielded_keys(h)) {
 		h->err.status = state_yielded_page(
 		    st, h->u->env->route, slice_str(""), YIELDED_KEYS,
 		    &h->arena, &h->yielded, &h->n_yielded, &h->err);
@@ -198,7 +209,7 @@ enum state_hold_cause held_cause(const struct held *h, struct delete_load load,
 				 char *reason, size_t cap)
 {
 	load.source_empty =
-	    (load.ours > 0 && load.ours + load.yielded >= load.keys) ||
+	    (load.ours > 0 && load.ours + load.ignored >= load.keys) ||
 	    (load.foreign > 0 && h->source_empty);
 	return delete_must_wait(h->u->env, &load, reason, cap);
 }
@@ -214,7 +225,7 @@ static bool held_may_go(struct held *h, uint64_t present, char *reason,
 				   .directories = h->directories,
 				   .foreign = h->foreign,
 				   .keys = h->counts.keys,
-				   .yielded = h->counts.yielded - present};
+				   .ignored = ignored_rows(h) - present};
 	enum state_hold_cause cause = held_cause(h, load, reason, cap);
 
 	h->saves = delete_remember(h->u->env, cause);

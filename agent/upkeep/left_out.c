@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "agent/rules/prefix_value.h"
 #include "store/internal/page_nodes.h"
 
 static void finish(struct left_out *b)
@@ -120,7 +121,11 @@ static void value_cb(struct store_scan *req)
 
 	if (req->page != NULL && req->page->n > 0 &&
 	    !store_carries_prefix_value(b->source)) {
-		b->found = req->page->pairs[0].value.n;
+		const struct store_pair *pair = &req->page->pairs[0];
+
+		b->found = pair->value.n;
+		b->is_value_denied =
+		    pair->unreadable && !prefix_value_is_set(pair);
 	}
 	if (req->page != NULL && req->page->nodes != NULL) {
 		b->counter = req->page->nodes->counter;
@@ -144,6 +149,7 @@ void left_out_begin(struct left_out *b, struct store *source,
 	b->begun = true;
 	b->finding = b->canceled = false;
 	b->found = 0;
+	b->is_value_denied = false;
 	b->counter = 0;
 	b->prefix_key = slice_str(STORE_PREFIX_KEY);
 	b->scan = (struct store_scan){

@@ -19,7 +19,8 @@ struct left_out {
 	uint64_t names;		    /* how many names are left out */
 	char text[KV_ERR_TEXT_MAX]; /* an example, and how to include them */
 	size_t value; /* bytes of the prefix's value; 0: there is none */
-		      /* Of the prefix's znode: see store_node. */
+	bool is_value_denied;
+	/* Of the prefix's znode: see store_node. */
 	uint64_t counter;
 	uint64_t children;
 	/* Private. */

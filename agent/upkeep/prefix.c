@@ -10,6 +10,8 @@
 #define DENIED_MAX_MS ((uint64_t)5 * 60 * 1000)
 /* The watch is trusted to have reported the changes that are this old. */
 #define REPORTED_MS 3000
+/* How long a listing of the tree usually takes to show a delete. */
+#define LISTED_MS 1000
 
 /* Has both stores read. If the target has no place for the value, only its
  * entry in the quarantine comes or goes. */
@@ -27,11 +29,39 @@ static void hand_over(struct prefix_watch *p, const struct store_pair *pair)
 	p->handed = reread_hand_over(env, b);
 }
 
+/* The value may have vanished with the whole tree. Its delete must then be held
+ * with the others, so the tree's watch has to find those first. */
+static bool awaits_listing(struct prefix_watch *p,
+			   const struct store_pair *pair)
+{
+	const struct route_env *env = p->u->env;
+	uint64_t now = sched_now(env->sched);
+
+	if (pair != NULL || !p->seen.is_known || p->seen.index == 0 ||
+	    store_capabilities(env->source)->told_deletes) {
+		p->listed_ms = 0;
+	} else if (p->listed_ms == 0) {
+		p->listed_ms = now + LISTED_MS;
+	}
+	return now < p->listed_ms;
+}
+
+static void check_again(void *ctx)
+{
+	prefix_watch_check(ctx);
+}
+
 /* `pair` NULL: the source has no value. */
 static void see(struct prefix_watch *p, const struct store_pair *pair)
 {
 	struct prefix_seen was = p->seen, now = {.is_known = true};
 
+	if (awaits_listing(p, pair)) {
+		scope_timer_start(p->u->run, &p->listed_timer, LISTED_MS,
+				  check_again, p);
+		return;
+	}
+	p->listed_ms = 0;
 	if (pair != NULL) {
 		now.unreadable = pair->unreadable;
 		now.index = pair->index;
@@ -181,6 +211,7 @@ void prefix_watch_follow(struct prefix_watch *p)
 	p->is_on = prefix_value_is_read(env->conf, env->source);
 	p->seen.is_known = false;
 	p->handed = 0;
+	p->listed_ms = 0;
 	p->denied_ms = 0;
 	p->index = 0;
 	prefix_watch_check(p);
@@ -208,10 +239,15 @@ void prefix_watch_check(struct prefix_watch *p)
 	}
 }
 
+static bool has_dealt_with_last(const struct prefix_watch *p)
+{
+	return p->listed_ms == 0 && upkeep_is_reread(p->u, p->handed);
+}
+
 bool prefix_watch_is_settled(const struct prefix_watch *p)
 {
 	return !p->is_check_due && !scope_is_pending(&p->reading) &&
-	       upkeep_is_reread(p->u, p->handed);
+	       has_dealt_with_last(p);
 }
 
 bool prefix_watch_has_as_of(struct prefix_watch *p, uint64_t when_ms)
@@ -220,7 +256,7 @@ bool prefix_watch_has_as_of(struct prefix_watch *p, uint64_t when_ms)
 		return true;
 	}
 	if (p->checked_ms > when_ms) {
-		return upkeep_is_reread(p->u, p->handed);
+		return has_dealt_with_last(p);
 	}
 	if (!scope_is_pending(&p->reading)) {
 		prefix_watch_check(p);

@@ -31,7 +31,9 @@ struct prefix_watch {
 
 	bool is_on; /* the route follows, and may copy the value */
 	struct prefix_seen seen;
-	uint64_t handed; /* see reread_hand_over() */
+	uint64_t handed;    /* see reread_hand_over() */
+	uint64_t listed_ms; /* then a vanished value counts as deleted; or 0 */
+	struct scope_timer listed_timer;
 
 	struct store_watch *watch;
 	struct store_next next;

@@ -31,8 +31,7 @@ int check_dir(struct slice dir, struct kv_err *err)
 
 bool store_has_prefix_key(const struct store *st)
 {
-	/* Only SQLite has `peek`. */
-	return st->uri->prefix_n > 0 || st->ops->peek != NULL;
+	return st->uri->prefix_n > 0 || st->ops->has_prefix_slot;
 }
 
 int check_key(const struct store *st, struct slice key, struct kv_err *err)

@@ -646,6 +646,7 @@ const struct store_ops store_file_ops = {
     .tree_options = tree_options,
     .view_options = view_options,
     .check_exports = file_check_exports,
+    .has_prefix_slot = true,
     .is_export = file_is_export,
 };
 

@@ -46,14 +46,18 @@ static const struct document_pair *prefix_pair(const struct file_keys *k)
 	struct slice tree = tree_of(k);
 
 	if (k->store->uri->prefix_n == 0) {
-		return NULL;
+		return k->format == DOCUMENT_KVMIRROR && !k->is_raw
+			   ? document_find(&k->document,
+					   slice_str(STORE_PREFIX_KEY))
+			   : NULL;
 	}
 	return document_find(&k->document, slice_of(tree.p, tree.n - 1));
 }
 
 static bool lacks_only_slash(const struct file_keys *k, struct slice name)
 {
-	if (k->is_raw || document_is_from_consul(k->format)) {
+	if (k->is_raw || document_is_from_consul(k->format) ||
+	    (k->format == DOCUMENT_KVMIRROR && store_is_prefix_key(name))) {
 		return false;
 	}
 	return !slice_starts(name, slice_str("/")) &&

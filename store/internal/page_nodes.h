@@ -18,6 +18,9 @@ struct store_node {
 	/* Its pzxid, if that is its index with another ACL or another `data`;
 	 * otherwise 0. */
 	uint64_t other_index;
+	/* Of a prefix with null data: the attrs that it would have with data.
+	 * They are in the page's arena. */
+	struct slice attrs;
 	/* It cannot be read, and may have children. */
 	bool is_closed;
 	/* It is no key only because of `data` or `ephemerals`. */

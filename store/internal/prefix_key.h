@@ -10,7 +10,8 @@
 #define STORE_PREFIX_SLOT "/.kvmirror/prefix-value"
 
 /* Can the key be read? Not at a store's root or with raw_prefix, except in an
- * SQLite file. This also works on an object from store_name(). */
+ * SQLite file or kvmirror's export. This also works on an object from
+ * store_name(). */
 bool store_has_prefix_key(const struct store *st);
 
 /* Can it also be written? In a folder, its file would take the place of the

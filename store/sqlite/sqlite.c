@@ -400,6 +400,7 @@ const struct store_ops store_sqlite_ops = {
     .history = sqlite_history,
     .backup = sqlite_backup,
     .peek = sqlite_peek,
+    .has_prefix_slot = true,
     .changes = sqlite_changes,
     .unwatch = sqlite_unwatch,
     .write = sqlite_write,

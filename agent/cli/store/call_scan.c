@@ -1,6 +1,7 @@
 /* call_scan.c: `kvmirror store list` and `tree`: prints keys page by page. */
 #include "agent/cli/store/store_call.h"
 #include "agent/cli/store/store_print.h"
+#include "agent/rules/prefix_value.h"
 #include "store/internal/paging.h"
 
 static void print_pair(struct cli_call *c, const struct store_pair *p,
@@ -25,6 +26,13 @@ static void print_pair(struct cli_call *c, const struct store_pair *p,
 		out_value(&c->out, p->value);
 	}
 	out_text(&c->out, "\n");
+}
+
+/* As for a route, an empty or denied prefix is no key. */
+static bool is_key(const struct store_pair *p)
+{
+	return !slice_eq(p->key, slice_str(STORE_PREFIX_KEY)) ||
+	       prefix_value_is_set(p);
 }
 
 static void end_scan(struct left_out *b)
@@ -63,10 +71,13 @@ static void scan_cb(struct store_scan *req)
 		call_failed(c, &req->err);
 		return;
 	}
+	absent = req->after.n == 0;
 	for (i = 0; i < page->n; i++) {
-		print_pair(c, &page->pairs[i], values);
+		if (is_key(&page->pairs[i])) {
+			print_pair(c, &page->pairs[i], values);
+			absent = false;
+		}
 	}
-	absent = page->n == 0 && req->after.n == 0;
 	more = paging_has_next(page);
 	if (more) {
 		req->after = paging_copy_after(page, &c->after);

@@ -56,6 +56,9 @@ static int prepare_store(struct cli_call *c, const struct cli *cli,
 	if (status == KV_OK && c->args->format != NULL) {
 		status = export_open_flags(cli, uri, &c->open_flags, err);
 	}
+	if (c->row->kind == CALL_TREE && c->key.n == 0) {
+		c->open_flags |= STORE_PREFIX_VALUE;
+	}
 	return status == KV_OK ? KV_OK : kv_wrap(err, "store %s", c->row->name);
 }
 

@@ -109,7 +109,10 @@ static void print_command(struct history_undo *u, const struct undo_place *p)
 		u->lacks_command = true;
 		return;
 	}
-	command = history_advice_for_etcd(u->advice, p->revision - 1, filters);
+	/* An include would leave out the value at the prefix. */
+	command = history_advice_for_etcd(
+	    u->advice, p->revision - 1,
+	    strcmp(filters, "--include '/**'") == 0 ? "" : filters);
 	out_text(u->out, "  ");
 	out_value(u->out, slice_str(command));
 	out_text(u->out, "\n");

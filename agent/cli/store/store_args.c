@@ -11,6 +11,10 @@ int store_args_key(const struct cli_args *args, struct slice *key,
 		return KV_OK;
 	}
 	*key = slice_str(args->args[2]);
+	if (strcmp(args->args[0], "get") == 0 &&
+	    slice_eq(*key, slice_str(STORE_PREFIX_KEY))) {
+		return KV_OK;
+	}
 	if (key->n > 0 && key->p[0] != '/') {
 		return kv_fail(
 		    err, KV_BAD_ARGUMENT,

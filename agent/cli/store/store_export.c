@@ -94,6 +94,15 @@ void export_pair(struct store_export *e, struct out *out,
 	if (p->unreadable || is_own_folder) {
 		return;
 	}
+	if (slice_eq(p->key, slice_str(STORE_PREFIX_KEY))) {
+		e->refused++;
+		(void)cli_complain(
+		    CLI_DIFFERENT,
+		    "store tree: this format has no name for the value of the "
+		    "prefix itself; give the prefix as KEY instead of in the "
+		    "URI, or add the KEY / to export only the keys below it");
+		return;
+	}
 	if (!is_importable(p->key)) {
 		e->refused++;
 		(void)cli_complain(CLI_DIFFERENT,

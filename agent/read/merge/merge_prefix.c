@@ -6,6 +6,7 @@
 
 #include "agent/rules/filter.h"
 #include "agent/rules/prefix_value.h"
+#include "store/internal/export.h"
 #include "store/internal/prefix_key.h"
 
 bool merge_wants_prefix(const struct merge_params *p)
@@ -78,8 +79,11 @@ static const struct store_pair *pair_of(const struct side *s)
 static bool is_shown_as_extra(const struct merge *m)
 {
 	const struct store_pair *source = pair_of(&m->source);
+	/* Most formats have no name for the value. */
+	bool is_whole_file = store_reads_exports(m->p.source) &&
+			     store_uri(m->p.source)->prefix_n == 0;
 
-	return m->p.shows_foreign_prefix &&
+	return m->p.shows_foreign_prefix && !is_whole_file &&
 	       (source == NULL || !source->unreadable) &&
 	       prefix_value_is_set(pair_of(&m->target));
 }
@@ -130,7 +134,7 @@ bool merge_report_prefix(struct merge *m)
 				  .source_key = key,
 				  .source_at = m->source.prefix.page->at,
 				  .target_at = m->target.gap_at};
-	bool is_key, go_on = true;
+	bool is_key, is_reported, go_on = true;
 
 	if (row != NULL && slice_eq(row->key, key)) {
 		item.row = row;
@@ -138,13 +142,19 @@ bool merge_report_prefix(struct merge *m)
 	if (is_read(&m->target)) {
 		item.target_at = m->target.prefix.page->at;
 	}
-	is_key = prefix_value_is_key(source, item.row) || is_shown_as_extra(m);
-	if (is_key) {
-		if (source != NULL) {
-			fill_source(m, source, &item);
-		}
+	is_key = prefix_value_is_key(source, item.row);
+	is_reported = is_key || is_shown_as_extra(m);
+	if (is_key && source != NULL) {
+		fill_source(m, source, &item);
+	}
+	if (is_reported) {
 		item.target = pair_of(&m->target);
 		merge_check_target(m, &item);
+	}
+	if (item.refused == NULL && is_read(&m->target)) {
+		item.refused = env_why_acl_refuses(m->p.conf, item.source,
+						   &m->target.prefix);
+		item.cause = STATE_CAUSE_TARGET_HIDDEN;
 	}
 	if (!merge_admits(m, &item)) {
 		return true;
@@ -152,7 +162,7 @@ bool merge_report_prefix(struct merge *m)
 	if (is_key && source != NULL) {
 		show_source(m);
 	}
-	if (is_key || item.row != NULL) {
+	if (is_reported || item.row != NULL) {
 		go_on = m->p.item(m->p.ctx, &item);
 	}
 	m->ledger.pos += item.row != NULL ? 1 : 0;

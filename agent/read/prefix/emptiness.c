@@ -46,7 +46,9 @@ void emptiness_note(struct emptiness *e, const struct merge_item *item)
 	if (e->has_data || (item->source == NULL && !item->skipped)) {
 		return;
 	}
-	if (item->skipped) {
+	if (slice_eq(item->key, slice_str(STORE_PREFIX_KEY))) {
+		e->has_parent = !item->skipped;
+	} else if (item->skipped) {
 		note_skipped(e, item);
 	} else if (is_recreated_directory(item)) {
 		e->has_parent = true;

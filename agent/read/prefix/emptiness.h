@@ -2,7 +2,8 @@
  *
  * Keys that `leases: skip` leaves out do not count, because clients register
  * again after a loss. Neither do the parents without data that they create for
- * that. A mirrored key that a session has locked does count: it is still there.
+ * that, nor the value at the prefix, which outlasts a delete of the whole tree.
+ * A mirrored key that a session has locked does count: it is still there.
  */
 #ifndef KV_EMPTINESS_H
 #define KV_EMPTINESS_H
@@ -16,7 +17,7 @@
 /* Starts as all zeros. */
 struct emptiness {
 	bool has_data;
-	bool has_parent; /* of a skipped key, and it is copied */
+	bool has_parent; /* such a parent or value is copied */
 	/* New keys without a value, until a skipped key below them is found. */
 	struct kv_hash childless[EMPTINESS_PARENTS];
 	size_t n_childless;

@@ -151,8 +151,7 @@ int rescue_open(const struct store_registry *registry, struct sched *sched,
 {
 	struct rescue *r = kv_calloc(1, sizeof *r);
 	int status =
-	    store_open(registry, sched, uri, STORE_CREATE | STORE_PREFIX_VALUE,
-		       &r->file, err);
+	    store_open(registry, sched, uri, STORE_CREATE, &r->file, err);
 
 	*out = NULL;
 	if (status != KV_OK) {

@@ -13,7 +13,7 @@
 	"stores. Restore those that you need from a backup."
 
 #define WAYS_MAX 10
-#define WAY_STEPS_MAX 15
+#define WAY_STEPS_MAX 16
 
 /* What a way or one of its steps can depend on. */
 enum advice_fact {

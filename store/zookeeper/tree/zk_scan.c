@@ -382,7 +382,12 @@ static bool add_node(struct scan *s, const struct zk_walk_node *n)
 	if (n->data.null || node.children == 0) {
 		node.other_index = (uint64_t)n->data.stat.pzxid;
 	}
-	return (node.counter == 0 && !node.is_hidden) ||
+	if (is_prefix && n->data.null && s->zk->attrs &&
+	    zk_attrs_of(&s->page->arena, false, n->acl, &node.attrs, NULL) !=
+		KV_OK) {
+		return false;
+	}
+	return (node.counter == 0 && !node.is_hidden && node.attrs.n == 0) ||
 	       store_page_add_node(s->page, node);
 }
 

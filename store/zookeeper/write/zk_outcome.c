@@ -439,16 +439,6 @@ static void tag_acl(struct zk_writing *x, struct zk_plan_node *node,
 	}
 }
 
-/* The ACL of the prefix protects the whole tree, and may be an administrator's.
- * Only a caller that has asked for the prefix's key replaces it. */
-static bool spares_acl(const struct zk_writing *x,
-		       const struct zk_plan_node *node,
-		       const struct zk_attrs *has)
-{
-	return !node->below && !store_carries_prefix_value(x->w->zk->st) &&
-	       zk_acl_is_custom(has->acls, has->n);
-}
-
 static void acl_got(struct zk_lib *c)
 {
 	struct zk_writing *x = c->data;
@@ -461,7 +451,7 @@ static void acl_got(struct zk_lib *c)
 		/* nothing can be sent */
 	} else if (node->fate == ZK_EMPTIED && x->plan.ignores_own_acls) {
 		tag_acl(x, node, &c->attrs);
-	} else if (!same_acl(x, node, c) && !spares_acl(x, node, &c->attrs)) {
+	} else if (!same_acl(x, node, c)) {
 		set_acl(x, node, node->attrs, -1);
 	}
 	if (x->pending == 0) {

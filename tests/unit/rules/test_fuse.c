@@ -91,7 +91,7 @@ static const struct fuse_case table[] = {
      {.deletes = 10, .ledger = 500, .hold = {.keys = 10}},
      false},
     {"only yielded keys are left",
-     {.deletes = 10, .ledger = 13, .yielded = 2, .hold = {.keys = 12}},
+     {.deletes = 10, .ledger = 13, .ignored = 2, .hold = {.keys = 12}},
      false},
     {"one of eleven is left",
      {.deletes = 10, .ledger = 500, .hold = {.keys = 11}},
