@@ -369,8 +369,7 @@ struct store_ops {
 	/* files.h. The first is only called if st->drops_extensions is set. */
 	bool (*exclude_files)(struct store *st, struct store_globs globs);
 	int (*find_excluded_file)(const struct store *st, struct slice key,
-				  bool even_if_missing,
-				  char path[SLICE_PRINT_MAX]);
+				  int which, char path[SLICE_PRINT_MAX]);
 	void (*visit_excluded_files)(const struct store *st,
 				     struct store_files_visitor visitor);
 };

@@ -55,10 +55,10 @@ static char *why_below_exclude(const struct merge_params *p,
 /* Is git the only reason for which the route leaves the key out? */
 static bool is_ignored(const struct conf_route *conf,
 		       const struct store *source, struct slice key,
-		       char file[SLICE_PRINT_MAX])
+		       enum store_which_files which, char file[SLICE_PRINT_MAX])
 {
-	return store_find_excluded_file(source, key, STORE_FILES_LISTED,
-					file) == STORE_EXCLUDED_BY_GIT &&
+	return store_find_excluded_file(source, key, which, file) ==
+		   STORE_EXCLUDED_BY_GIT &&
 	       filter_pass(conf, key);
 }
 
@@ -71,7 +71,8 @@ static char *why_ignored(const struct merge_params *p,
 	char *glob, *why;
 
 	if (item->target->directory ||
-	    !is_ignored(p->conf, p->source, item->source_key, file)) {
+	    !is_ignored(p->conf, p->source, item->source_key,
+			merge_which_files(p, item), file)) {
 		return NULL;
 	}
 	glob = glob_of_bytes(item->source_key);
@@ -115,7 +116,8 @@ bool left_behind_may_begin(const struct conf_route *conf,
 		const struct store_change *c = &batch->changes[i];
 
 		if (c->action == STORE_DELETE &&
-		    is_ignored(conf, source, c->key, file)) {
+		    is_ignored(conf, source, c->key, STORE_FILES_LISTED,
+			       file)) {
 			return true;
 		}
 	}

@@ -14,6 +14,7 @@
 #include "store/dir/list.h"
 #include "store/dir/lookup.h"
 #include "store/dir/place.h"
+#include "store/dir/unwritten.h"
 
 #include "store/dir/write.h"
 
@@ -24,6 +25,7 @@ struct dir {
 	struct store *store;
 	struct worker *worker;
 	struct dir_notice notice;
+	struct unwritten unwritten;
 	/* for the worker */
 	struct folder folder;
 	struct list_memory memory;
@@ -104,6 +106,7 @@ static bool dir_listed(struct store *st)
 {
 	struct dir *d = st->impl;
 
+	unwritten_forget(&d->unwritten);
 	return excluded_publish(&d->folder.excluded);
 }
 
@@ -389,6 +392,9 @@ static int dir_open(struct store *st, struct kv_err *err)
 	if (rv == KV_OK) {
 		rv = dir_place_find(st->uri->path, f->create, &f->path, err);
 	}
+	if (rv == KV_OK && d->ignored.f != NULL) {
+		unwritten_init(&d->unwritten, f, d->ignored.prefix);
+	}
 	if (rv != KV_OK) {
 		return rv;
 	}
@@ -437,6 +443,7 @@ static void worker_closed(void *ctx)
 	dir_events_free(&d->events);
 	busy_free(&d->busy);
 	ignored_free(&d->ignored);
+	unwritten_free(&d->unwritten);
 	kv_free(d->folder.path);
 	store_closed(d->store);
 }
@@ -467,9 +474,12 @@ static bool exclude_files(struct store *st, struct store_globs globs)
 }
 
 static int find_excluded_file(const struct store *st, struct slice key,
-			      bool even_if_missing, char path[SLICE_PRINT_MAX])
+			      int which, char path[SLICE_PRINT_MAX])
 {
-	return (int)excluded_find(excluded_of(st), key, even_if_missing, path);
+	struct dir *d = st->impl;
+
+	return (int)excluded_find(excluded_of(st), &d->unwritten, key,
+				  (enum store_which_files)which, path);
 }
 
 static void visit_excluded_files(const struct store *st,

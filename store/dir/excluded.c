@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "store/dir/found.h"
+#include "store/dir/unwritten.h"
 
 #define NAME_BYTES (PATH_MAX + NAME_MAX + SHAPE_EXTENSION_BYTES + sizeof "..")
 
@@ -264,6 +265,7 @@ bool excluded_set_globs(struct excluded *x, struct store_globs patterns)
 
 struct search {
 	const struct excluded *x;
+	struct unwritten *unwritten;
 	struct slice key; /* the stored one */
 	enum store_which_files which;
 	bool is_in_ignored_folder;
@@ -271,9 +273,9 @@ struct search {
 	enum store_exclusion found;
 };
 
-/* Is a file with this stored name there, unless that cannot be known? This is
- * the loop's only look at the folder. It is needed only for a key that a target
- * has below an ignored folder. */
+/* Is a file with this stored name there, unless that cannot be known? The loop
+ * looks at the folder only for a key that a target has below an ignored folder.
+ */
 static bool may_exist(const struct excluded *x, struct slice name)
 {
 	char below[PATH_MAX], path[2 * PATH_MAX + sizeof NAME_BESIDE];
@@ -291,6 +293,24 @@ static bool may_exist(const struct excluded *x, struct slice name)
 	return lstat(path, &sb) == 0 || !folder_is_absent(errno);
 }
 
+/* Would git ignore the file, but not every file beside it with its extension?
+ */
+static bool is_ignored_by_name(const struct search *s, struct slice name,
+			       const struct extension *extension)
+{
+	uint8_t start[NAME_BYTES], bytes[NAME_BYTES];
+	struct slice folder =
+	    slice_of(name.p, folder_part((const char *)name.p, name.n));
+
+	if (!unwritten_is_ignored(s->unwritten, name)) {
+		return false;
+	}
+	return extension == NULL ||
+	       !unwritten_is_ignored(
+		   s->unwritten, name_with(join(folder, slice_str("\1"), start),
+					   extension, bytes));
+}
+
 static enum store_exclusion exclusion_in(const struct search *s,
 					 struct slice top, struct slice name,
 					 const struct extension *extension)
@@ -300,6 +320,11 @@ static enum store_exclusion exclusion_in(const struct search *s,
 	bool may_have_key =
 	    top.n == s->key.n || (extension != NULL && extension->expands);
 
+	if (s->which == STORE_FILES_IGNORABLE) {
+		return may_have_key && is_ignored_by_name(s, name, extension)
+			   ? STORE_EXCLUDED_BY_GIT
+			   : STORE_NOT_EXCLUDED;
+	}
 	if (s->which == STORE_FILES_POSSIBLE) {
 		bool is_possible = may_have_key && extension != NULL &&
 				   store_relative_key(s->x->st, name).n > 0 &&
@@ -373,15 +398,18 @@ static void search(struct search *s, enum store_which_files which)
 	}
 }
 
-enum store_exclusion excluded_find(const struct excluded *x, struct slice key,
-				   bool even_if_missing,
+enum store_exclusion excluded_find(const struct excluded *x,
+				   struct unwritten *unwritten,
+				   struct slice key,
+				   enum store_which_files which,
 				   char path[SLICE_PRINT_MAX])
 {
-	struct search s = {.x = x, .path = path};
+	struct search s = {.x = x, .unwritten = unwritten, .path = path};
 	struct arena arena = {0};
 
 	path[0] = '\0';
-	if (x->patterns.n == 0 && x->published.n == 0) {
+	if (x->patterns.n == 0 && x->published.n == 0 &&
+	    which != STORE_FILES_IGNORABLE) {
 		return STORE_NOT_EXCLUDED;
 	}
 	s.key = store_stored_key(x->st, &arena, key);
@@ -390,8 +418,11 @@ enum store_exclusion excluded_find(const struct excluded *x, struct slice key,
 		return STORE_EXCLUDED_BY_PATTERN;
 	}
 	search(&s, STORE_FILES_LISTED);
-	if (s.found == STORE_NOT_EXCLUDED && even_if_missing) {
+	if (s.found == STORE_NOT_EXCLUDED && which >= STORE_FILES_POSSIBLE) {
 		search(&s, STORE_FILES_POSSIBLE);
+	}
+	if (s.found == STORE_NOT_EXCLUDED && which == STORE_FILES_IGNORABLE) {
+		search(&s, STORE_FILES_IGNORABLE);
 	}
 	arena_free(&arena);
 	return s.found;

@@ -13,6 +13,7 @@
 
 struct folder;
 struct found_file;
+struct unwritten;
 
 struct excluded {
 	const struct store *st;
@@ -32,8 +33,10 @@ void excluded_free(struct excluded *x);
 /* The calls of files.h. */
 bool excluded_set_globs(struct excluded *x,
 			struct store_globs patterns) KV_MUSTCHECK;
-enum store_exclusion excluded_find(const struct excluded *x, struct slice key,
-				   bool even_if_missing,
+enum store_exclusion excluded_find(const struct excluded *x,
+				   struct unwritten *unwritten,
+				   struct slice key,
+				   enum store_which_files which,
 				   char path[SLICE_PRINT_MAX]);
 void excluded_visit(const struct excluded *x,
 		    struct store_files_visitor visitor);

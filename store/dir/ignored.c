@@ -246,6 +246,14 @@ void ignored_look(const struct folder *f, int at, const char *name,
 	}
 }
 
+bool ignored_has_path(struct ignored *ig, const char *below)
+{
+	char path[PATH_BYTES];
+
+	(void)stpcpy(stpcpy(path, ig->f->real), below);
+	return is_ignored(ig, path);
+}
+
 static void forget_folders(struct ignored *ig)
 {
 	for (size_t i = 0; i < ig->folders.n; i++) {

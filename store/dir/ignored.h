@@ -38,6 +38,8 @@ void ignored_begin(struct ignored *ig, bool is_whole_walk);
  * unreadable. */
 void ignored_look(const struct folder *f, int at, const char *name,
 		  struct dir_entry *e);
+/* Is a file with this path in the folder ignored? It need not exist. */
+bool ignored_has_path(struct ignored *ig, const char *below);
 /* Returns the job's error, if git could not be asked. Since then, every name
  * has counted as ignored. */
 int ignored_failure(const struct ignored *ig, struct kv_err *err) KV_MUSTCHECK;

@@ -22,7 +22,7 @@ enum store_exclusion store_find_excluded_file(const struct store *st,
 		return STORE_NOT_EXCLUDED;
 	}
 	return (enum store_exclusion)st->ops->find_excluded_file(
-	    st, key, which == STORE_FILES_POSSIBLE, path);
+	    st, key, (int)which, path);
 }
 
 void store_visit_excluded_files(const struct store *st,

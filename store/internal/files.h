@@ -21,7 +21,8 @@ enum store_which_files {
 	STORE_FILES_LISTED, /* those of the last listing */
 	/* Also missing files that could have the key. A pattern such as *.json
 	 * does not count for them, because any key could be in such a file. */
-	STORE_FILES_POSSIBLE
+	STORE_FILES_POSSIBLE,
+	STORE_FILES_IGNORABLE /* also such files that git would ignore */
 };
 
 enum store_exclusion {

@@ -76,21 +76,26 @@ static bool report_nameless(struct merge *m)
 	return go_on;
 }
 
+enum store_which_files merge_which_files(const struct merge_params *p,
+					 const struct merge_item *item)
+{
+	if (item->row == NULL && p->conf->delete_policy == CONF_DELETE_ALL) {
+		return STORE_FILES_IGNORABLE;
+	}
+	return item->row != NULL && !p->has_new_filters ? STORE_FILES_LISTED
+							: STORE_FILES_POSSIBLE;
+}
+
 /* For a key that the source has not listed: it is left out, rather than absent,
- * if it belongs to an excluded file. That file may be missing, as in a fresh
- * clone. But what was copied under the same filters came from another file. */
+ * if it belongs to an excluded file. */
 static void check_excluded_files(struct merge *m, struct merge_item *item)
 {
-	bool is_from_other_file = item->row != NULL && !m->p.has_new_filters;
-	enum store_which_files which = STORE_FILES_POSSIBLE;
-	enum store_exclusion by;
 	char file[SLICE_PRINT_MAX];
+	enum store_exclusion by = store_find_excluded_file(
+	    m->p.source, item->source_key,
+	    item->outside ? STORE_FILES_LISTED : merge_which_files(&m->p, item),
+	    file);
 
-	if (is_from_other_file || item->outside) {
-		which = STORE_FILES_LISTED;
-	}
-	by = store_find_excluded_file(m->p.source, item->source_key, which,
-				      file);
 	if (by == STORE_NOT_EXCLUDED) {
 		return;
 	}

@@ -20,6 +20,7 @@
 #include "state/ledger/ledger.h"
 #include "state/lists.h"
 #include "store/base/worker.h"
+#include "store/internal/files.h"
 #include "store/store.h"
 
 struct merge;
@@ -181,5 +182,12 @@ struct merge_progress {
 void merge_progress(const struct merge *m, struct merge_progress *out);
 /* The time left in seconds, at least 1; 0: not known. */
 uint64_t merge_seconds_left(uint64_t keys, uint64_t total, uint64_t keys_per_s);
+
+/* Which excluded files may have a key that the source has not listed? Such a
+ * file may be missing, as in a fresh clone. But what was copied under the same
+ * filters came from another file, and a foreign key matters to git's patterns
+ * only if it would be deleted. */
+enum store_which_files merge_which_files(const struct merge_params *p,
+					 const struct merge_item *item);
 
 #endif /* KV_MERGE_H */

@@ -89,8 +89,12 @@ static struct slice name_to_read(struct hidden_keys *h,
 		return none;
 	}
 	if (h->stage == HIDDEN_AT_SOURCE && is_left_behind) {
-		/* Nothing reports that an ignored file was removed. */
-		return filter_pass(env->conf, q->key) ? q->key : none;
+		/* Nothing reports that an ignored file was removed. With
+		 * `delete: all`, the key may be listed without a file. */
+		bool has_file = filter_pass(env->conf, q->key) &&
+				env->conf->delete_policy != CONF_DELETE_ALL;
+
+		return has_file ? q->key : none;
 	}
 	if (h->stage == HIDDEN_AT_SOURCE) {
 		bool is_hidden = q->cause == STATE_CAUSE_SOURCE_HIDDEN &&

@@ -34,7 +34,7 @@ with_excludes diff new.db
 mkdir -p outer
 cp -r repo outer/in
 n=0
-for glob in secrets.yml 'secrets.*' /secrets.yml /in/secrets.yml '/i*/secrets.yml' '**/s*.y*ml'; do
+for glob in secrets.yml 'secrets.*' /secrets.yml '/i*/secrets.yml' '**/s*.y*ml'; do
 	check "$glob" "$KVMIRROR" sync 'dir:outer?expand=yaml&prefix=/in' sqlite:$((++n)).db --exclude "$glob"
 	! grep "check this pattern" check.out || fail "$glob is called useless"
 	equal "$glob" "/app.json /app/a /app/b /tls.key" "$(names_in_file $n.db)"

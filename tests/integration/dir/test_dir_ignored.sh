@@ -123,16 +123,25 @@ equal "listed keys" 5 "$(quarantine_size)"
 check "inspect" "$KVMIRROR" inspect "$SOURCE" --exclude '/big/**'
 said "because of git's ignore rules"
 not_said "matches no key"
-put_key "$TARGET" /big/foreign 1
-put_key "$TARGET" /app/foreign 1
+put_key "$TARGET" /foreign 1
 refuse "a dry run" 1 "$KVMIRROR" sync "$SOURCE" "$TARGET" --dry-run
 refuse "without a ledger" 1 "$KVMIRROR" sync "$SOURCE" "$TARGET" --delete all --max-delete 100%
 said "git ignores the file 'secrets.yml'"
-equal "only keys without a file are deleted" "$ALL" "$(keys_in "$TARGET")"
+equal "only the other foreign key is deleted" "$ALL" "$(keys_in "$TARGET")"
 check "excludes accept them" "$KVMIRROR" sync "$SOURCE" "$TARGET" --delete all \
 	--exclude /a --exclude /app/local --exclude /big --exclude secrets.yml
 check "the option ends the listing" "$KVMIRROR" sync "$SOURCE&ignored=copy" "$TARGET" --state s.db
 equal "the keys" "$ALL" "$(keys_in "$TARGET")"
+
+note "also if the files are missing, as in a fresh clone"
+git clone -q repo clone 2>/dev/null
+cp repo/{.gitignore,host} clone
+cp target.db cloned.db
+check "foreign keys stay anyway" "$KVMIRROR" sync "${SOURCE/repo/clone}" sqlite:cloned.db --stateless
+put_key sqlite:cloned.db /foreign 1
+refuse "--delete all" 1 "$KVMIRROR" sync "${SOURCE/repo/clone}" sqlite:cloned.db --stateless --delete all
+said "git ignores the file 'secrets.yml'"
+equal "*.log could have any key, so /a goes" "${ALL#a }" "$(keys_in sqlite:cloned.db)"
 
 note "a key that another route copies is not listed"
 make_files common a.log
