@@ -29,8 +29,8 @@ enum state_cause {
 	STATE_CAUSE_UNSAVED = 5,   /* the target's value cannot be saved */
 	STATE_CAUSE_CONTESTED = 6, /* another client keeps changing it there */
 	/* The route leaves it out, but the target has it
-	 * (agent/read/left_behind.h). */
-	STATE_CAUSE_LEFT_BEHIND = 7,
+	 * (agent/read/stranded.h). */
+	STATE_CAUSE_STRANDED = 7,
 	/* An `include` names a key above it, but no pattern covers it. */
 	STATE_CAUSE_OMITTED = 8,
 	STATE_CAUSES

@@ -164,7 +164,7 @@ static const char *explain(const struct known *k)
 		       "its delete is held until you release it";
 	}
 	if (k->quarantined != NULL &&
-	    (k->quarantined->cause == STATE_CAUSE_LEFT_BEHIND ||
+	    (k->quarantined->cause == STATE_CAUSE_STRANDED ||
 	     k->quarantined->cause == STATE_CAUSE_OMITTED)) {
 		return "left out, and listed until you decide";
 	}

@@ -66,8 +66,8 @@ struct follow {
 	uint64_t pulled_ms; /* when it came in */
 	bool more;	    /* a transaction or a re-list is not complete: the
 			       rest comes with the next pull */
-	/* See left_behind_may_begin(). The owner clears it. */
-	bool has_left_behind;
+	/* See stranded_may_begin(). The owner clears it. */
+	bool has_stranded;
 	struct backlog_put put; /* on its way into the backlog */
 	bool put_failed;	/* follow_retry sends it again */
 

@@ -10,7 +10,7 @@
  * again when the page is there. */
 #include "agent/read/merge/merge_int.h"
 
-#include "agent/read/left_behind.h"
+#include "agent/read/stranded.h"
 #include "agent/rules/filter.h"
 
 void merge_key_set(struct key_buf *b, struct slice key)
@@ -199,7 +199,7 @@ static bool report_next_key(struct merge *m)
 	merge_check_target(m, &item);
 	fill_source_key(m, &item);
 	if (item.outside) {
-		left_behind_check(&m->p, &item, &m->inverse);
+		stranded_check(&m->p, &item, &m->inverse);
 	}
 	if (!merge_admits(m, &item)) {
 		return true;

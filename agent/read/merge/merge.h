@@ -50,7 +50,7 @@ struct merge_item {
 	uint64_t source_at;
 	uint64_t target_at; /* the same for the target; it may be too low */
 	/* The filter leaves the key out. The ledger has a row for it, or
-	 * `refused` says why it is listed (left_behind.h). */
+	 * `refused` says why it is listed (stranded.h). */
 	bool outside;
 	/* Between the item before and this one, the target has a key that the
 	 * filter leaves out. */

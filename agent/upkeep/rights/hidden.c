@@ -2,7 +2,7 @@
  * let them be read. */
 #include "agent/upkeep/rights/hidden.h"
 
-#include "agent/read/left_behind.h"
+#include "agent/read/stranded.h"
 #include "agent/rules/filter.h"
 #include "agent/write/reread.h"
 #include "store/internal/rights.h"
@@ -20,13 +20,13 @@ static uint64_t count_hidden(const struct hidden_keys *h)
 	       h->filters->n_unlisted;
 }
 
-/* Keys that are left behind share their class with others. */
+/* Stranded keys share their class with others. */
 static uint64_t count_to_check(const struct hidden_keys *h)
 {
 	const struct route_env *env = h->u->env;
 	uint64_t n = count_hidden(h);
 
-	if (left_behind_is_possible(env->conf, env->source)) {
+	if (stranded_is_possible(env->conf, env->source)) {
 		n += env->lists.classes[STATE_CLASS_NAME];
 	}
 	return n;
@@ -76,7 +76,7 @@ static struct slice name_to_read(struct hidden_keys *h,
 				 const struct state_quarantined *q)
 {
 	const struct route_env *env = h->u->env;
-	bool is_left_behind = q->cause == STATE_CAUSE_LEFT_BEHIND;
+	bool is_stranded = q->cause == STATE_CAUSE_STRANDED;
 	struct slice none = slice_of(NULL, 0);
 	struct slice key;
 
@@ -85,10 +85,10 @@ static struct slice name_to_read(struct hidden_keys *h,
 
 		return is_asked ? q->key : none;
 	}
-	if (q->class != STATE_CLASS_UNREADABLE && !is_left_behind) {
+	if (q->class != STATE_CLASS_UNREADABLE && !is_stranded) {
 		return none;
 	}
-	if (h->stage == HIDDEN_AT_SOURCE && is_left_behind) {
+	if (h->stage == HIDDEN_AT_SOURCE && is_stranded) {
 		/* Nothing reports that an ignored file was removed. With
 		 * `delete: all`, the key may be listed without a file. */
 		bool has_file = filter_pass(env->conf, q->key) &&
@@ -102,7 +102,7 @@ static struct slice name_to_read(struct hidden_keys *h,
 
 		return is_hidden ? q->key : none;
 	}
-	if ((q->cause != STATE_CAUSE_TARGET_HIDDEN && !is_left_behind) ||
+	if ((q->cause != STATE_CAUSE_TARGET_HIDDEN && !is_stranded) ||
 	    mapping_to_target(env->mapping, q->key, &h->arena, &key, NULL) !=
 		KV_OK) {
 		return none;
@@ -117,7 +117,7 @@ static bool must_stay(const struct state_quarantined *q,
 		      const struct store_pair *pair)
 {
 	return pair != NULL && (pair->unreadable || state_is_unfit(q->cause) ||
-				q->cause == STATE_CAUSE_LEFT_BEHIND);
+				q->cause == STATE_CAUSE_STRANDED);
 }
 
 static void hand_over_readable(struct hidden_keys *h)
@@ -137,7 +137,7 @@ static void hand_over_readable(struct hidden_keys *h)
 		if (must_stay(&h->entries[i], pair)) {
 			continue;
 		}
-		if (h->entries[i].cause == STATE_CAUSE_LEFT_BEHIND) {
+		if (h->entries[i].cause == STATE_CAUSE_STRANDED) {
 			/* A reread would copy the key. */
 			upkeep_want(h->u)->reconcile =
 			    h->stage == HIDDEN_AT_SOURCE

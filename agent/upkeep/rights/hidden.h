@@ -10,7 +10,7 @@
  * comparison. It also asks for the znodes that are not in quarantine because
  * `include` leaves them out, but that may hide included keys.
  *
- * The same rounds ask the target for the keys of read/left_behind.h. They ask
+ * The same rounds ask the target for the keys of read/stranded.h. They ask
  * the source for those of ignored files. When one is gone, the route compares
  * both stores, which ends its entry. */
 #ifndef KV_UPKEEP_HIDDEN_H

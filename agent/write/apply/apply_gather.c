@@ -62,7 +62,7 @@ static enum state_class class_of(const struct route_env *env,
 	    it->cause == STATE_CAUSE_UNSAVED) {
 		return STATE_CLASS_OTHER;
 	}
-	if (it->cause == STATE_CAUSE_LEFT_BEHIND ||
+	if (it->cause == STATE_CAUSE_STRANDED ||
 	    store_has_refused_name(env->target, it->key)) {
 		return STATE_CLASS_NAME;
 	}
@@ -83,8 +83,8 @@ static struct slice logged_as(const struct route_env *env,
 {
 	bool names_file = q->cause == STATE_CAUSE_SOURCE_HIDDEN &&
 			  store_hiding_keys(env->source) != NULL;
-	bool names_pattern = q->cause == STATE_CAUSE_LEFT_BEHIND ||
-			     q->cause == STATE_CAUSE_OMITTED;
+	bool names_pattern =
+	    q->cause == STATE_CAUSE_STRANDED || q->cause == STATE_CAUSE_OMITTED;
 
 	return names_file || names_pattern ? slice_str("") : q->key;
 }

@@ -1,5 +1,5 @@
-/* left_behind.c: the reasons for which a key that is left out is listed. */
-#include "agent/read/left_behind.h"
+/* stranded.c: the reasons for which a key that is left out is listed. */
+#include "agent/read/stranded.h"
 
 #include "agent/rules/filter.h"
 #include "store/internal/files.h"
@@ -85,8 +85,8 @@ static char *why_ignored(const struct merge_params *p,
 	return why;
 }
 
-void left_behind_check(const struct merge_params *p, struct merge_item *item,
-		       struct arena *arena)
+void stranded_check(const struct merge_params *p, struct merge_item *item,
+		    struct arena *arena)
 {
 	char *why;
 
@@ -101,14 +101,14 @@ void left_behind_check(const struct merge_params *p, struct merge_item *item,
 	}
 	if (why != NULL) {
 		item->refused = arena_memdup(arena, why, strlen(why) + 1);
-		item->cause = STATE_CAUSE_LEFT_BEHIND;
+		item->cause = STATE_CAUSE_STRANDED;
 	}
 	kv_free(why);
 }
 
-bool left_behind_may_begin(const struct conf_route *conf,
-			   const struct store *source,
-			   const struct store_batch *batch)
+bool stranded_may_begin(const struct conf_route *conf,
+			const struct store *source,
+			const struct store_batch *batch)
 {
 	char file[SLICE_PRINT_MAX];
 
@@ -124,8 +124,8 @@ bool left_behind_may_begin(const struct conf_route *conf,
 	return false;
 }
 
-bool left_behind_is_possible(const struct conf_route *conf,
-			     const struct store *source)
+bool stranded_is_possible(const struct conf_route *conf,
+			  const struct store *source)
 {
 	return conf->n_exclude > 0 || store_is_folder(source);
 }
