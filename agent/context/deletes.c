@@ -167,6 +167,18 @@ static enum state_hold_cause judge_load(const struct route_env *env,
 	return fuse_judge(&in, reason, cap);
 }
 
+/* Has the route ever had a key other than the value at the prefix? */
+static bool has_had_data(const struct route_env *env)
+{
+	const struct state_counters *c = &env->pos.cp.counters;
+	uint64_t keys = env->lists.keys + env->lists.quarantine;
+
+	if (env->lists.has_prefix_value) {
+		return keys > 1 || c->deletes + c->released > 0;
+	}
+	return has_had_keys(c, keys);
+}
+
 /* Would `delete: all` empty the target for a source that the pass refuses? A
  * pass that resumes has no scan, and knows the empty source from its hold. */
 static bool is_for_refused_source(const struct route_env *env,
@@ -178,9 +190,7 @@ static bool is_for_refused_source(const struct route_env *env,
 	if (load->foreign == 0 || !refuses_no_keys(env->conf)) {
 		return false;
 	}
-	return (load->source_empty || was_empty) &&
-	       !has_had_keys(&env->pos.cp.counters,
-			     env->lists.keys + env->lists.quarantine);
+	return (load->source_empty || was_empty) && !has_had_data(env);
 }
 
 /* A replay's deletes would pass. It would not have deleted revived keys. */
@@ -283,10 +293,13 @@ void delete_judge_list(struct route_env *env, uint64_t missing)
 	env->fuse.tripped = !may_delete_list(env, missing);
 }
 
-void delete_judge_emptied(struct route_env *env, uint64_t missing)
+void delete_judge_emptied(struct route_env *env, uint64_t ours,
+			  uint64_t foreign)
 {
-	struct delete_load load = {
-	    .ours = missing, .keys = env->lists.keys, .source_empty = true};
+	struct delete_load load = {.ours = ours,
+				   .foreign = foreign,
+				   .keys = env->lists.keys,
+				   .source_empty = true};
 	char reason[KV_ERR_TEXT_MAX];
 	enum state_hold_cause cause;
 

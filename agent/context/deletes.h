@@ -117,10 +117,12 @@ enum state_hold_cause delete_must_wait(struct route_env *env,
 /* A watch has compared lists, and reports that so many keys are missing. Sets
  * env->fuse.tripped for them. */
 void delete_judge_list(struct route_env *env, uint64_t missing);
-/* The same for a source that has lost all keys, and got back only the empty
- * parents of skipped ones. Those are copied, so upkeep/held.c could not tell
- * later that the source was empty: the fuse remembers it at once. */
-void delete_judge_emptied(struct route_env *env, uint64_t missing);
+/* The same for a source that has lost all keys, and has only its prefix's value
+ * or the empty parents of skipped keys. Those are copied, so upkeep/held.c
+ * could not tell later that the source was empty: the fuse remembers it at
+ * once. */
+void delete_judge_emptied(struct route_env *env, uint64_t ours,
+			  uint64_t foreign);
 
 /* Would the deletes wait if a reconcile found so many keys missing? */
 bool delete_would_wait(const struct route_env *env, uint64_t missing);

@@ -43,11 +43,24 @@ const char *env_why_target_hides(const struct store *target, struct slice key)
 	return ENV_TARGET_HIDDEN;
 }
 
+static bool is_our_copy(const struct store_pair *pair,
+			const struct state_row *row)
+{
+	struct kv_hash hash;
+
+	if (pair == NULL || !state_row_is_ours(row)) {
+		return false;
+	}
+	hash = content_hash(content_of_pair(pair));
+	return kv_hash_eq(&hash, &row->hash);
+}
+
 /* The ACL of the prefix protects the whole tree, and may be an administrator's.
  * So it is not replaced, and the source's value must not get it either. */
 const char *env_why_acl_refuses(const struct conf_route *conf,
 				const struct store_pair *source,
-				const struct named *target)
+				const struct named *target,
+				const struct state_row *row)
 {
 	struct slice attrs;
 
@@ -56,7 +69,8 @@ const char *env_why_acl_refuses(const struct conf_route *conf,
 		return NULL;
 	}
 	attrs = named_attrs(target, source->key);
-	if (attrs.n == 0 || slice_eq(attrs, source->attrs)) {
+	if (attrs.n == 0 || slice_eq(attrs, source->attrs) ||
+	    is_our_copy(named_find(target, source->key), row)) {
 		return NULL;
 	}
 	return "the value of the prefix itself is not copied, because the "

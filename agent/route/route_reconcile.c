@@ -171,7 +171,7 @@ static bool scan_deletes_must_wait(struct route *r, char *reason, size_t cap)
 		return false;
 	}
 	if (load.source_empty && r->seed.emptiness.has_parent) {
-		delete_judge_emptied(&r->env, load.ours + load.foreign);
+		delete_judge_emptied(&r->env, load.ours, load.foreign);
 	}
 	return true;
 }

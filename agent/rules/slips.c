@@ -239,16 +239,12 @@ char *pattern_for_source(const char *glob, const char *source)
 	return repeats ? respelled(glob) : kv_strdup(glob);
 }
 
+/* `side` names the URI. */
 static int check_relative(const char *setting, const char *glob,
-			  const struct uri *source, const struct uri *target,
+			  const struct uri *u, const char *side,
 			  struct kv_err *err)
 {
-	/* The keys of a file or a folder are known by their names at the
-	 * target. */
-	bool uses_target = target != NULL && source->path != NULL &&
-			   pattern_base(source).n == 0;
-	const char *relative =
-	    after_prefix(glob, uses_target ? target : source);
+	const char *relative = after_prefix(glob, u);
 	char *literal;
 	int rv;
 
@@ -260,8 +256,7 @@ static int check_relative(const char *setting, const char *glob,
 		     "%s '%.100s' begins with the %s's prefix, but "
 		     "patterns are relative to it; write '%.100s', or "
 		     "'%.100s' if the path repeats below the prefix",
-		     setting, glob, uses_target ? "target" : "source", relative,
-		     literal);
+		     setting, glob, side, relative, literal);
 	kv_free(literal);
 	return rv;
 }
@@ -287,20 +282,39 @@ static bool keeps_trees_apart(const char *glob, const struct uri *source,
 	       !slice_eq(pattern_base(source), pattern_base(target));
 }
 
+/* A user knows the keys of a whole file or folder by their names at the target,
+ * and also those that `delete: all` is to spare. */
+static bool may_mean_target(const struct conf_route *route,
+			    const struct uri *source, const struct uri *target)
+{
+	bool is_whole_file =
+	    source->path != NULL && pattern_base(source).n == 0;
+
+	return target != NULL && !have_same_address(source, target) &&
+	       (is_whole_file || route->delete_policy == CONF_DELETE_ALL);
+}
+
 static int check_all_relative(const struct conf_route *route,
 			      const struct uri *source,
 			      const struct uri *target, struct kv_err *err)
 {
+	size_t n = route->n_include + route->n_exclude;
 	int rv = KV_OK;
 
-	for (size_t i = 0; i < route->n_include && rv == KV_OK; i++) {
-		rv = check_relative("include", route->include[i], source,
-				    target, err);
-	}
-	for (size_t i = 0; i < route->n_exclude && rv == KV_OK; i++) {
-		if (!keeps_trees_apart(route->exclude[i], source, target)) {
-			rv = check_relative("exclude", route->exclude[i],
-					    source, target, err);
+	for (size_t i = 0; i < n && rv == KV_OK; i++) {
+		bool is_include = i < route->n_include;
+		const char *setting = is_include ? "include" : "exclude";
+		const char *glob = is_include
+				       ? route->include[i]
+				       : route->exclude[i - route->n_include];
+
+		if (is_include || !keeps_trees_apart(glob, source, target)) {
+			rv = check_relative(setting, glob, source, "source",
+					    err);
+		}
+		if (rv == KV_OK && may_mean_target(route, source, target)) {
+			rv = check_relative(setting, glob, target, "target",
+					    err);
 		}
 	}
 	return rv;

@@ -269,13 +269,13 @@ struct search {
 	struct slice key; /* the stored one */
 	enum store_which_files which;
 	bool is_in_ignored_folder;
-	char *path; /* gets the file that is found */
+	bool is_in_file; /* an expanded one that exists */
+	char *path;	 /* gets the file that is found */
 	enum store_exclusion found;
 };
 
 /* Is a file with this stored name there, unless that cannot be known? The loop
- * looks at the folder only for a key that a target has below an ignored folder.
- */
+ * looks at the folder only for a key that the source's listing lacks. */
 static bool may_exist(const struct excluded *x, struct slice name)
 {
 	char below[PATH_MAX], path[2 * PATH_MAX + sizeof NAME_BESIDE];
@@ -321,7 +321,8 @@ static enum store_exclusion exclusion_in(const struct search *s,
 	    top.n == s->key.n || (extension != NULL && extension->expands);
 
 	if (s->which == STORE_FILES_IGNORABLE) {
-		return may_have_key && is_ignored_by_name(s, name, extension)
+		return may_have_key && !s->is_in_file &&
+			       is_ignored_by_name(s, name, extension)
 			   ? STORE_EXCLUDED_BY_GIT
 			   : STORE_NOT_EXCLUDED;
 	}
@@ -372,6 +373,22 @@ static void try_file(struct search *s, struct slice top,
 	}
 }
 
+static bool has_expanded_file(const struct excluded *x, struct slice top)
+{
+	const struct shape *shape = &x->f->shape;
+	uint8_t bytes[NAME_BYTES];
+
+	for (size_t i = 0; i < shape->n_extensions; i++) {
+		const struct extension *e = &shape->extensions[i];
+
+		if (e->expands && shape_can_have(shape, top, e) &&
+		    may_exist(x, name_with(top, e, bytes))) {
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Tries the files whose name without the extension is `top`. */
 static void search_at(struct search *s, struct slice top)
 {
@@ -386,6 +403,11 @@ static void search_at(struct search *s, struct slice top)
 	}
 	try_file(s, top, NULL);
 	s->is_in_ignored_folder |= folder != NULL && folder->is_folder;
+	/* The setting log.level of app.yml is no file below the ignored
+	 * app/log. */
+	if (s->which == STORE_FILES_IGNORABLE && has_expanded_file(s->x, top)) {
+		s->is_in_file = true;
+	}
 }
 
 static void search(struct search *s, enum store_which_files which)

@@ -3,6 +3,7 @@
 #include "agent/cli/store/store_print.h"
 #include "agent/rules/prefix_value.h"
 #include "store/internal/paging.h"
+#include "store/internal/prefix_key.h"
 
 static void print_pair(struct cli_call *c, const struct store_pair *p,
 		       bool value)
@@ -29,8 +30,13 @@ static void print_pair(struct cli_call *c, const struct store_pair *p,
 }
 
 /* As for a route, an empty or denied prefix is no key. */
-static bool is_key(const struct store_pair *p)
+static bool is_key(const struct cli_call *c, const struct store_pair *p)
 {
+	if (slice_eq(p->key, slice_str(STORE_PREFIX_SLOT)) &&
+	    store_carries_prefix_value(c->store)) {
+		return store_uri(c->store)->prefix_n >
+		       0; /* else it is shown as . */
+	}
 	return !slice_eq(p->key, slice_str(STORE_PREFIX_KEY)) ||
 	       prefix_value_is_set(p);
 }
@@ -73,7 +79,7 @@ static void scan_cb(struct store_scan *req)
 	}
 	absent = req->after.n == 0;
 	for (i = 0; i < page->n; i++) {
-		if (is_key(&page->pairs[i])) {
+		if (is_key(c, &page->pairs[i])) {
 			print_pair(c, &page->pairs[i], values);
 			absent = false;
 		}

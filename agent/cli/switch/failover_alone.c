@@ -258,6 +258,19 @@ static int carry_out(struct alone *x, const struct cli_args *args,
 	return code;
 }
 
+static const char *record_of(const struct alone *x,
+			     const struct cutover_order *order)
+{
+	const json_t *result = json_object_get(x->report, "cutover");
+
+	if (order->kind == CUTOVER_FORGET) {
+		return "the notices";
+	}
+	return json_text_of(result, "unmarked")[0] == '\0'
+		   ? "the primary mark"
+		   : "this state file alone";
+}
+
 int failover_alone(const struct cli *cli, const struct cli_args *args,
 		   const struct cutover_order *order, struct out *o)
 {
@@ -280,10 +293,8 @@ int failover_alone(const struct cli *cli, const struct cli_args *args,
 	if (x.has_switched && !args->json) {
 		out_text(o,
 			 "no agent answered; an agent that runs or starts "
-			 "later %s\n",
-			 order->kind == CUTOVER_FORGET
-			     ? "learns of this from the notices"
-			     : "learns of this from the primary mark");
+			 "later learns of this from %s\n",
+			 record_of(&x, order));
 		if (x.stateless && !x.has_ha && order->kind == CUTOVER_REJOIN) {
 			out_text(
 			    o, "start the agent soon: without a state file, "

@@ -235,8 +235,8 @@ void failover_print_no_mark(struct out *o, const json_t *c)
 		out_text(
 		    o,
 		    "%s, so only the state file would know of the switch; "
-		    "grant access, or add `cut: yes` to the route, which a "
-		    "failover without that file needs first\n",
+		    "grant access, or add `cut: yes` afterwards. Without that "
+		    "file, start an agent first\n",
 		    json_text_of(c, "unmarked"));
 	}
 }

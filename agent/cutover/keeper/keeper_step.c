@@ -119,16 +119,6 @@ static enum keeper_stage refuse_unmarked(struct keeper *k, const char *verb)
 	return KEEPER_ANSWER;
 }
 
-/* A command without an agent may lack a state file that it can write. */
-static bool is_recorded_without_mark(const struct keeper *k)
-{
-	const struct agent_route *r = agent_find(k->agent, k->cut->name);
-	bool saves =
-	    (k->agent->p.state_flags & (STATE_READ | STATE_MEMORY)) == 0;
-
-	return saves || (r != NULL && r->conf.cut == CONF_CUT_YES);
-}
-
 /* Switches without a mark, if anything else will remember it. */
 static enum keeper_stage switch_unmarked(struct keeper *k, const char *verb)
 {
@@ -141,13 +131,15 @@ static enum keeper_stage switch_unmarked(struct keeper *k, const char *verb)
 	if (q->what == PRIMARY_PLEDGE) {
 		return KEEPER_PREPARE;
 	}
-	if (!is_recorded_without_mark(k)) {
-		(void)kv_fail(
-		    &k->err, KV_REFUSED,
-		    "%.300s, and no state file here can record the switch; add "
-		    "`cut: yes` to route %s in every agent's configuration and "
-		    "in this one, and repeat the command",
-		    q->unmarked, k->cut->name);
+	/* A command without an agent may lack a state file that it can write.
+	 */
+	if ((k->agent->p.state_flags & (STATE_READ | STATE_MEMORY)) != 0) {
+		(void)kv_fail(&k->err, KV_REFUSED,
+			      "%.300s, and there is no state file to record "
+			      "the switch; add "
+			      "`cut: yes` to route %s, start an agent, and "
+			      "repeat the command with --force",
+			      q->unmarked, k->cut->name);
 		return KEEPER_ANSWER;
 	}
 	memcpy(k->unmarked, q->unmarked, sizeof k->unmarked);

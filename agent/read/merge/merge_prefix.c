@@ -84,6 +84,8 @@ static bool is_shown_as_extra(const struct merge *m)
 			     store_uri(m->p.source)->prefix_n == 0;
 
 	return m->p.shows_foreign_prefix && !is_whole_file &&
+	       is_read(&m->target) &&
+	       prefix_value_is_read(m->p.conf, m->p.target) &&
 	       (source == NULL || !source->unreadable) &&
 	       prefix_value_is_set(pair_of(&m->target));
 }
@@ -153,7 +155,7 @@ bool merge_report_prefix(struct merge *m)
 	}
 	if (item.refused == NULL && is_read(&m->target)) {
 		item.refused = env_why_acl_refuses(m->p.conf, item.source,
-						   &m->target.prefix);
+						   &m->target.prefix, item.row);
 		item.cause = STATE_CAUSE_TARGET_HIDDEN;
 	}
 	if (!merge_admits(m, &item)) {

@@ -356,7 +356,11 @@ static int add_unreadable(struct scan *s, const struct zk_walk_node *n,
 		return kv_fail(err, KV_NO_MEMORY,
 			       "zookeeper: no memory for a page");
 	}
-	pair->index = zk_unreadable_index(s->zk, &n->data.stat);
+	/* Without an index, the prefix is not known to have a value. */
+	if (!store_is_prefix_key(pair->key) || n->data.stat.data_length > 0 ||
+	    store_carries_prefix_value(s->zk->st)) {
+		pair->index = zk_unreadable_index(s->zk, &n->data.stat);
+	}
 	pair->unreadable = true;
 	s->bytes += pair->key.n;
 	return KV_OK;

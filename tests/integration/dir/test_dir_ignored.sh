@@ -138,10 +138,11 @@ git clone -q repo clone 2>/dev/null
 cp repo/{.gitignore,host} clone
 cp target.db cloned.db
 check "foreign keys stay anyway" "$KVMIRROR" sync "${SOURCE/repo/clone}" sqlite:cloned.db --stateless
-put_key sqlite:cloned.db /foreign 1
+make_files clone tracked.yml
+for key in /foreign /tracked/big/removed; do put_key sqlite:cloned.db "$key" 1; done
 refuse "--delete all" 1 "$KVMIRROR" sync "${SOURCE/repo/clone}" sqlite:cloned.db --stateless --delete all
 said "git ignores the file 'secrets.yml'"
-equal "*.log could have any key, so /a goes" "${ALL#a }" "$(keys_in sqlite:cloned.db)"
+equal "*.log could have any key, so /a goes" "${ALL#a } tracked/v" "$(keys_in sqlite:cloned.db)"
 
 note "a key that another route copies is not listed"
 make_files common a.log

@@ -60,7 +60,7 @@ grep -B 1 '^SIGKILL' "$T/kvmirror.1" | grep -qx .PP ||
 grep -qx '.IP 2. 4' "$T/kvmirror.1" || fail "kvmirror.1: a numbered list runs together"
 printf '# A\n\n2 * 3\n\n' >"$T/unmatched.md"
 refuse "an unmatched asterisk" 1 awk -v sections=A -f "$ROOT/deploy/man/page.awk" "$T/unmatched.md"
-for glob in '/secrets/**' '**/*.key/**'; do
+for glob in '/secrets/**' '**/*.yaml'; do
 	grep -qF "\\fB$glob\\f" "$T/kvmirror.yaml.5" || fail "kvmirror.yaml.5: the glob $glob is garbled"
 done
 equal "Markdown's marks outside code in the man pages" "" \

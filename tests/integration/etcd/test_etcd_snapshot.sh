@@ -79,7 +79,7 @@ a_restore_deletes_nothing() {
 	run_expecting "a new place" 0 sync file:full.db "$(etcd_uri e /new)" --dry-run
 	err_has "a warning" "only one URI has a prefix"
 	expect_error "the root" 2 "add prefix=/app to the target's URI" sync 'file:full.db?prefix=/app' "$(etcd_uri e)"
-	run_expecting "the root on purpose" 0 sync 'file:full.db?prefix=/app' "$(etcd_uri e)?prefix=/" --dry-run
+	run_expecting "the root on purpose" 0 sync 'file:full.db?prefix=/app' "$(etcd_uri e)?prefix=/" --dry-run --prefix-value skip
 	tar -cf full.tar full.db
 	expect_error "a tar archive" 1 "unpack it first" inspect 'file:full.tar?at=r5'
 	printf '\xfd7zXZ\0' >full.xz

@@ -33,7 +33,8 @@ for how in --dry-run --quiet; do
 	refuse "a pass with $how" 1 "$KVMIRROR" sync "$Z/lost" "$FAR/lost" "$how"
 	said "the source is empty"
 done
-refuse "--delete all" 1 "$KVMIRROR" sync "$Z/lost" "$FAR/lost" --stateless --delete all
+refuse "--delete all" 1 "$KVMIRROR" sync "$Z/lost" "$FAR/lost" --stateless --delete all --max-delete 100%
+said "--allow-empty"
 equal "the copies" "/lost /lost/1 /lost/2 /lost/3" "$(far_names /lost)"
 for how in --dry-run --quiet; do
 	check "a leaf with $how" "$KVMIRROR" sync "$Z/lost" "$FAR/leaf" "$how"
@@ -111,6 +112,9 @@ said "has another ACL"
 refuse "the value" 1 "$KVMIRROR" store get "$Z/null?$LOGIN" .
 check "an open prefix" "$KVMIRROR" sync "$Z/prepared?$LOGIN" "$Z/new?$LOGIN"
 check "its ACL" "$KVMIRROR" diff "$Z/prepared?$LOGIN" "$Z/new?$LOGIN"
+zk_do z owner:password <<<'leave /prepared r'
+check "a tighter ACL" "$KVMIRROR" sync "$Z/prepared?$LOGIN" "$Z/new?$LOGIN"
+check "it replaces the copied one" "$KVMIRROR" diff "$Z/prepared?$LOGIN" "$Z/new?$LOGIN"
 check "as told" "$KVMIRROR" sync "$Z/closed?$LOGIN" "$Z/prepared?$LOGIN" --prefix-value copy
 check "the source's value" key_is "$Z/prepared?$LOGIN" . secret
 
@@ -122,6 +126,8 @@ refuse "for Consul" 1 "$KVMIRROR" store tree "$E/dump" --format consul
 said "add the KEY /"
 equal "as told" "1 2 3" "$("$KVMIRROR" store tree "$E/dump" / --format consul | jq -r '.[].key' | xargs)"
 equal "empty data" "/1 /2 /3 /billing" "$("$KVMIRROR" store tree "$E/app" | cut -f 1 | head -n 4 | xargs)"
+check "a backup" "$KVMIRROR" sync "$E/dump" sqlite:dump.db
+equal "its tree" ". /1 /2 /3" "$("$KVMIRROR" store tree sqlite:dump.db | cut -f 1 | xargs)"
 refuse "a recursive delete of ." 2 "$KVMIRROR" store delete "$E/dump" . --recursive
 
 note "the undo of a deleted tree"

@@ -26,6 +26,8 @@ refuse "a file below the prefix" 2 "$KVMIRROR" sync 'dir:folder?prefix=/app&expa
 said "write '/tls.key'"
 refuse "a restore" 2 "$KVMIRROR" sync sqlite:from.db 'sqlite:to.db?prefix=/app' --exclude /app/secrets
 said "begins with the target's prefix"
+refuse "spared keys" 2 "$KVMIRROR" sync 'sqlite:from.db?prefix=/web' 'sqlite:to.db?prefix=/app' --exclude /app/own --delete all
+check "within one file" "$KVMIRROR" sync sqlite:from.db 'sqlite:from.db?prefix=/new' --exclude /new --dry-run
 refuse "another store" 2 "$KVMIRROR" sync 'sqlite:from.db?prefix=/web' sqlite:to.db --exclude /web
 write_routes_excluding '/secrets/**, /tmp/**'
 refuse "check" 2 "$KVMIRROR" check run.yaml

@@ -11,7 +11,7 @@ SAMPLE = """
     deleted_value_blocks_second_cutover-protected empty_znode_is_drift_before_any_switch
     container_stays_away-protected container_returns-protected container_returns_just_before_switch-open container_is_written-null
     container_is_no_difference-protected verify_finds_what_no_server_removes-open
-    value_is_deleted-protected reverse-leaves_source reverse-include rejoin-exclude refill-nonempty_both pair-leaves_both ha-same_prefix
+    value_is_deleted-protected reverse-leaves_source reverse-include rejoin-any_child refill-nonempty_both pair-leaves_both ha-same_prefix
     emptied_reverse-nonempty_source emptied_prefix-after_set_acl open_parents-include open_parents_closed-nonempty_source
     open_parents_closed_after_cutover-leaves_values drained_queue-leaves_source open_parents_in_log outdated_prefix-revoked
     first_copy-plain first_copy-leaves_target following-general_reader following-nonempty_source wiped_target-counters

@@ -23,7 +23,7 @@ server_pairs() {
 			"\(.key | @base64d | ltrimstr($prefix)) \(.mod_revision) \(.value // "")"'
 }
 
-view_pairs() { "$KVMIRROR" store tree --json "$1" | jq -r '"\(.key) \(.index) \(.value)"'; }
+view_pairs() { "$KVMIRROR" store tree --json "$1" / | jq -r '"\(.key) \(.index) \(.value)"'; }
 
 # shows_as_server WHAT URI SERVER PREFIX [REVISION]
 shows_as_server() {

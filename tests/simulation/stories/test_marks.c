@@ -220,14 +220,15 @@ static void there_is_no_switch_without_mark_and_cut_row(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", east);
 }
 
-static void a_failover_without_any_record_needs_cut(void **state KV_UNUSED)
+static void a_failover_without_any_record_needs_an_agent(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
 	take_down(east);
 	refuse(west, FAKE_WRITES, MARKS, KV_DENIED);
 	run(host_b, "failover app", 1, "add `cut: yes`");
 	machine_write_conf(host_b, APP_WITH("cut: yes"));
-	run(host_b, "failover app", 0, "");
+	start_agent(host_b);
+	run(host_b, "failover app --force", 0, "only the state file knows");
 }
 
 static void the_state_file_records_it_without_an_agent(void **state KV_UNUSED)
@@ -235,7 +236,7 @@ static void the_state_file_records_it_without_an_agent(void **state KV_UNUSED)
 	begin_mirror(APP);
 	kill_agent(host_a);
 	refuse(west, FAKE_WRITES, MARKS, KV_DENIED);
-	run(host_a, "failover app --force", 0, "only the state file knows");
+	run(host_a, "failover app --force", 0, "from this state file alone");
 	put(west, "/app/a", "primary");
 	put(east, "/app/a", "stray");
 	start_agent(host_a);
@@ -545,7 +546,7 @@ int main(int argc, char **argv)
 	    STORY(a_switch_back_needs_its_mark_too),
 	    STORY(a_right_that_is_revoked_late_stops_the_switch),
 	    STORY(there_is_no_switch_without_mark_and_cut_row),
-	    STORY(a_failover_without_any_record_needs_cut),
+	    STORY(a_failover_without_any_record_needs_an_agent),
 	    STORY(the_state_file_records_it_without_an_agent),
 	    STORY(forget_fails_if_the_mark_cannot_be_deleted),
 	    STORY(forget_covers_the_cut_row_of_an_earlier_name),
