@@ -47,6 +47,8 @@ static const struct cutover_stage cutover_stages[] = {
     /* Whenever the source changes again, the cutover repeats from here. */
     {CUTOVER_FREEZE, POLLS,  cutover_begin_freeze,   cutover_check_freeze},
     {CUTOVER_DRAIN,  POLLS,  cutover_begin_drain,    cutover_check_drain},
+    /* The comparison writes the ledger of ROUTE-back, so that name must be free. */
+    {CUTOVER_VERIFY, AWAITS, NULL,                   cutover_recheck_settings},
     {CUTOVER_VERIFY, QUEUES, cutover_begin_compare,  cutover_check_compare},
     {CUTOVER_VERIFY, AWAITS, NULL,                   cutover_check_clients},
     {CUTOVER_VERIFY, POLLS,  cutover_begin_expiry,   cutover_check_expiry},

@@ -116,7 +116,10 @@ static void note_ahead(struct route_env *env, uint64_t index)
 void splits_note_read(struct route_env *env, const struct batch_item *it,
 		      const struct reconcile_in *in)
 {
-	if (in->source.index > it->source_index &&
+	/* The tree's watch reports no change of the prefix's value. */
+	bool is_watched = !slice_eq(it->key, slice_str(STORE_PREFIX_KEY));
+
+	if (is_watched && in->source.index > it->source_index &&
 	    in->share != SHARE_OUTRANKED) {
 		note_ahead(env, in->source.index);
 	}

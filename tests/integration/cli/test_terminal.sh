@@ -55,7 +55,7 @@ screen_is "first copy" "Copied 3 keys (3 B) in TIME."
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db"
 screen_is "nothing to do" "Nothing to copy: compared 3 keys in TIME."
 for dry in "" --dry-run; do
-	type_at_terminal 1 sync "$A" "sqlite:$T/none.db" --include '/app/**' $dry
+	type_at_terminal 1 sync "$A" "sqlite:$T/none.db" --include '/other/**' $dry
 	grep -qF "No key matches the filters: the source has 3 keys;" "$T/screen" ||
 		fail "a filter that matches no key $dry: $(cat "$T/screen")"
 done

@@ -255,7 +255,7 @@ proc_kill follower
 sed -i 's/rollback: strict/rollback: follow/' kvmirror.yaml
 wipe src
 put_app src /db default
-start_mirroring
+serve run -c kvmirror.yaml
 await 30 conf_shows kvmirror '.held_keys == 2 and .advice.reason == "deletes_held"'
 await 30 keys_are dst "db=default heartbeat=3 local/x=1 lock=me theirs=1"
 await 30 reports ".*# Bring back"

@@ -34,7 +34,6 @@ make_mistake_during_outage() {
 	make_mistake "$1"
 	check "compaction" ectl src compact "$(ectl src get / -w json | jq .header.revision)"
 	serve run -c kvmirror.yaml
-	wait_for_route app
 }
 
 # expect_restored ITEMS VALUE
@@ -82,6 +81,7 @@ expect_restored 20 later
 
 note "from saved values"
 make_mistake_during_outage fourth
+wait_for_route app
 play "$PAGE" "If the copies are gone" 1 console
 saved=$(awk -F '\t' '$2 == "/item/1" { print $3 }' said)
 undo=$(block "$PAGE" "If the copies are gone" 2 console | sed "s|app.db-saved-[^ ]*|${saved##*/}|; s/:2379/:$HERE/")
@@ -92,6 +92,7 @@ note "from held deletes"
 put_item_tree 60
 wait_for_route app
 make_mistake_during_outage fifth
+refuse "wait with held deletes" 1 "$KVMIRROR" wait app -c kvmirror.yaml
 play "$PAGE" "If the deletes are held" 1 console
 expect_restored 60 fifth
 interrupt_follower

@@ -118,6 +118,13 @@ check "it replaces the copied one" "$KVMIRROR" diff "$Z/prepared?$LOGIN" "$Z/new
 check "as told" "$KVMIRROR" sync "$Z/closed?$LOGIN" "$Z/prepared?$LOGIN" --prefix-value copy
 check "the source's value" key_is "$Z/prepared?$LOGIN" . secret
 
+note "without the right to write the prefix, the other keys are copied"
+plant_tree "$E" /wide
+zk_do z owner:password <<<$'null /narrow\nleave /narrow cdr'
+refuse "a pass" 1 "$KVMIRROR" sync "$E/wide" "$Z/narrow"
+said "1 key could not be copied"
+check "the rest" key_is "$Z/narrow" /3 top
+
 note "exports"
 plant_tree "$E" /dump
 check "as JSON" "$KVMIRROR" sync file:- "$FAR/dump" < <("$KVMIRROR" store tree "$E/dump" --json)
