@@ -187,7 +187,7 @@ directories_come_back() {
 	equal "after a second restore" "$whole" "$(client_sees /t)"
 
 	refuse "a mistyped tree" 1 "$KVMIRROR" sync "sqlite:zk.db?prefix=/app&at=$moment.." \
-		"$(zk_uri z '/app?digest=env:ZK')" --prefix-value copy --include '/app/t/**' --conflict target-wins
+		"$(zk_uri z '/app?digest=env:ZK')" --prefix-value copy --include '/typo/**' --conflict target-wins
 	said "nothing to restore"
 }
 
