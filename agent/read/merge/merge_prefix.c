@@ -74,20 +74,26 @@ static const struct store_pair *pair_of(const struct side *s)
 			  : NULL;
 }
 
+/* Would the source show a value that it had? */
+static bool can_show_value(const struct merge *m)
+{
+	const struct store_pair *source = pair_of(&m->source);
+
+	/* Most formats have no name for it. */
+	if (store_reads_exports(m->p.source) &&
+	    store_uri(m->p.source)->prefix_n == 0) {
+		return false;
+	}
+	return source == NULL || !source->unreadable;
+}
+
 /* Without a ledger, only the target shows that a value was emptied or deleted.
  */
 static bool is_shown_as_extra(const struct merge *m)
 {
-	const struct store_pair *source = pair_of(&m->source);
-	/* Most formats have no name for the value. */
-	bool is_whole_file = store_reads_exports(m->p.source) &&
-			     store_uri(m->p.source)->prefix_n == 0;
-
-	return m->p.shows_foreign_prefix && !is_whole_file &&
-	       is_read(&m->target) &&
-	       prefix_value_is_read(m->p.conf, m->p.target) &&
-	       (source == NULL || !source->unreadable) &&
-	       prefix_value_is_set(pair_of(&m->target));
+	return m->p.shows_foreign_prefix && can_show_value(m) &&
+	       prefix_value_is_set(pair_of(&m->target)) &&
+	       prefix_value_is_read(m->p.conf, m->p.target);
 }
 
 static void fill_source(struct merge *m, const struct store_pair *pair,
