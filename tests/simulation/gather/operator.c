@@ -134,6 +134,14 @@ static void swap_with_neighbour(struct gather *g, struct gather_route *r)
 	}
 }
 
+/* A key follows its parent in key_names. */
+static bool is_below_excluded(const struct gather_route *r, size_t key)
+{
+	return key > 0 && r->keys[key - 1].is_excluded &&
+	       slice_below(slice_str(key_names[key]),
+			   slice_str(key_names[key - 1]));
+}
+
 static void change_filter(struct gather *g, struct gather_route *r)
 {
 	if (is_up(g)) {
@@ -143,7 +151,8 @@ static void change_filter(struct gather *g, struct gather_route *r)
 	for (size_t k = 0; k < KEYS; k++) {
 		/* Excluding a key is one way to get rid of its hold. */
 		bool excludes = one_in(g, 4) ||
-				(r->keys[k].held_index != 0 && !one_in(g, 4));
+				(r->keys[k].held_index != 0 && !one_in(g, 4)) ||
+				is_below_excluded(r, k);
 
 		if (excludes != r->keys[k].is_excluded) {
 			trace("operator: %s %s %s", r->name,
