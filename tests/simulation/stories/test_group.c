@@ -127,7 +127,8 @@ static void a_route_that_may_not_write_its_mark_decides(void **state KV_UNUSED)
 {
 	begin_mirror(APP_AND_OWN_CFG);
 	refuse(west, FAKE_WRITES, CFG_MARKS, KV_DENIED);
-	run(host_a, "cutover app cfg", 1, "--without-mark accepts");
+	run(host_a, "cutover app cfg", 1,
+	    "accept that risk with --without-mark");
 	assert_int_equal(count_marks(west, ""), 0);
 	(void)start(host_a, "cutover app cfg --without-mark");
 	AWAIT(count_marks(west, "") == 1);
