@@ -152,7 +152,11 @@ static void copy_lines(struct plan_out *o, int other)
 	bool prints = false;
 	int c;
 
-	rewind(o->later.f);
+	/* This writes the last lines, which fails on a full disk. */
+	if (fseek(o->later.f, 0, SEEK_SET) != 0 && out_ok(o->out)) {
+		o->out->error = errno;
+		return;
+	}
 	while ((c = getc(o->later.f)) != EOF) {
 		uint8_t byte = (uint8_t)c;
 
