@@ -24,8 +24,8 @@ const struct conf_listen_row conf_listen_rows[] = {
     {"key_file", AT(key_file), true},
     {"client_ca_file", AT(client_ca_file), false},
     {0}};
-_Static_assert(KV_COUNT(conf_listen_rows) <= CONF_LISTEN_MAX,
-	       "CONF_LISTEN_MAX is too small");
+static_assert(KV_COUNT(conf_listen_rows) <= CONF_LISTEN_MAX,
+	      "CONF_LISTEN_MAX is too small");
 
 static char **text_at(const struct conf_listen *l,
 		      const struct conf_listen_row *row)

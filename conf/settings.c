@@ -116,8 +116,8 @@ const struct conf_setting conf_settings[] = {
 	{0}
 };
 /* clang-format on */
-_Static_assert(KV_COUNT(conf_settings) - 1 <= CONF_SETTINGS_MAX,
-	       "CONF_SETTINGS_MAX is too small");
+static_assert(KV_COUNT(conf_settings) - 1 <= CONF_SETTINGS_MAX,
+	      "CONF_SETTINGS_MAX is too small");
 
 /* Is it the same name? "max-delete" equals "max_delete". */
 static bool is_name(const char *name, const char *key)

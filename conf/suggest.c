@@ -15,7 +15,7 @@ struct text {
 /* The options. A switch also gets -c, with which it works without an agent. */
 static struct text for_all, for_switch, for_config;
 static bool names_only_files; /* then diff accepts for_switch */
-static _Thread_local struct suggest_client of_client;
+static thread_local struct suggest_client of_client;
 
 static void add(struct text *t, const char *p, size_t n)
 {

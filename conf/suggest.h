@@ -7,8 +7,6 @@
 #ifndef KV_SUGGEST_H
 #define KV_SUGGEST_H
 
-#include <stdbool.h>
-
 #define SUGGEST_MAX 4096
 
 /* The values of --admin, --token-file, -c and --state. Each may be NULL. */

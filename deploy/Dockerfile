@@ -1,14 +1,19 @@
 # The container image. Build it from the root of the repository:
 #   podman build --format docker -f deploy/Dockerfile -t kvmirror:1.1.0 \
 #     --build-arg REVISION="$(git rev-parse HEAD)" .
-FROM debian:bookworm-slim AS build
+# The build runs on Debian 12 with micromamba, which installs GCC and CMake.
+FROM docker.io/mambaorg/micromamba:debian12-slim AS build
+USER root
 RUN apt-get update && \
     DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
-      gcc libc6-dev cmake ninja-build pkg-config libuv1-dev libsqlite3-dev \
+      binutils libc6-dev ninja-build pkg-config libuv1-dev libsqlite3-dev \
       libxxhash-dev libnghttp2-dev libssl-dev libzookeeper-mt-dev \
       libprotobuf-c-dev protobuf-c-compiler protobuf-compiler libjansson-dev \
       libcurl4-openssl-dev libyaml-dev libmicrohttpd-dev libgnutls28-dev \
       libsasl2-dev libgit2-dev
+COPY deploy/get-toolchain.sh /
+RUN /get-toolchain.sh /opt/toolchain
+ENV PATH=$PATH:/opt/toolchain/bin
 COPY . /src
 ARG REVISION=""
 RUN cmake -S /src -B /build -G Ninja -DCMAKE_BUILD_TYPE=Release \

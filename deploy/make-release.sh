@@ -151,7 +151,7 @@ read_arguments "$@"
 [ -e "$ROOT/.git" ] || die "$ROOT is not a Git checkout; run this script in a clone"
 require_debian
 # shellcheck disable=SC2086
-install_packages $TOOL_PACKAGES $LIBRARY_PACKAGES dpkg-dev file python3
+install_build_tools $LIBRARY_PACKAGES dpkg-dev file python3
 read_commit
 make_work_folder
 add_source

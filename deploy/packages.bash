@@ -1,6 +1,6 @@
 # packages.bash: the Debian packages that a build needs, and the build scripts' helpers.
 # Set ROOT, the top of the source tree, before you source it.
-TOOL_PACKAGES='gcc libc6-dev cmake ninja-build pkg-config protobuf-c-compiler protobuf-compiler'
+TOOL_PACKAGES='binutils libc6-dev ninja-build pkg-config protobuf-c-compiler protobuf-compiler'
 LIBRARY_PACKAGES='libuv1-dev libsqlite3-dev libxxhash-dev libnghttp2-dev libssl-dev
 libzookeeper-mt-dev libprotobuf-c-dev libjansson-dev libcurl4-openssl-dev libyaml-dev
 libmicrohttpd-dev libgnutls28-dev libsasl2-dev libgit2-dev'
@@ -59,4 +59,11 @@ install_packages() {
 	as_root apt-get update -qq
 	as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq \
 		--no-install-recommends "${missing[@]}" >/dev/null
+}
+
+# install_build_tools [PACKAGE...]: and these packages. It may change PATH.
+install_build_tools() {
+	PATH=$("$ROOT/deploy/get-toolchain.sh")
+	# shellcheck disable=SC2086
+	install_packages $TOOL_PACKAGES "$@"
 }

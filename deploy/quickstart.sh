@@ -45,8 +45,9 @@ advise_without_apt() {
 		Instead, do one of these (see deploy/docs/reference/packages.md):
 		- Use the archive, which runs on any Linux without root. Make it with
 		  deploy/make-archive.sh on Debian 12, or here in a container:
-		    podman run --rm -v "$ROOT:/src:z" -w /src debian:12 deploy/make-archive.sh
-		- Install gcc, CMake 3.22 or later, pkg-config, protoc-c, and your system's packages for
+		    podman run --rm -v "$ROOT:/src:z" -w /src --user root \\
+		      docker.io/mambaorg/micromamba:debian12 deploy/make-archive.sh
+		- Install GCC 16, CMake 4.4, pkg-config, protoc-c, and your system's packages for
 		  ${LIBRARY_PACKAGES//$'\n'/$'\n'  }
 		  Then run: cmake -S . -B build && cmake --build build
 	END
@@ -172,7 +173,7 @@ VALUES('/quickstart/new', 'one more')"
 has_apt || advise_without_apt
 BUILD=$(realpath -m "${BUILD:-$ROOT/build}")
 # shellcheck disable=SC2086
-install_packages $TOOL_PACKAGES $LIBRARY_PACKAGES sqlite3 dpkg-dev file
+install_build_tools $LIBRARY_PACKAGES sqlite3 dpkg-dev file
 build
 
 D=$(mktemp -d "${TMPDIR:-/tmp}/kvmirror-quickstart-XXXXXX")
@@ -194,5 +195,5 @@ printf '  no differences: %s keys at the source, %s at the target\n' \
 	"$(sqlite3 source.db 'SELECT count(*) FROM kv')" \
 	"$(sqlite3 target.db 'SELECT count(*) FROM kv')"
 printf '\nThe program is %s\n' "$BUILD/kvmirror"
-printf 'To install it: sudo cmake --install %q\n' "$BUILD"
+printf 'To install it: sudo %q --install %q\n' "$(command -v cmake)" "$BUILD"
 printf 'To try it with real servers, read deploy/docs/first-mirror.md\n'

@@ -15,11 +15,9 @@ struct member {
 	size_t offset, size; /* a bool, or a number of 32 or 64 bits */
 };
 
-#define MEMBER(name, path)                                     \
-	{                                                      \
-		name, offsetof(struct state_checkpoint, path), \
-		    sizeof((struct state_checkpoint){0}).path  \
-	}
+#define MEMBER(name, path)                              \
+	{name, offsetof(struct state_checkpoint, path), \
+	 sizeof((struct state_checkpoint){0}).path}
 
 /* The names are stored: never change one, or give it another meaning. */
 static const struct member members[] = {

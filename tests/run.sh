@@ -108,7 +108,7 @@ find_needs() {
 		echo "$needs"
 	done | tr ' ' '\n' | sort -u)
 	# Everything must compile, also with clang, and also the benchmarks.
-	[ "$SET" != extended ] || NEEDS+=$'\napt:clang\napt:clang-tools\napt:jq\nasan:all'
+	[ "$SET" != extended ] || NEEDS+=$'\napt:clang-22\napt:clang-tools-22\napt:jq\nasan:all'
 }
 
 # needed KIND: the names after "KIND:" in NEEDS.
@@ -148,7 +148,7 @@ prepare() {
 	local early fetching
 
 	# CMake looks for these: for the revision, and for the fuzzers.
-	early=$(missing_packages $(needed apt | grep -E '^(git|clang|libclang-rt.*)$'))
+	early=$(missing_packages $(needed apt | grep -E '^(git|clang-22|libclang-rt.*)$'))
 	if [ -n "$early" ]; then
 		# shellcheck disable=SC2086
 		install_packages optional $early
@@ -163,7 +163,8 @@ prepare() {
 	trap "stop_fetching $fetching" EXIT
 	build_targets asan $(needed asan)
 	build_variant release "$(needed release)" -DCMAKE_BUILD_TYPE=Release
-	build_variant tsan "$(needed tsan)" -DCMAKE_BUILD_TYPE=Debug -DKVMIRROR_SANITIZE=thread
+	build_variant tsan "$(needed tsan)" -DCMAKE_BUILD_TYPE=Debug -DKVMIRROR_SANITIZE=thread \
+		-DCMAKE_EXE_LINKER_FLAGS=-static-libtsan
 	! kill -0 "$fetching" 2>/dev/null || say "waiting for downloads"
 	wait "$fetching"
 	trap - EXIT

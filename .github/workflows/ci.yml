@@ -1,12 +1,6 @@
-# Runs the basic and the extended tests on Debian 12. The container has no micromamba,
-# so a hosted runner skips these, as tests/runner/allowed-skips permits:
-#   deploy/test_cluster, which also needs cgroup v1
-#   deploy/test_manifests, but only its checks of the overlays and the Helm chart
-#   deploy/test_release
-#   deploy/test_release_folder, but only its check with Helm
-#   integration/test_etcd_snapshot_kubernetes
-#   integration/test_traefik
-# Any other skip fails the run.
+# Runs the basic and the extended tests on Debian 12. The container has micromamba, which
+# installs GCC, CMake and some of the tests' tools. A hosted runner skips
+# deploy/test_cluster, which needs cgroup v1. Any other skip fails the run.
 # This file passes actionlint, but it has not yet run on GitHub or any other host.
 name: CI
 
@@ -32,12 +26,12 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ inputs.long && 320 || 200 }}
     container:
-      image: debian:12
+      image: mambaorg/micromamba:debian12
       # Some tests create network namespaces or run podman. --init reaps the
       # processes that tests kill. podman needs the host's cgroup namespace: the root
       # of a private one contains processes, so cgroup v2 cannot pass its controllers
       # on (https://github.com/containers/podman/issues/24737).
-      options: --privileged --init --cgroupns=host
+      options: --user root --privileged --init --cgroupns=host
     env:
       KVTEST_LONG: ${{ inputs.long && '1' || '' }}
       # Without optimization, the sanitizers also check code whose result is unused.

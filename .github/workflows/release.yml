@@ -72,7 +72,9 @@ jobs:
     needs: check
     runs-on: ubuntu-24.04
     timeout-minutes: 60
-    container: debian:12
+    container:
+      image: mambaorg/micromamba:debian12
+      options: --user root
     steps:
       # Without git, the checkout is not a repository.
       - name: Install git

@@ -23,9 +23,9 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     container:
-      image: debian:12
+      image: mambaorg/micromamba:debian12
       # Some tests create network namespaces. --init reaps the processes that tests kill.
-      options: --privileged --init
+      options: --user root --privileged --init
     steps:
       # Without git, the checkout is not a repository.
       - name: Install tools
@@ -44,7 +44,9 @@ jobs:
   fresh-seeds:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
-    container: debian:12
+    container:
+      image: mambaorg/micromamba:debian12
+      options: --user root
     strategy:
       fail-fast: false
       matrix:

@@ -8,7 +8,7 @@
 struct key_entry {
 	struct kv_hash key;
 	bool used;
-	_Alignas(uint64_t) unsigned char value[KEY_TABLE_VALUE_MAX];
+	alignas(uint64_t) unsigned char value[KEY_TABLE_VALUE_MAX];
 };
 
 /* The key's slot, or the free slot where it would be put. */

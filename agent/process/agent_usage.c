@@ -2,8 +2,8 @@
 #include "agent/process/agent_int.h"
 #include "agent/process/loop.h"
 
-static const char *const side_names[] = {
-    [AGENT_SOURCE] = "source", [AGENT_TARGET] = "target"};
+static const char *const side_names[] = {[AGENT_SOURCE] = "source",
+					 [AGENT_TARGET] = "target"};
 
 static struct store_measure *measure_of(struct agent *a, const struct store *st,
 					enum agent_side side)
@@ -21,8 +21,8 @@ void agent_measure(struct agent_route *r)
 
 void agent_note_backends(struct agent_route *r)
 {
-	const char *const uris[] = {
-	    [AGENT_SOURCE] = r->conf.source, [AGENT_TARGET] = r->conf.target};
+	const char *const uris[] = {[AGENT_SOURCE] = r->conf.source,
+				    [AGENT_TARGET] = r->conf.target};
 	struct store *named;
 
 	for (size_t side = 0; side < KV_COUNT(uris); side++) {

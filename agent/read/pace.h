@@ -9,7 +9,6 @@
 #ifndef KV_PACE_H
 #define KV_PACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct pace_sample {

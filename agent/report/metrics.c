@@ -83,31 +83,37 @@ struct row {
 };
 
 #define AT(member) offsetof(struct figures, member)
-#define GAUGE(name, help, member)                                           \
-	{                                                                   \
-		"kvmirror_route_" name, METRICS_GAUGE, METRICS_PLAIN, help, \
-		    "", AT(member)                                          \
-	}
-#define SECONDS(name, help, member)                                          \
-	{                                                                    \
-		"kvmirror_route_" name, METRICS_GAUGE, METRICS_MS, help, "", \
-		    AT(member)                                               \
-	}
-#define COUNTER(name, help, member)                                           \
-	{                                                                     \
-		"kvmirror_route_" name, METRICS_COUNTER, METRICS_PLAIN, help, \
-		    "", AT(member)                                            \
-	}
+#define GAUGE(name, help, member) \
+	{"kvmirror_route_" name,  \
+	 METRICS_GAUGE,           \
+	 METRICS_PLAIN,           \
+	 help,                    \
+	 "",                      \
+	 AT(member)}
+#define SECONDS(name, help, member) \
+	{"kvmirror_route_" name,    \
+	 METRICS_GAUGE,             \
+	 METRICS_MS,                \
+	 help,                      \
+	 "",                        \
+	 AT(member)}
+#define COUNTER(name, help, member) \
+	{"kvmirror_route_" name,    \
+	 METRICS_COUNTER,           \
+	 METRICS_PLAIN,             \
+	 help,                      \
+	 "",                        \
+	 AT(member)}
 /* A metric with a label, and the further values of that label. */
-#define FIRST(name, type, help, label, member)                               \
-	{                                                                    \
-		"kvmirror_route_" name, METRICS_##type, METRICS_PLAIN, help, \
-		    label, AT(member)                                        \
-	}
-#define NEXT(label, member)                                                 \
-	{                                                                   \
-		NULL, METRICS_GAUGE, METRICS_PLAIN, NULL, label, AT(member) \
-	}
+#define FIRST(name, type, help, label, member) \
+	{"kvmirror_route_" name,               \
+	 METRICS_##type,                       \
+	 METRICS_PLAIN,                        \
+	 help,                                 \
+	 label,                                \
+	 AT(member)}
+#define NEXT(label, member) \
+	{NULL, METRICS_GAUGE, METRICS_PLAIN, NULL, label, AT(member)}
 
 /* clang-format off */
 static const struct row rows[] = {

@@ -22,8 +22,8 @@
 #include "agent/write/new_mark.h"
 #include "store/base/log.h"
 
-static const char *const side_names[] = {
-    [MARK_SOURCE] = "source", [MARK_TARGET] = "target"};
+static const char *const side_names[] = {[MARK_SOURCE] = "source",
+					 [MARK_TARGET] = "target"};
 
 bool route_has_same_store(const struct route *a, const struct route *b,
 			  const char *side)

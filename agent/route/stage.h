@@ -34,8 +34,6 @@
 #ifndef KV_STAGE_H
 #define KV_STAGE_H
 
-#include <stdbool.h>
-
 /* Code compares stages with < and >, so a new stage must go into the right
  * range:
  *

@@ -17,7 +17,6 @@
 #ifndef KV_DAMAGE_H
 #define KV_DAMAGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

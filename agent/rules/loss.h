@@ -7,7 +7,6 @@
 #ifndef KV_LOSS_H
 #define KV_LOSS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define LOSS_MINUTES 11 /* the present one, and ten before it */

@@ -9,8 +9,8 @@
 /* By then a pair has refilled its store, and the watch has seen that. */
 #define PAIR_REFILL_MS ((uint64_t)10 * 60 * 1000)
 
-_Static_assert(sizeof(struct snapshot_day) <= KEY_TABLE_VALUE_MAX,
-	       "it is kept in a key_table");
+static_assert(sizeof(struct snapshot_day) <= KEY_TABLE_VALUE_MAX,
+	      "it is kept in a key_table");
 
 static struct snapshot_day *day_of(struct route_env *env)
 {

@@ -19,7 +19,7 @@
 
 #define EXIT_FAILED 3
 
-static _Noreturn void fail(const char *path)
+[[noreturn]] static void fail(const char *path)
 {
 	int error = errno;
 

@@ -17,10 +17,10 @@ install_tools() {
 	local cross=()
 
 	require_debian
-	# The build runs the program to write the shell completions.
-	! is_cross_build || cross=("gcc-${TRIPLET/_/-}" qemu-user)
-	# shellcheck disable=SC2086
-	install_packages $TOOL_PACKAGES "${cross[@]}"
+	# Debian's GCC for other architectures is too old. qemu runs the program, which
+	# writes the shell completions.
+	! is_cross_build || cross=(clang-22 "binutils-${TRIPLET/_/-}" qemu-user)
+	install_build_tools "${cross[@]}"
 }
 
 # apt with this machine's sources, on a system where nothing is installed. It
@@ -63,7 +63,7 @@ make_sysroot() {
 	say "downloading the libraries for $ARCH"
 	mkdir -p "$WORK"
 	# shellcheck disable=SC2086
-	logged "the download" download_packages libc6-dev $LIBRARY_PACKAGES \
+	logged "the download" download_packages libc6-dev libgcc-12-dev $LIBRARY_PACKAGES \
 		libsasl2-modules libsasl2-modules-gssapi-mit "$@"
 	rm -rf "$SYSROOT"
 	mkdir -p "$SYSROOT"/usr/{lib,lib64}
@@ -80,15 +80,18 @@ make_sysroot() {
 
 # configure_for_sysroot FOLDER [CMAKE OPTION...]
 configure_for_sysroot() {
-	local runner="$LIBDIR/$LOADER_NAME;--library-path;$LIBDIR"
+	local runner="$LIBDIR/$LOADER_NAME;--library-path;$LIBDIR" compiler=()
 
-	! is_cross_build || runner="qemu-$CPU;$runner"
+	if is_cross_build; then
+		runner="qemu-$CPU;$runner"
+		compiler=(-DCMAKE_C_COMPILER=clang-22 -DCMAKE_C_COMPILER_TARGET="$TRIPLET")
+	fi
 	export PKG_CONFIG_SYSROOT_DIR=$SYSROOT PKG_CONFIG_PATH=
 	export PKG_CONFIG_FDO_SYSROOT_RULES=1 # or a path with a space gets the prefix twice
 	export PKG_CONFIG_LIBDIR=$LIBDIR/pkgconfig:$SYSROOT/usr/share/pkgconfig
 	logged "cmake" cmake -S "$ROOT" -B "$1" -G Ninja -DCMAKE_BUILD_TYPE=Release \
 		-DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR="$CPU" \
-		-DCMAKE_C_COMPILER="$TRIPLET-gcc" -DCMAKE_SYSROOT="$SYSROOT" \
+		"${compiler[@]}" -DCMAKE_SYSROOT="$SYSROOT" \
 		-DCMAKE_EXE_LINKER_FLAGS="\"-B$LIBDIR\" \"-Wl,-rpath-link,$LIBDIR\"" \
 		-DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER -DCMAKE_FIND_ROOT_PATH_MODE_LIBRARY=ONLY \
 		-DCMAKE_FIND_ROOT_PATH_MODE_INCLUDE=ONLY -DCMAKE_SKIP_RPATH=ON -DCMAKE_LIBRARY_PATH="$LIBDIR" \

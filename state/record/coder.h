@@ -31,9 +31,9 @@ struct slice code_bytes(struct coder *c, struct slice s);
 const char *coder_text(struct coder *c, struct slice s);
 
 /* What is written may belong to another thread, so only reading assigns. */
-#define CODE(c, member, most)                                                 \
-	(coder_reads(c)                                                       \
-	     ? (void)((member) = (__typeof__(member))code_number(c, 0, most)) \
+#define CODE(c, member, most)                                             \
+	(coder_reads(c)                                                   \
+	     ? (void)((member) = (typeof(member))code_number(c, 0, most)) \
 	     : (void)code_number(c, (uint64_t)(member), most))
 
 void code_u64(struct coder *c, uint64_t *v);

@@ -34,7 +34,7 @@
 
 /* The struct of type `type` that contains `ptr` as its member `member`. */
 #define kv_container_of(ptr, type, member) \
-	((type *)(void *)((char *)(ptr)-offsetof(type, member)))
+	((type *)(void *)((char *)(ptr) - offsetof(type, member)))
 
 /* A circular, doubly linked list. A `struct list` is the head of a list, and
  * also a member of each element. An element that is in no list points to

@@ -11,7 +11,7 @@ struct kv_hash kv_hash(struct slice value)
 	XXH128_canonicalFromHash(
 	    &canonical,
 	    XXH3_128bits(value.n == 0 ? "" : (const void *)value.p, value.n));
-	_Static_assert(sizeof h.b == sizeof canonical.digest, "128 bits");
+	static_assert(sizeof h.b == sizeof canonical.digest, "128 bits");
 	memcpy(h.b, canonical.digest, sizeof h.b);
 	return h;
 }

@@ -8,6 +8,7 @@
 #include "store/base/mem.h"
 
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -71,7 +72,7 @@ void *kv_calloc(size_t count, size_t size)
 	size_t total;
 	void *p;
 
-	if (__builtin_mul_overflow(count, size, &total)) {
+	if (ckd_mul(&total, count, size)) {
 		return failed();
 	}
 	p = kv_malloc(total);
@@ -147,11 +148,11 @@ bool kv_grow(void **items, size_t *cap, size_t want, size_t size)
 	if (want <= *cap) {
 		return true;
 	}
-	if (__builtin_mul_overflow(*cap, (size_t)2, &next)) {
+	if (ckd_mul(&next, *cap, (size_t)2)) {
 		return failed() != NULL;
 	}
 	next = KV_MAX(KV_MAX(next, want), (size_t)8);
-	if (__builtin_mul_overflow(next, size, &bytes)) {
+	if (ckd_mul(&bytes, next, size)) {
 		return failed() != NULL;
 	}
 	p = kv_realloc(*items, bytes);

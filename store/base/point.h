@@ -56,8 +56,6 @@
 #ifndef KV_POINT_H
 #define KV_POINT_H
 
-#include <stdbool.h>
-
 #ifdef KVMIRROR_POINTS
 
 /* Carries out the action that is set for this point. True: the caller must act

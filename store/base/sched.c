@@ -5,6 +5,8 @@
  */
 #include "store/base/sched.h"
 
+#include <stdckdint.h>
+
 static bool linked(const struct list *l)
 {
 	return l->next != NULL && l->next != l;
@@ -58,7 +60,7 @@ void sched_timer_start(struct sched *s, struct sched_timer *t,
 	PRE(t->fire != NULL);
 	sched_timer_stop(t);
 	list_init(&t->link);
-	if (__builtin_add_overflow(now, delay_ms, &t->due_ms)) {
+	if (ckd_add(&t->due_ms, now, delay_ms)) {
 		t->due_ms = UINT64_MAX;
 	}
 	t->sched = s;

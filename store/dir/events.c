@@ -205,7 +205,7 @@ static void take_event(struct dir_events *ev, const struct inotify_event *event)
 
 void dir_events_read(struct dir_events *ev)
 {
-	_Alignas(struct inotify_event) char buf[16384];
+	alignas(struct inotify_event) char buf[16384];
 	ssize_t got = 1;
 
 	for (int n = 0; ev->fd >= 0 && got > 0 && n < READS_MAX; n++) {

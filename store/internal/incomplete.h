@@ -3,8 +3,6 @@
 #ifndef KV_STORE_INCOMPLETE_H
 #define KV_STORE_INCOMPLETE_H
 
-#include <stdbool.h>
-
 /* For a backend, which logs the file and the reason itself. */
 void store_note_incomplete_file(void);
 /* Has any store of this process done that? */

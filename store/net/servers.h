@@ -15,10 +15,8 @@
 #include "store/net/tls.h"
 
 /* The options that servers_read() needs, for a backend's table of options. */
-#define SERVERS_ROW(name, type, initial, help)         \
-	{                                              \
-		name, type, initial, NULL, false, help \
-	}
+#define SERVERS_ROW(name, type, initial, help) \
+	{name, type, initial, NULL, false, help}
 #define SERVERS_OPTIONS                                                      \
 	SERVERS_ROW("ca", OPTION_PEM, NULL,                                  \
 		    "PEM file of the CAs that may have signed the server's " \

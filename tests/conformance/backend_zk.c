@@ -257,14 +257,24 @@ static enum harm_effect zk_harm(void *env, unsigned fresh, const char *key,
 /* No scan of an old state, and of several changes of a key the last one: that
  * is all a ZooKeeper server tells. Its history is nothing that it could
  * forget. */
-#define ZK_ROW(row_name, how, why, counts)                                    \
-	{                                                                     \
-		.name = (row_name), .ops = &store_zookeeper_ops,              \
-		.missing = (why), .set_up = (how), .tear_down = zk_tear_down, \
-		.uri = zk_uri, .uri_nobody = zk_nobody, .wipe = zk_wipe,      \
-		.kill = zk_kill, .start = zk_again, .freeze = zk_freeze,      \
-		.thaw = zk_thaw, .harm = zk_harm, .network = true,            \
-		.no_count = !(counts), .uri_no_notes = zk_uri_no_notes,       \
+#define ZK_ROW(row_name, how, why, counts)   \
+	{                                    \
+	    .name = (row_name),              \
+	    .ops = &store_zookeeper_ops,     \
+	    .missing = (why),                \
+	    .set_up = (how),                 \
+	    .tear_down = zk_tear_down,       \
+	    .uri = zk_uri,                   \
+	    .uri_nobody = zk_nobody,         \
+	    .wipe = zk_wipe,                 \
+	    .kill = zk_kill,                 \
+	    .start = zk_again,               \
+	    .freeze = zk_freeze,             \
+	    .thaw = zk_thaw,                 \
+	    .harm = zk_harm,                 \
+	    .network = true,                 \
+	    .no_count = !(counts),           \
+	    .uri_no_notes = zk_uri_no_notes, \
 	}
 
 const struct backend zk_backend = ZK_ROW("zk", zk_set_up, zk_missing, true);

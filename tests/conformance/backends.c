@@ -464,16 +464,26 @@ static enum harm_effect etcd_harm(void *env, unsigned fresh, const char *key,
 	return HARM_LOSES;
 }
 
-#define ETCD_ROW(row_name, why, how, ...)                                      \
-	{                                                                      \
-		.name = (row_name), .ops = &store_etcd_ops, .missing = (why),  \
-		.set_up = (how), .tear_down = etcd_tear_down, .uri = etcd_uri, \
-		.uri_nobody = etcd_nobody, .forget = etcd_forget,              \
-		.wipe = etcd_wipe, .kill = etcd_kill, .start = etcd_again,     \
-		.harm = etcd_harm, .freeze = etcd_freeze, .thaw = etcd_thaw,   \
-		.scan_at = true, .every_change = true, .network = true,        \
-		.takes = 1531904, __VA_ARGS__                                  \
-	}
+#define ETCD_ROW(row_name, why, how, ...) \
+	{.name = (row_name),              \
+	 .ops = &store_etcd_ops,          \
+	 .missing = (why),                \
+	 .set_up = (how),                 \
+	 .tear_down = etcd_tear_down,     \
+	 .uri = etcd_uri,                 \
+	 .uri_nobody = etcd_nobody,       \
+	 .forget = etcd_forget,           \
+	 .wipe = etcd_wipe,               \
+	 .kill = etcd_kill,               \
+	 .start = etcd_again,             \
+	 .harm = etcd_harm,               \
+	 .freeze = etcd_freeze,           \
+	 .thaw = etcd_thaw,               \
+	 .scan_at = true,                 \
+	 .every_change = true,            \
+	 .network = true,                 \
+	 .takes = 1531904,                \
+	 __VA_ARGS__}
 
 static const struct backend etcd_backend =
     ETCD_ROW("etcd", etcd_missing, etcd_set_up);
@@ -710,17 +720,24 @@ static enum harm_effect consul_harm(void *env, unsigned fresh, const char *key,
 	return HARM_LOSES;
 }
 
-#define CONSUL_ROW(row_name, how, ...)                                       \
-	{                                                                    \
-		.name = (row_name), .ops = &store_consul_ops,                \
-		.missing = consul_missing, .set_up = (how),                  \
-		.tear_down = consul_tear_down, .uri = consul_uri,            \
-		.uri_nobody = consul_nobody, .wipe = consul_wipe,            \
-		.kill = consul_kill, .start = consul_again,                  \
-		.harm = consul_harm, .freeze = consul_freeze,                \
-		.thaw = consul_thaw, .network = true, .equal_is_none = true, \
-		.takes = 524288, __VA_ARGS__                                 \
-	}
+#define CONSUL_ROW(row_name, how, ...)  \
+	{.name = (row_name),            \
+	 .ops = &store_consul_ops,      \
+	 .missing = consul_missing,     \
+	 .set_up = (how),               \
+	 .tear_down = consul_tear_down, \
+	 .uri = consul_uri,             \
+	 .uri_nobody = consul_nobody,   \
+	 .wipe = consul_wipe,           \
+	 .kill = consul_kill,           \
+	 .start = consul_again,         \
+	 .harm = consul_harm,           \
+	 .freeze = consul_freeze,       \
+	 .thaw = consul_thaw,           \
+	 .network = true,               \
+	 .equal_is_none = true,         \
+	 .takes = 524288,               \
+	 __VA_ARGS__}
 
 static const struct backend consul_backend =
     CONSUL_ROW("consul", consul_set_up);

@@ -34,6 +34,7 @@ grep -q app "$T/typed.out" || fail "status does not name the route"
 equal "the program's version" "kvmirror $VERSION" "$(inside kvmirror version)"
 equal "the image's version" "$VERSION" \
 	"$(podman image inspect -f '{{index .Labels "org.opencontainers.image.version"}}' "$IMAGE")"
+refuse "a library path of the build" 1 inside grep -aF /opt/toolchain /usr/bin/kvmirror
 check "the copyright file" inside grep . /usr/share/doc/kvmirror/copyright
 await 10 podman healthcheck run kvmirror
 check "a probe over IPv6" inside kvmirror health --url 'http://[::1]:24080'

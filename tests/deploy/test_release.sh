@@ -11,7 +11,7 @@ check actionlint "$TOOLS/actionlint" "$FIXTURES"/../../.github/workflows/*.yml
 
 sed -i "s/^project(kvmirror VERSION $VERSION /project(kvmirror VERSION 2.0.0 /" "$TREE/CMakeLists.txt"
 check "the version of CMake" "$TOOLS/cmake" --version
-said "version 3.22."
+said "version 4.4."
 contact='A "B" C <test@example.org>'
 configure=("$TOOLS/cmake" -Werror=dev -G Ninja -S "$TREE" -B "$T/build" -DKVMIRROR_CONTACT="$contact"
 	-DCMAKE_C_COMPILER_LAUNCHER="$FIXTURES/../deploy/reuse-objects.sh")
@@ -48,7 +48,7 @@ refuse "a page that denies the licence" 1 grep -ri 'no licence has been granted'
 # find_kvstore VERSION
 find_kvstore() {
 	mkdir "$T/$1"
-	printf '%s\n' 'cmake_minimum_required(VERSION 3.22)' 'project(user C)' \
+	printf '%s\n' 'cmake_minimum_required(VERSION 4.4)' 'project(user C)' \
 		"find_package(kvstore $1 REQUIRED)" >"$T/$1/CMakeLists.txt"
 	"$TOOLS/cmake" -G Ninja -S "$T/$1" -B "$T/$1/build" -DCMAKE_PREFIX_PATH="$T/prefix"
 }

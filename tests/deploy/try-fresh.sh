@@ -1,5 +1,6 @@
 #!/bin/bash
-# try-fresh.sh: runs README's two commands on a minimal Debian, in a clone of HEAD.
+# try-fresh.sh: runs README's two commands on a minimal Debian with micromamba, in
+# a clone of HEAD.
 # CI always runs in one place, so it cannot notice what they assume about that place.
 set -eu
 set -o pipefail
@@ -35,7 +36,7 @@ choose_setup() {
 	case $1 in
 	umask) MASK=077 ;;
 	user) ACCOUNT=anna CLONE='/home/anna/Meine Projekte/kvmirror' LOCALE=de_DE.UTF-8 ;;
-	debian13) SUITE=trixie ALLOWED_SKIPS+='|gate format: it needs clang-format' ;;
+	debian13) SUITE=trixie ;;
 	*) list_setups ;;
 	esac
 	WORK=$(realpath -m "${BUILD_ROOT:-$ROOT}/build-fresh/$1")
@@ -74,6 +75,8 @@ bootstrap() {
 		[ -z "$proxy" ] || echo "Acquire::http::Proxy \"$proxy\";"
 	} >"$SYSTEM/etc/apt/apt.conf.d/90host"
 	cp /etc/hosts "$SYSTEM/etc/hosts"
+	install "$(type -P micromamba)" "$SYSTEM/usr/local/bin"
+	install -D -m 644 -t "$SYSTEM/etc/ssl/certs" /etc/ssl/certs/ca-certificates.crt
 }
 
 # No folder of this machine is mounted into the system.
@@ -129,7 +132,7 @@ run_commands() {
 
 choose_setup "${1:-}"
 [ "$(id -u)" = 0 ] || stop_trial "run this as root"
-type -P debootstrap >/dev/null || stop_trial "install debootstrap first"
+hash debootstrap micromamba || stop_trial "install debootstrap and micromamba first"
 umask 022
 
 # The script starts itself again as process 1 of new namespaces. When that process

@@ -110,6 +110,22 @@ world_base() {
 	rm "$tar"
 }
 
+# The image that the Dockerfile builds in: the base with this machine's micromamba, and
+# with the certificates that it trusts.
+world_build_base() {
+	local name=docker.io/mambaorg/micromamba:debian12-slim container
+
+	! podman image exists $name || return 0
+	command -v micromamba >/dev/null || skip "no micromamba to install GCC and CMake"
+	mkdir -p "$T"/build-base/{usr/bin,etc/ssl/certs}
+	cp "$(command -v micromamba)" "$T/build-base/usr/bin"
+	cp /etc/ssl/certs/ca-certificates.crt "$T/build-base/etc/ssl/certs"
+	container=$(podman create localhost/debian:bookworm-slim)
+	check "add micromamba" podman cp "$T/build-base/." "$container:/"
+	check "name the image" podman commit --change 'USER nobody' "$container" $name
+	check "remove its container" podman rm "$container"
+}
+
 # Removes all containers. Their control groups, which the namespaces do not cover,
 # go with them.
 world_clear() {
@@ -128,5 +144,6 @@ world_image() {
 	trap 'world_end; cleanup' EXIT
 	world_clear # what a test left that was killed
 	world_base
+	world_build_base
 	typed "podman build"
 }

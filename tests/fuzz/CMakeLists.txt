@@ -1,7 +1,7 @@
 # Decoders against bytes that nobody sent: libFuzzer, which clang has, whatever
 # compiler builds the rest. A run is short, and the same each time; more, by
 # hand: fuzz_X -max_total_time=3600 NEW_FOLDER corpus/X
-find_program(FUZZ_CLANG clang)
+find_program(FUZZ_CLANG clang-22)
 set(FUZZ_RUNS 100000 CACHE STRING "Inputs that each fuzz test tries with KVTEST_LONG=1")
 set(FUZZ_FLAGS -fsanitize=fuzzer,address,undefined -fno-sanitize-recover=all)
 if(FUZZ_CLANG)
@@ -21,7 +21,7 @@ endif()
 function(fuzz_test name runs)
   if(NOT FUZZ_MISSING STREQUAL 0)
     kv_test(fuzz/${name} fuzz sh -c
-      "echo 'SKIP: clang with libFuzzer (-fsanitize=fuzzer) is missing' && exit 77")
+      "echo 'SKIP: clang-22 with libFuzzer (-fsanitize=fuzzer) is missing' && exit 77")
     add_custom_target(${name}) # tests/run.sh builds it by name
     return()
   endif()
@@ -40,7 +40,7 @@ function(fuzz_test name runs)
     get_filename_component(file ${source} NAME)
     list(APPEND objects ${out}.${file}.o)
     add_custom_command(OUTPUT ${out}.${file}.o
-      COMMAND ${CMAKE_C_COMPILER_LAUNCHER} ${FUZZ_CLANG} -std=gnu11 -D_GNU_SOURCE -g -O1
+      COMMAND ${CMAKE_C_COMPILER_LAUNCHER} ${FUZZ_CLANG} -std=gnu23 -D_GNU_SOURCE -g -O1
         ${FUZZ_FLAGS} -I${PROJECT_SOURCE_DIR} -I${ETCD_GEN} -o ${out}.${file}.o -c ${source}
       DEPENDS ${source} ${FUZZ_HEADERS} VERBATIM)
   endforeach()

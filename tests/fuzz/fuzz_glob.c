@@ -19,7 +19,7 @@
 static uint8_t member(const char **p)
 {
 	*p += **p == '\\';
-	return (uint8_t) * (*p)++;
+	return (uint8_t)*(*p)++;
 }
 
 /* `p` stands behind the '[', and behind the ']' in the end. */
@@ -27,7 +27,7 @@ static bool in_set(const char **p, uint8_t byte)
 {
 	bool not = **p == '!', in = false, first = true;
 
-	*p += not ;
+	*p += not;
 	for (; **p != ']' || first; first = false) {
 		uint8_t low = member(p), high = low;
 
@@ -38,7 +38,7 @@ static bool in_set(const char **p, uint8_t byte)
 		in |= low <= byte && byte <= high;
 	}
 	(*p)++;
-	return byte != '/' && in != not ;
+	return byte != '/' && in != not;
 }
 
 struct plain {

@@ -2,29 +2,24 @@
 # Every C file is as clang-format makes it. The cache lists the checksums of the files
 # that were found so, for each version of clang-format and of .clang-format.
 
-# Debian 12's. Other versions format some lines differently.
-FORMAT_VERSION=14
+# Other versions format some lines differently.
+FORMAT=clang-format-22
 
 check() (
-	local version clean
+	local clean
 
-	command -v clang-format >/dev/null || {
-		echo "SKIP: gate format: no clang-format"
-		return 77
-	}
-	version=$(clang-format --version | sed -nE 's/.*version ([0-9]+).*/\1/p')
-	[ "$version" = "$FORMAT_VERSION" ] || {
-		echo "SKIP: gate format: it needs clang-format $FORMAT_VERSION, not $version"
+	command -v $FORMAT >/dev/null || {
+		echo "SKIP: gate format: no $FORMAT"
 		return 77
 	}
 	has_product "$1" && cd "$1" || return 1
-	clean=$CACHE/$({ clang-format --version && cat .clang-format; } | sha256sum | cut -d ' ' -f 1)
+	clean=$CACHE/$({ $FORMAT --version && cat .clang-format; } | sha256sum | cut -d ' ' -f 1)
 	mkdir -p "$CACHE" && touch "$clean" || return 1
 	sources . | xargs -d '\n' sha256sum >"$tmp/sums" || return 1
 	grep -vxFf "$clean" "$tmp/sums" >"$tmp/unknown"
 	cut -d ' ' -f 3- "$tmp/unknown" |
-		xargs -r -d '\n' -n 40 -P 2 clang-format --dry-run -Werror --style=file:.clang-format 2>&1 |
-		sed -nE '/error|warning/ { s/:[0-9]+:[0-9]+:.*/: run clang-format/; p }' |
+		xargs -r -d '\n' -n 40 -P 2 $FORMAT --dry-run -Werror --style=file:.clang-format 2>&1 |
+		sed -nE '/error|warning/ { s/:[0-9]+:[0-9]+:.*/: run clang-format-22/; p }' |
 		sort -u || return 1
 	cat "$tmp/unknown" >>"$clean"
 )

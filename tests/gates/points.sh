@@ -58,7 +58,7 @@ check() {
 
 good() {
 	put "$1/CMakeLists.txt" <<'CMAKE'
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(planted LANGUAGES C)
 option(KVMIRROR_TESTS "" OFF)
 if(KVMIRROR_TESTS)

@@ -11,7 +11,7 @@ tidy_one() {
 	local root=$1 file=$2 flags options=() key out
 
 	cd "$root" || return 1
-	flags=(-std=gnu11 -D_GNU_SOURCE '-DKVMIRROR_VERSION="0"' -I.
+	flags=(-std=gnu23 -D_GNU_SOURCE '-DKVMIRROR_VERSION="0"' -I.
 		'-DKVMIRROR_REVISION=""' '-DKVMIRROR_BUILD_TYPE=""'
 		-isystem "$BUILD/generated/store/etcd")
 	# A test may include exempt headers, so each header is checked by itself.
@@ -24,7 +24,7 @@ tidy_one() {
 		cat "$ROOT/.clang-tidy" && echo "$TIDY_VERSION") |
 		sha256sum | cut -d' ' -f1)
 	[ ! -e "$CACHE/$key" ] || return 0
-	if out=$(clang-tidy --quiet --config-file="$ROOT/.clang-tidy" \
+	if out=$(clang-tidy-22 --quiet --config-file="$ROOT/.clang-tidy" \
 		"${options[@]}" "$file" -- "${flags[@]}" 2>&1); then
 		: >"$CACHE/$key"
 		return 0
@@ -40,13 +40,13 @@ tidy_files() {
 check() {
 	local root=$1 n
 
-	command -v clang-tidy >/dev/null || {
-		echo "SKIP: gate tidy: no clang-tidy"
+	command -v clang-tidy-22 >/dev/null || {
+		echo "SKIP: gate tidy: no clang-tidy-22"
 		return 77
 	}
 	mkdir -p "$CACHE"
 	export -f tidy_one
-	TIDY_VERSION=$(clang-tidy --version | grep -v 'Host CPU')
+	TIDY_VERSION=$(clang-tidy-22 --version | grep -v 'Host CPU')
 	export ROOT CACHE BUILD TIDY_VERSION
 	n=$(tidy_files "$root" | wc -l)
 	[ "$n" -gt 0 ] || { echo "no file was looked at"; return 1; }

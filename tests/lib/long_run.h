@@ -2,7 +2,6 @@
 #ifndef KV_TEST_LONG_RUN_H
 #define KV_TEST_LONG_RUN_H
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

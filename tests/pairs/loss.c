@@ -37,7 +37,7 @@ static void await_repair(struct suite *s)
 /* Keys that the route has never had, so no write meets a lost one. */
 static void copy_new_keys(struct suite *s, unsigned from)
 {
-	char last[16], value[16];
+	char last[16], value[32];
 
 	(void)snprintf(last, sizeof last, "/k%u", from + LATER_KEYS);
 	(void)snprintf(value, sizeof value, "later-%u", from + LATER_KEYS);
@@ -49,7 +49,7 @@ static void loses(struct suite *s, void (*lose)(struct suite *s),
 		  enum activity activity)
 {
 	static unsigned round;
-	char value[16];
+	char value[32];
 
 	(void)snprintf(value, sizeof value, "round%u", ++round);
 	suite_fill(s, SOURCE, 3, 5, value);

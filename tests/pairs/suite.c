@@ -307,7 +307,7 @@ struct tree {
 		char *name;
 		char *value;
 		size_t n;
-	} * leaves;
+	} *leaves;
 	size_t n, cap;
 	const char *but;
 };

@@ -97,8 +97,8 @@ bool suite_same(struct suite *s, const char *but);
 void suite_settled(struct suite *s, long long conflicts);
 
 /* The end of the agent's log, and the test ends. */
-void suite_fail(struct suite *s, const char *what, const char *file, int line)
-    __attribute__((noreturn));
+[[noreturn]] void suite_fail(struct suite *s, const char *what,
+			     const char *file, int line);
 /* One nap; ends the test past the time (of process_clock), or when the agent
  * has ended by itself. */
 void suite_nap(struct suite *s, unsigned long long end, const char *what,

@@ -13,7 +13,6 @@
  * filters. From schema 10 on, table `cut` has such a column, too.
  */
 #include <sqlite3.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -21,6 +21,7 @@ install_build_packages() {
 	# shellcheck disable=SC2086
 	install_packages required $BUILD_PACKAGES
 	install_packages optional ccache
+	PATH=$("$ROOT/deploy/get-toolchain.sh")
 }
 
 # configure DIR OPTION...
@@ -75,16 +76,16 @@ read_with_clang() {
 	local dir=$BUILD_ROOT/build-clang
 
 	# Only without root, and so not in .ci/run: a failed installation ends the run.
-	if ! hash clang clang-check jq 2>/dev/null && ! can_be_root; then
-		say "skipped: clang's warnings: no clang, clang-check or jq"
+	if ! hash clang-22 clang-check-22 jq 2>/dev/null && ! can_be_root; then
+		say "skipped: clang's warnings: no clang-22, clang-check-22 or jq"
 		return
 	fi
 
 	configure "$dir" -DCMAKE_BUILD_TYPE=RelWithDebInfo \
-		-DCMAKE_C_COMPILER=clang -DKVMIRROR_TESTS=ON
+		-DCMAKE_C_COMPILER=clang-22 -DKVMIRROR_TESTS=ON
 	build_targets clang generated/agent/admin/page.c generated/store/etcd/etcd.pb-c.h
 	jq -r '.[].file' "$dir/compile_commands.json" |
-		xargs -d '\n' -n 50 -P "$JOBS" clang-check -p "$dir" >"$dir.log" 2>&1 || {
+		xargs -d '\n' -n 50 -P "$JOBS" clang-check-22 -p "$dir" >"$dir.log" 2>&1 || {
 		head -n 60 "$dir.log"
 		echo 'clang refuses a file'
 		exit 1
@@ -93,10 +94,9 @@ read_with_clang() {
 
 # There are over 200 programs to link, and thousands of starts of them: gold
 # links faster, and a program starts faster with the sanitizers in it and at a
-# fixed address, where their large tables need no relocation. With sanitizers,
-# gcc does not drop unused libraries by itself.
+# fixed address, where their large tables need no relocation.
 configure_asan() {
-	local link='-no-pie -static-libasan -static-libubsan -Wl,--as-needed'
+	local link='-no-pie -static-libasan -static-libubsan'
 
 	# Debian 13's binutils lack gold.
 	! command -v ld.gold >/dev/null || link="-fuse-ld=gold $link"

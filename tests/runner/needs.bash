@@ -6,7 +6,7 @@
 #   get:NAME         a program that is unpacked into the cache, and not installed
 
 # Without these, no test can be built.
-BUILD_PACKAGES='gcc libc6-dev cmake ninja-build pkg-config libuv1-dev libsqlite3-dev
+BUILD_PACKAGES='binutils libc6-dev ninja-build pkg-config libuv1-dev libsqlite3-dev
 libxxhash-dev libnghttp2-dev libssl-dev libzookeeper-mt-dev libprotobuf-c-dev
 protobuf-c-compiler protobuf-compiler libjansson-dev libcurl4-openssl-dev
 libmicrohttpd-dev libgnutls28-dev libsasl2-dev libyaml-dev libgit2-dev
@@ -96,7 +96,7 @@ needs_of() {
 		;;
 	fuzz/*)
 		echo "asan:$name"
-		apt clang libclang-rt-14-dev
+		apt clang-22 libclang-rt-22-dev
 		;;
 	tsan/test_threads)
 		echo tsan:kvmirror release:kvmirror
@@ -142,11 +142,11 @@ needs_of() {
 		;;
 	gates/clarity | gates/examples) apt python3 ;;
 	gates/knots) echo asan:kvmirror apt:python3 ;;
-	gates/format) apt clang-format ;;
+	gates/format) apt clang-format-22 ;;
 	gates/scripts) apt shellcheck pyflakes3 mypy ;;
 	gates/tidy)
 		echo asan:kv_etcd_proto
-		apt clang clang-tidy
+		apt clang-22 clang-tidy-22
 		;;
 	gates/points) echo asan:kv_etcd_proto apt:jq ;;
 	gates/* | runner/*) ;;

@@ -23,10 +23,18 @@ stub_program ld.gold ''
 check "configure" with_only_stubs configure_asan
 check "with gold" grep fuse-ld=gold build.log
 
-note "another clang-format"
-stub_program clang-format 'echo "Debian clang-format version 19.1.7 (3)"'
-PATH=$T/bin:$PATH refuse "the gate" 77 bash "$ROOT/tests/gates/gate.sh" format "$ROOT"
-said "SKIP: gate format: it needs clang-format 14, not 19"
+note "an old compiler or CMake"
+ln -s "$(command -v sort)" "$(command -v sed)" bin
+stub_program cc 'echo 16.2.0'
+stub_program cmake 'echo "cmake version 4.10.0"'
+equal "the PATH with new ones" "$T/bin" "$(CC='' with_only_stubs "$ROOT/deploy/get-toolchain.sh")"
+stub_program cc 'echo 14'
+CC='' refuse "GCC 14" 1 with_only_stubs "$ROOT/deploy/get-toolchain.sh"
+said "needs GCC 16 or later"
+CC=gcc-16 check "another compiler in CC" with_only_stubs "$ROOT/deploy/get-toolchain.sh"
+stub_program cmake 'echo "cmake version 3.31.6"'
+CC=gcc-16 refuse "CMake 3.31" 1 with_only_stubs "$ROOT/deploy/get-toolchain.sh"
+said "needs CMake 4.4 or later"
 
 note "a missing server"
 for name in etcd consul; do

@@ -2,7 +2,6 @@
 #ifndef EXCUSE_H
 #define EXCUSE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 static inline bool count_excuse(uint64_t *counter, bool applies)

@@ -14,9 +14,9 @@ struct head {
 	struct list link;
 	size_t size;
 	void **frames; /* NULL: not traced */
-	_Alignas(16) struct sim_mem *owner;
+	alignas(16) struct sim_mem *owner;
 };
-_Static_assert(sizeof(struct head) % 16 == 0, "alignment of the block");
+static_assert(sizeof(struct head) % 16 == 0, "alignment of the block");
 
 static struct head *head_of(void *ptr)
 {

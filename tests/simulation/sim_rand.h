@@ -3,7 +3,6 @@
 #ifndef SIM_RAND_H
 #define SIM_RAND_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -506,7 +506,7 @@ static void a_saved_hand_over_is_loaded(void **state KV_UNUSED)
 static void save_many_hand_overs(struct lab *l)
 {
 	struct state_intent *intents = test_calloc(MANY, sizeof *intents);
-	char(*names)[8] = test_calloc(MANY, sizeof *names);
+	char (*names)[8] = test_calloc(MANY, sizeof *names);
 	struct kv_err err = {0};
 	int64_t id;
 

@@ -67,7 +67,7 @@ static void index_names(struct file *f)
 	const struct conf *conf = f->s->conf;
 	struct known_route *route;
 
-	_Static_assert(sizeof *route <= KEY_TABLE_VALUE_MAX, "too large");
+	static_assert(sizeof *route <= KEY_TABLE_VALUE_MAX, "too large");
 	for (size_t i = 0; i < json_array_size(live); i++) {
 		const char *name =
 		    json_text_of(json_array_get(live, i), "name");

@@ -90,6 +90,6 @@ struct supervisor_message {
 };
 
 /* What the supervisor process does, until it exits. */
-void supervisor_live(int fd, char *const *argv) __attribute__((noreturn));
+[[noreturn]] void supervisor_live(int fd, char *const *argv);
 
 #endif /* KV_SUPERVISOR_H */

@@ -2,8 +2,6 @@
 #ifndef KV_CLI_INTERRUPT_H
 #define KV_CLI_INTERRUPT_H
 
-#include <stdbool.h>
-
 /* From now on, the first signal is only noted, and the second ends the process.
  * `command` is for its last message. */
 void interrupt_catch(const char *command);

@@ -35,7 +35,7 @@ struct key_check {
 		struct slice source, target;
 		struct state_row row;
 		const struct state_intent *newest; /* open; or NULL */
-	} * keys;
+	} *keys;
 	size_t n, cap;
 	size_t from, to; /* the keys that are being read */
 	struct named source, target;

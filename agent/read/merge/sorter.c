@@ -58,8 +58,8 @@ static void keep_after(struct sorter *s, struct slice key)
 #define REST_OFFSET offsetof(struct store_pair, version)
 #define REST_SIZE (sizeof(struct store_pair) - REST_OFFSET)
 
-_Static_assert(REST_OFFSET == 3 * sizeof(struct slice) + sizeof(uint64_t),
-	       "each member before `version` needs a column");
+static_assert(REST_OFFSET == 3 * sizeof(struct slice) + sizeof(uint64_t),
+	      "each member before `version` needs a column");
 
 /* The row points into the pair. */
 static struct state_sorted row_of(struct slice target_key,

@@ -60,8 +60,8 @@ struct adopt_vanished {
 	bool has_returned;
 	bool is_empty; /* at the primary */
 };
-_Static_assert(sizeof(struct adopt_vanished) <= KEY_TABLE_VALUE_MAX,
-	       "it is kept in a key table");
+static_assert(sizeof(struct adopt_vanished) <= KEY_TABLE_VALUE_MAX,
+	      "it is kept in a key table");
 
 struct adopt {
 	/* The source's index at the first switch; 0: this is not the way back.

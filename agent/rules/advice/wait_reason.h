@@ -2,8 +2,6 @@
 #ifndef KV_WAIT_REASON_H
 #define KV_WAIT_REASON_H
 
-#include <stdbool.h>
-
 /* X(NAME, its name in JSON and in the table) */
 /* clang-format off */
 #define WAIT_REASON_MAP(X) \

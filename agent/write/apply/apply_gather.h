@@ -28,7 +28,7 @@ struct apply_save {
 	struct apply_revealed {
 		struct slice source_key;
 		bool is_key; /* else it is a mere parent, or gone */
-	} * revealed;
+	} *revealed;
 	size_t n_revealed;
 	/* How many of commit.close_intents are older ones. They come first. */
 	size_t n_older;

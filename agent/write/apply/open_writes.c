@@ -16,7 +16,7 @@ struct open_puts {
 	uint64_t any_ms;
 	uint64_t unleased_ms;
 };
-_Static_assert(sizeof(struct open_puts) <= KEY_TABLE_VALUE_MAX, "too large");
+static_assert(sizeof(struct open_puts) <= KEY_TABLE_VALUE_MAX, "too large");
 
 static bool may_land(const void *value, const void *now)
 {
@@ -116,7 +116,7 @@ struct overtaken {
 	uint64_t read_at;    /* the newest index at which the key was read */
 	uint64_t present_at; /* the newest one at which it existed */
 };
-_Static_assert(sizeof(struct overtaken) <= KEY_TABLE_VALUE_MAX, "too large");
+static_assert(sizeof(struct overtaken) <= KEY_TABLE_VALUE_MAX, "too large");
 
 static bool is_ahead(const void *value, const void *reached)
 {

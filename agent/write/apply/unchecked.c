@@ -15,8 +15,7 @@ struct unchecked_key {
 	bool is_waiting;     /* the key is in quarantine for its delete */
 	enum delete_why why; /* of the key's delete, if that was allowed */
 };
-_Static_assert(sizeof(struct unchecked_key) <= KEY_TABLE_VALUE_MAX,
-	       "too large");
+static_assert(sizeof(struct unchecked_key) <= KEY_TABLE_VALUE_MAX, "too large");
 
 static const struct unchecked_key *find(const struct route_env *env,
 					struct slice key)

@@ -2,8 +2,6 @@
 #ifndef KV_FILE_USE_H
 #define KV_FILE_USE_H
 
-#include <stdbool.h>
-
 enum file_use {
 	FILE_IDLE,
 	FILE_WRITTEN, /* some process has it open for writing */

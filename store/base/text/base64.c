@@ -4,8 +4,8 @@
 #include "store/base/text/base64.h"
 
 #define COMMON "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"
-static const char *const digits[] = {
-    [BASE64_STANDARD] = COMMON "+/", [BASE64_URL] = COMMON "-_"};
+static const char *const digits[] = {[BASE64_STANDARD] = COMMON "+/",
+				     [BASE64_URL] = COMMON "-_"};
 
 size_t base64_encode(struct slice bytes, enum base64_form form, char *to)
 {

@@ -1,6 +1,8 @@
 /* decimal.c: reads decimal numbers. */
 #include "store/base/text/decimal.h"
 
+#include <stdckdint.h>
+
 bool decimal_take(struct slice *text, uint64_t *out)
 {
 	uint64_t x = 0;
@@ -9,8 +11,7 @@ bool decimal_take(struct slice *text, uint64_t *out)
 	for (; n < text->n && IN('0', text->p[n], '9'); n++) {
 		uint64_t digit = (uint64_t)text->p[n] - '0';
 
-		if (__builtin_mul_overflow(x, (uint64_t)10, &x) ||
-		    __builtin_add_overflow(x, digit, &x)) {
+		if (ckd_mul(&x, x, (uint64_t)10) || ckd_add(&x, x, digit)) {
 			return false;
 		}
 	}

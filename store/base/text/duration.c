@@ -4,6 +4,7 @@
 #include "store/base/text/duration.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -69,10 +70,8 @@ static bool parse(const char *text, uint64_t plain, uint64_t above,
 	if (whole > 0 && !decimal_parse(slice_of(text, whole), &n)) {
 		return false;
 	}
-	return !__builtin_mul_overflow(n, ms, &n) &&
-	       !__builtin_add_overflow(n, smaller, &n) &&
-	       !__builtin_add_overflow(n, add_fraction(fraction, part, ms),
-				       out);
+	return !ckd_mul(&n, n, ms) && !ckd_add(&n, n, smaller) &&
+	       !ckd_add(out, n, add_fraction(fraction, part, ms));
 }
 
 static const char *examples_for(const struct duration_bounds *bounds)

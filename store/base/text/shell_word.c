@@ -1,7 +1,6 @@
 /* shell_word.c: a name or a path as one word of a command in a message. */
 #include "store/base/text/shell_word.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #define PLACEHOLDER "ROUTE"

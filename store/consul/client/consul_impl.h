@@ -47,7 +47,7 @@ struct consul_sessions {
 	struct consul_session {
 		char id[CONSUL_SESSION];
 		bool deletes;
-	} * all;
+	} *all;
 	size_t n, cap;
 	size_t listed; /* how many the last complete list had */
 };

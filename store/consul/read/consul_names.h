@@ -19,7 +19,7 @@ struct consul_names {
 		uint64_t index; /* of the key's last change; 0: not known */
 		size_t start;	/* where the name begins in `bytes` */
 		size_t len;
-	} * names;
+	} *names;
 	size_t n;
 	size_t names_cap;
 };

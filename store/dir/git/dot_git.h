@@ -4,7 +4,6 @@
 #define KV_DIR_DOT_GIT_H
 
 #include <limits.h>
-#include <stdbool.h>
 
 #define DOT_GIT_PATH_MAX (3 * PATH_MAX)
 

@@ -187,8 +187,8 @@ void etcd_auth_maybe_start(struct etcd_client *c)
 		return;
 	}
 	m.name = c->user.text;
-	m.password = c->password.text == NULL ? (char *)(uintptr_t) ""
-					      : c->password.text;
+	m.password =
+	    c->password.text == NULL ? (char *)(uintptr_t)"" : c->password.text;
 	c->auth_frame = etcd_pack(&m.base, &c->auth_frame_n);
 	memset(&c->auth, 0, sizeof c->auth);
 	c->auth.path = "/etcdserverpb.Auth/Authenticate";

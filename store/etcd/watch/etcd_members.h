@@ -8,7 +8,6 @@
 #ifndef KV_ETCD_MEMBERS_H
 #define KV_ETCD_MEMBERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -191,10 +191,8 @@ static int on_realm(void *ctx KV_UNUSED, int id KV_UNUSED, const char **offered,
 	return SASL_OK;
 }
 
-#define CALLBACK(id, function, ctx)                                \
-	{                                                          \
-		id, (int (*)(void))(void (*)(void))(function), ctx \
-	}
+#define CALLBACK(id, function, ctx) \
+	{id, (int (*)(void))(void (*)(void))(function), ctx}
 
 static void init_work(struct worker_job *job)
 {

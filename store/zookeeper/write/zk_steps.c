@@ -209,9 +209,9 @@ static bool gets_tag(const struct zk_plan *p, const struct zk_plan_node *node)
 	       p->keeps_dirs || zk_plan_is_tagged(p, node);
 }
 
-_Static_assert(ZK_TAG == STORE_REMNANT_VERSION &&
-		   ZK_TAG_MOD == STORE_REMNANT_MOD,
-	       "store_is_remnant() must recognize the tag");
+static_assert(ZK_TAG == STORE_REMNANT_VERSION &&
+		  ZK_TAG_MOD == STORE_REMNANT_MOD,
+	      "store_is_remnant() must recognize the tag");
 
 /* How often the znode is set, so that it has the tag or does not have it. */
 static uint32_t count_sets(const struct zk_plan *p,

@@ -16,7 +16,7 @@
 #include "store/sqlite/sqlite.h"
 #include "store/zookeeper/zookeeper.h"
 
-_Noreturn void bench_die(const char *fmt, ...)
+[[noreturn]] void bench_die(const char *fmt, ...)
 {
 	va_list ap;
 

@@ -56,7 +56,7 @@ struct bench_args {
 };
 
 /* Says why, ends with 1. */
-_Noreturn void bench_die(const char *fmt, ...) KV_PRINTF(1, 2);
+[[noreturn]] void bench_die(const char *fmt, ...) KV_PRINTF(1, 2);
 
 uint64_t bench_now_us(void);
 

@@ -195,7 +195,7 @@ static void what_stays_behind_is_listed(void **state)
 	zk_hand_auth(other, "m:mpw");
 	zk_hand_leave(other, "/t/closed", "r");
 	c.req.carries = not_hidden;
-	c.req.ctx = (void *)(uintptr_t) "/hidden";
+	c.req.ctx = (void *)(uintptr_t)"/hidden";
 	r = raise_to(&c, 300);
 	CHECK_STATUS(r.err, KV_OK);
 	assert_string_equal(r.behind,

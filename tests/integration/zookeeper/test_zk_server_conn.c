@@ -206,7 +206,7 @@ static void reads(struct world *w)
 	assert_int_equal(get(w, "/r/b", &d), ZK_OK);
 	assert_false(d.null);
 	assert_int_equal(get(w, "/none", &d), ZK_NO_NODE);
-	ask_begin(&a, ZK_OP_SYNC, read_path, (void *)(uintptr_t) "/r");
+	ask_begin(&a, ZK_OP_SYNC, read_path, (void *)(uintptr_t)"/r");
 	zk_put_path(&a.call.frame, slice_str("/r"));
 	assert_int_equal(ask_end(w, &a), ZK_OK);
 }

@@ -931,7 +931,7 @@ static void close_under_many(struct world *w, struct store *st, unsigned turns)
 {
 	enum { N = 2000 };
 	struct flight *f = calloc(N, sizeof *f);
-	char(*keys)[24] = calloc(N, sizeof *keys);
+	char (*keys)[24] = calloc(N, sizeof *keys);
 	unsigned i, done = 0, answered = 0;
 
 	CHECK(f != NULL && keys != NULL);

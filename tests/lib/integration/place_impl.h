@@ -54,8 +54,7 @@ extern const struct place_ops place_dir_ops;
 bool place_is_next(void);
 
 /* Says it and ends the test. */
-void place_give_up(const char *fmt, ...) KV_PRINTF(1, 2)
-    __attribute__((noreturn));
+[[noreturn]] void place_give_up(const char *fmt, ...) KV_PRINTF(1, 2);
 
 /* JSON of servers: a member that holds base64 (missing or null: no bytes), as
  * NUL-terminated bytes to be freed; and bytes as such a member. */

@@ -68,7 +68,7 @@ void two_write_some(struct two *t, bool clash)
 		two_write_key(t, side, 'x', key, last->value);
 		return;
 	}
-	change(t, side, "lr"[side], key, &t -> mine[side][key]);
+	change(t, side, "lr"[side], key, &t->mine[side][key]);
 }
 
 void two_write_for(struct two *t, unsigned ms, bool clash)

@@ -21,8 +21,8 @@ struct totals {
 
 static const char *const counters[] = {SIM_COUNT_MAP(SEEDS_NAME) HA_COUNT_MAP(
     SEEDS_NAME) SIM_EXCUSE_MAP(SEEDS_NAME) FAKE_COUNT_MAP(SEEDS_NAME)};
-_Static_assert(sizeof(struct totals) == KV_COUNT(counters) * sizeof(uint64_t),
-	       "each counter has a name");
+static_assert(sizeof(struct totals) == KV_COUNT(counters) * sizeof(uint64_t),
+	      "each counter has a name");
 
 static const char *const plant_names[] = {
     [PLANT_NONE] = "none",

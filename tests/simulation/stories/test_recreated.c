@@ -45,10 +45,7 @@ static int like_template(void **state)
 	return status;
 }
 
-#define FROM(kind, f)                                           \
-	{                                                       \
-#f "_" #kind, f, like_##kind, story_close, NULL \
-	}
+#define FROM(kind, f) {#f "_" #kind, f, like_##kind, story_close, NULL}
 #define FROM_SERVERS(f) FROM(etcd, f), FROM(consul, f), FROM(zookeeper, f)
 
 static void recreate(const char *key, const char *value)

@@ -23,7 +23,7 @@ struct site_stack {
 	const void *outside_bottom;
 	size_t outside_bytes;
 	struct site_stack *next_spare;
-	_Alignas(16) char bytes[STACK_BYTES];
+	alignas(16) char bytes[STACK_BYTES];
 };
 
 static struct site_stack *spare;

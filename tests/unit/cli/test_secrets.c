@@ -131,7 +131,7 @@ static void write_conf(const struct place *p, const char *uri, bool quoted)
 static int run(const struct place *p, const char *line, const char *uri)
 {
 	char words[12][512];
-	char *argv[14] = {(char *)(uintptr_t) "kvmirror"};
+	char *argv[14] = {(char *)(uintptr_t)"kvmirror"};
 	int streams[] = {dup(STDOUT_FILENO), dup(STDERR_FILENO)};
 	int fd = open(p->said, O_RDWR | O_CREAT | O_TRUNC, 0600);
 	int argc = 1;

@@ -63,7 +63,7 @@ static bool fails(const char *call, const char *name)
 	return plan.errnum != 0;
 }
 
-#define WRAPPED(call) __typeof__(call) __real_##call, __wrap_##call
+#define WRAPPED(call) typeof(call) __real_##call, __wrap_##call
 WRAPPED(openat);
 WRAPPED(stat);
 WRAPPED(fstat);

@@ -157,7 +157,7 @@ static void answer_barrier(void)
 		world->refuses_barrier = false;
 		m.canceled = 1;
 		m.cancel_reason =
-		    (char *)(uintptr_t) "etcdserver: permission denied";
+		    (char *)(uintptr_t)"etcdserver: permission denied";
 	}
 	send_on_stream(&m);
 	if (m.canceled) {

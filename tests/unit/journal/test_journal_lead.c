@@ -39,10 +39,9 @@ static struct faults {
 	int write;	   /* the target's answer, or KV_OK */
 } faults;
 
-__typeof__(state_stamp_load) __real_state_stamp_load, __wrap_state_stamp_load;
-__typeof__(state_stamp_save) __real_state_stamp_save, __wrap_state_stamp_save;
-__typeof__(state_record_take) __real_state_record_take,
-    __wrap_state_record_take;
+typeof(state_stamp_load) __real_state_stamp_load, __wrap_state_stamp_load;
+typeof(state_stamp_save) __real_state_stamp_save, __wrap_state_stamp_save;
+typeof(state_record_take) __real_state_record_take, __wrap_state_record_take;
 
 int __wrap_state_stamp_load(struct state *st, const char *name,
 			    struct state_stamp *s, struct kv_err *err)

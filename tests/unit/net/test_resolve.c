@@ -35,7 +35,7 @@ struct host {
 /* Filled before the first lookup. */
 static struct host hosts[HOSTS_MAX];
 
-__typeof__(getaddrinfo) __real_getaddrinfo, __wrap_getaddrinfo;
+typeof(getaddrinfo) __real_getaddrinfo, __wrap_getaddrinfo;
 
 int __wrap_getaddrinfo(const char *name, const char *port,
 		       const struct addrinfo *hints, struct addrinfo **out)

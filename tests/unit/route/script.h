@@ -6,7 +6,6 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -35,7 +34,7 @@ static struct {
 /* Returns false if the first word is not a built-in one. */
 static bool run_builtin(struct statement *st);
 
-__attribute__((format(printf, 1, 2))) _Noreturn static void
+[[noreturn, gnu::format(printf, 1, 2)]] static void
 script_fail(const char *format, ...)
 {
 	static char message[1024];

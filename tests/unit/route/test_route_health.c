@@ -4,7 +4,7 @@
 
 #define MINUTE 60000ULL
 #define NOW (1000 * MINUTE)
-#define AGO(minutes) (NOW - (minutes)*MINUTE)
+#define AGO(minutes) (NOW - (minutes) * MINUTE)
 #define FOLLOWS .phase = ROUTE_FOLLOWING, .seeded = true
 
 static void table(void **state)

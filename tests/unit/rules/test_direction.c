@@ -15,11 +15,8 @@
 #define DENIED DIRECTION_DENIED
 #define SILENT DIRECTION_SILENT
 
-#define MARK(g, w)                                                      \
-	{                                                               \
-		.there = true, .generation = (g), .time_ms = 100 + (g), \
-		.way = (w)                                              \
-	}
+#define MARK(g, w) \
+	{.there = true, .generation = (g), .time_ms = 100 + (g), .way = (w)}
 #define RUNNING(g) MARK(g, MARK_RUNNING)
 #define WAITING(g) MARK(g, MARK_WAITING)
 #define PENDING(g) MARK(g, MARK_PENDING)

@@ -17,10 +17,7 @@ struct row {
 	const char *name;
 };
 
-#define ROW(plain, name)                           \
-	{                                          \
-		(plain), sizeof(plain) - 1, (name) \
-	}
+#define ROW(plain, name) {(plain), sizeof(plain) - 1, (name)}
 
 static const struct row rows[] = {
     ROW("/a/b", "/a/b"),

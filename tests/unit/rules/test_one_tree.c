@@ -9,13 +9,10 @@
 #include "agent/rules/identity/one_tree.h"
 
 #define CONNECTED 10
-#define PAIR(at, version_a, text)                                      \
-	{                                                              \
-		.index = (at), .version = {(version_a), 0}, .value = { \
-			(const uint8_t *)(text),                       \
-			1                                              \
-		}                                                      \
-	}
+#define PAIR(at, version_a, text)     \
+	{.index = (at),               \
+	 .version = {(version_a), 0}, \
+	 .value = {(const uint8_t *)(text), 1}}
 
 static const struct store_pair old = PAIR(10, 1, "a");
 static const struct store_pair fresh = PAIR(11, 2, "b");

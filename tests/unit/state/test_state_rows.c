@@ -3,10 +3,7 @@
 #include "state/record/record_code.h"
 #include "tests/unit/state/test_state_world.h"
 
-#define KEY(letter)                            \
-	{                                      \
-		(const uint8_t *)"/" letter, 2 \
-	}
+#define KEY(letter) {(const uint8_t *)"/" letter, 2}
 
 enum { CLAIM, OVERRIDDEN, REVIVED, STALE, YIELDED, ROWS };
 

@@ -77,7 +77,7 @@ static void a_session_is_gone_on_with(void **state)
 	world_up(&w, NULL, 0);
 	ident = *zk_conn_ident(w.conn);
 	assert_int_equal(ident.session, 0x1234);
-	assert_memory_equal(ident.password, "a password of it",
+	assert_memory_equal(ident.password, "a password, too",
 			    sizeof ident.password);
 	assert_int_equal(zk_conn_granted_ms(w.conn), 60000);
 	zk_conn_drop(w.conn);

@@ -214,7 +214,7 @@ static void event(struct world *w, int type, const char *path)
 
 static void greet(struct world *w, struct jute_in *in)
 {
-	static const uint8_t password[16] = "a password of it";
+	static const uint8_t password[16] = "a password, too";
 	static const char http[] = "HTTP/1.1 400 Bad Request\r\n\r\n";
 	struct slice sent;
 	bool has37 = w->greet != GREET_36;
