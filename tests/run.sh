@@ -197,7 +197,7 @@ run_tests() {
 	# only prolong each test, and with it its polling and its idle servers.
 	(cd "$ASAN" && ctest -j $((4 * JOBS)) --output-on-failure --no-tests=error \
 		"${OPTIONS[@]}") 2>&1 | tee "$log" |
-		sed -u -e '/^  *Start  *[0-9]*: /d' -e '/^[0-9]*% tests passed, /,$d' || code=$?
+		sed -u -e '/^  *Start  *[0-9]*: /d' -e '/^[0-9]*% tests passed/,$d' || code=$?
 	say "summary, after $((SECONDS / 60)) min $((SECONDS % 60)) s"
 	"$ROOT/tests/runner/summary.sh" "$log" "$ASAN/Testing/Temporary/LastTest.log" ||
 		code=8 # as ctest's for a failed test

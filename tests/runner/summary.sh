@@ -50,7 +50,7 @@ group_by_reason() {
 
 count_tests() { awk 'NF && !seen[$1]++ { n++ } END { print n + 0 }'; }
 
-total=$(sed -n 's/^[0-9]*% tests passed, .* out of //p' "$OUTPUT" | tail -n 1)
+total=$(sed -n 's/^[0-9]*% tests passed.* out of //p' "$OUTPUT" | tail -n 1)
 if [ -z "$total" ]; then
 	echo "ctest did not finish, see $OUTPUT"
 	exit 1

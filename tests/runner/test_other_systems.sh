@@ -24,7 +24,7 @@ check "configure" with_only_stubs configure_asan
 check "with gold" grep fuse-ld=gold build.log
 
 note "an old compiler or CMake"
-ln -s "$(command -v sort)" "$(command -v sed)" bin
+ln -s /usr/bin/{sed,sort,uname} bin
 stub_program cc 'echo 16.2.0'
 stub_program cmake 'echo "cmake version 4.10.0"'
 equal "the PATH with new ones" "$T/bin" "$(CC='' with_only_stubs "$ROOT/deploy/get-toolchain.sh")"
