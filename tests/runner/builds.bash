@@ -86,7 +86,7 @@ read_with_clang() {
 	build_targets clang generated/agent/admin/page.c generated/store/etcd/etcd.pb-c.h
 	jq -r '.[].file' "$dir/compile_commands.json" |
 		xargs -d '\n' -n 50 -P "$JOBS" clang-check-22 -p "$dir" >"$dir.log" 2>&1 || {
-		head -n 60 "$dir.log"
+		grep -m 60 -v '^\[.* Processing file ' "$dir.log"
 		echo 'clang refuses a file'
 		exit 1
 	}

@@ -301,7 +301,7 @@ static void every_key_comes_once_and_cheaply(void **state)
 			world_open(&w);
 			plant_tree(&w, trees[i].name);
 			read_all(&w);
-			pages = 2 * ((double)w.n / LIMIT + 1);
+			pages = 2 * ((double)w.n / (double)LIMIT + 1);
 			requests = w.requests / pages;
 			visits = (double)w.visits / (2 * (double)w.n);
 			world_close(&w);

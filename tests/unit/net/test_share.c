@@ -41,7 +41,7 @@ static void equal_keys_meet(void **state)
 	struct share_table *t = share_table_new();
 	struct client c = {0};
 	struct share_key k;
-	int home, elsewhere;
+	int home = 0, elsewhere = 0;
 
 	(void)state;
 	assert_null(find(t, "a", "b", &home));

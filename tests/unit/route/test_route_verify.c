@@ -30,7 +30,8 @@ static struct world *begin_with(unsigned n, bool relists)
 
 static uint64_t found(const struct world *w)
 {
-	const uint64_t *n = status_of(w).verify.n;
+	const auto status = status_of(w);
+	const uint64_t *n = status.verify.n;
 
 	return n[STATE_MISSING] + n[STATE_EXTRA] + n[STATE_CHANGED];
 }
