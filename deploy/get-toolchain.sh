@@ -5,7 +5,8 @@
 # left for CMake to check.
 set -eu
 
-DIR=${1:-${XDG_CACHE_HOME:-$HOME/.cache}/kvmirror-toolchain}
+CACHE=${XDG_CACHE_HOME:-~/.cache}
+DIR=$(realpath -m "${1:-$CACHE/kvmirror-toolchain}")
 GCC_VERSION=16 CMAKE_VERSION=4.4
 
 die() {
@@ -16,7 +17,9 @@ die() {
 # is_at_least MINIMUM VERSION
 is_at_least() { printf '%s\n' "$1" "$2" | sort -C -V; }
 
-has_compiler() { [ -n "${CC:-}" ] || is_at_least $GCC_VERSION "$(cc -dumpversion 2>/dev/null)"; }
+is_new_gcc() { is_at_least $GCC_VERSION "$("$1" -dumpversion 2>/dev/null)"; }
+
+has_compiler() { [ -n "${CC:-}" ] || is_new_gcc cc; }
 
 has_cmake() { is_at_least $CMAKE_VERSION "$(cmake --version 2>/dev/null | sed -n 's/^cmake version //p')"; }
 
@@ -27,7 +30,6 @@ install_package() {
 		die "kvmirror needs $1 or later. Put it on the PATH, or install micromamba, with which" \
 			"this script gets it: see deploy/docs/reference/packages.md"
 	echo "installing $1 into $DIR" >&2
-	mkdir -p "$DIR/bin"
 	rm -rf "${DIR:?}/$2"
 	MAMBA_ROOT_PREFIX=$DIR/downloads micromamba create -y -q -p "$DIR/$2" \
 		--override-channels -c conda-forge "$3" >"$DIR/$2.log" 2>&1 </dev/null ||
@@ -44,7 +46,18 @@ install_gcc() {
 	install_package "GCC $GCC_VERSION" gcc "gcc_impl_$platform=$GCC_VERSION"
 	sed -i 's/%{!static:-rpath [^}]*}//' "$DIR"/gcc/lib/gcc/*/*/specs
 	printf '#!/bin/bash\nexec %q --sysroot=/ "$@"\n' "$DIR/gcc/bin/$cpu-conda-linux-gnu-gcc" >"$DIR/cc"
-	install "$DIR/cc" "$DIR/bin"
+	chmod +x "$DIR/cc"
+}
+
+# CMake takes `cc`, a name that a GCC from its own sources does not get.
+provide_compiler() {
+	local gcc
+
+	for gcc in gcc gcc-$GCC_VERSION; do
+		is_new_gcc "$gcc" && ln -sf "$(type -P "$gcc")" "$DIR/bin/cc" && return
+	done
+	install_gcc
+	ln -sf "$DIR/cc" "$DIR/bin"
 }
 
 install_cmake() {
@@ -53,8 +66,12 @@ install_cmake() {
 }
 
 if ! has_compiler || ! has_cmake; then
+	mkdir -p "$DIR/bin"
+	exec 9>"$DIR/lock"
+	flock 9
 	PATH=$DIR/bin:$PATH
-	has_compiler || install_gcc
+	has_compiler || provide_compiler
 	has_cmake || install_cmake
+	{ has_compiler && has_cmake; } || die "the tools in $DIR do not run; remove it, and try again"
 fi
 echo "$PATH"

@@ -10,7 +10,8 @@ usage() {
 		usage: deploy/make-archive.sh [amd64 | arm64] [-DCMAKE_OPTION=VALUE...]
 
 		Writes kvmirror-VERSION-linux-ARCH.tar.gz and its checksum into the current
-		folder. The default is amd64. It needs Debian 12, and installs the build tools.
+		folder. The default is amd64. It needs Debian 12, and either GCC 16 and CMake 4.4
+		or micromamba. It installs the other build tools.
 		It builds in \$BUILD, by default in build-archive.
 	END
 }

@@ -16,7 +16,8 @@ usage() {
 		usage: deploy/make-release.sh [--image NAME] [--contact 'NAME <MAIL>'] [--sources] FOLDER
 
 		Builds the checked-out commit. FOLDER must not exist, and appears only when it
-		is complete. The script needs Debian 12, and installs the build tools.
+		is complete. The script needs Debian 12, and either GCC 16 and CMake 4.4 or
+		micromamba. It installs the other build tools.
 
 		  --image    the chart's default image, without a tag (default: $CHART_IMAGE)
 		  --contact  the maintainer of the Debian packages (default: the commit's author)

@@ -162,6 +162,7 @@ PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover re
 	zktarget zklist consultarget consulseed consulstream far thin traffic heartbeat audit servers grow memory behind ha hacost haidle team history backup inspect replaced dir file snapshot}
 
 build_bench() {
+	PATH=$("$ROOT/deploy/get-toolchain.sh") || exit
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \
 		-DKVMIRROR_TESTS=ON \
 		-DCMAKE_C_COMPILER_LAUNCHER="$(command -v ccache)" &&

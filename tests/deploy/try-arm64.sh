@@ -9,6 +9,7 @@ ROOT=$(cd "$(dirname "$0")/../.." && pwd)
 ARCH=arm64 WORK=$ROOT/build-arm64
 . "$ROOT/deploy/archive/sysroot.bash"
 [ "$(id -u)" = 0 ] || fail "run this as root"
+PATH=$("$ROOT/deploy/get-toolchain.sh") || exit
 
 # The same test for this machine installs the servers and builds their tools.
 "$ROOT/tests/run.sh" -R '^deploy/test_archive$' || fail "the archive for this machine"

@@ -74,6 +74,7 @@ bootstrap() {
 		apt-config dump --no-empty Acquire | sed '/^Acquire::IndexTargets/d'
 		[ -z "$proxy" ] || echo "Acquire::http::Proxy \"$proxy\";"
 	} >"$SYSTEM/etc/apt/apt.conf.d/90host"
+	echo "deb $mirror-security $SUITE-security main" >>"$SYSTEM/etc/apt/sources.list"
 	cp /etc/hosts "$SYSTEM/etc/hosts"
 	install "$(type -P micromamba)" "$SYSTEM/usr/local/bin"
 	install -D -m 644 -t "$SYSTEM/etc/ssl/certs" /etc/ssl/certs/ca-certificates.crt

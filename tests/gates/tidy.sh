@@ -19,7 +19,7 @@ tidy_one() {
 		flags+=(-DTHREADED -x c)
 		options=('--header-filter=^$')
 	fi
-	key=$( (cc -E -P "${flags[@]}" "$file" 2>&1
+	key=$( (clang-22 -E -P "${flags[@]}" "$file" 2>&1
 		grep -n NOLINT "$file"
 		cat "$ROOT/.clang-tidy" && echo "$TIDY_VERSION") |
 		sha256sum | cut -d' ' -f1)
@@ -40,8 +40,8 @@ tidy_files() {
 check() {
 	local root=$1 n
 
-	command -v clang-tidy-22 >/dev/null || {
-		echo "SKIP: gate tidy: no clang-tidy-22"
+	hash clang-22 clang-tidy-22 2>/dev/null || {
+		echo "SKIP: gate tidy: no clang-22 or clang-tidy-22"
 		return 77
 	}
 	mkdir -p "$CACHE"

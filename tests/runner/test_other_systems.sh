@@ -24,7 +24,7 @@ check "configure" with_only_stubs configure_asan
 check "with gold" grep fuse-ld=gold build.log
 
 note "an old compiler or CMake"
-ln -s /usr/bin/{sed,sort,uname} bin
+ln -s /usr/bin/{flock,ln,mkdir,realpath,sed,sort,uname} bin
 stub_program cc 'echo 16.2.0'
 stub_program cmake 'echo "cmake version 4.10.0"'
 equal "the PATH with new ones" "$T/bin" "$(CC='' with_only_stubs "$ROOT/deploy/get-toolchain.sh")"
@@ -32,6 +32,9 @@ stub_program cc 'echo 14'
 CC='' refuse "GCC 14" 1 with_only_stubs "$ROOT/deploy/get-toolchain.sh"
 said "needs GCC 16 or later"
 CC=gcc-16 check "another compiler in CC" with_only_stubs "$ROOT/deploy/get-toolchain.sh"
+stub_program gcc-16 'echo 16'
+found=$(CC='' with_only_stubs "$ROOT/deploy/get-toolchain.sh") || fail "gcc-16 was not found"
+equal "cc beside a gcc-16" 16 "$(PATH=$found cc)"
 stub_program cmake 'echo "cmake version 3.31.6"'
 CC=gcc-16 refuse "CMake 3.31" 1 with_only_stubs "$ROOT/deploy/get-toolchain.sh"
 said "needs CMake 4.4 or later"

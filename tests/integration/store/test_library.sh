@@ -127,7 +127,7 @@ done
 
 # Each installed header compiles on its own.
 for header in "$P"/include/kvstore/store/{,base/}*.h; do
-	cc -Werror -fsyntax-only $(pkg-config --cflags kvstore) "$header" ||
+	cc -std=c99 -Werror -fsyntax-only $(pkg-config --cflags kvstore) "$header" ||
 		fail "$header does not compile on its own"
 done
 

@@ -30,7 +30,7 @@ static struct world *begin_with(unsigned n, bool relists)
 
 static uint64_t found(const struct world *w)
 {
-	const auto status = status_of(w);
+	const struct route_status status = status_of(w);
 	const uint64_t *n = status.verify.n;
 
 	return n[STATE_MISSING] + n[STATE_EXTRA] + n[STATE_CHANGED];
