@@ -139,7 +139,6 @@ set(CPACK_DEBIAN_KVMIRROR_PACKAGE_CONTROL_EXTRA
   "${CMAKE_CURRENT_SOURCE_DIR}/debian/postinst;${CMAKE_CURRENT_SOURCE_DIR}/debian/prerm;${CMAKE_CURRENT_SOURCE_DIR}/debian/postrm")
 set(CPACK_DEBIAN_LIB_PACKAGE_NAME libkvstore${KVSTORE_ABI})
 set(CPACK_DEBIAN_LIB_PACKAGE_SECTION libs)
-set(CPACK_DEBIAN_LIB_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/triggers)
 set(CPACK_DEBIAN_LIB_DESCRIPTION "one interface to several key-value stores
 libkvstore reads, writes and watches keys in etcd, ZooKeeper, Consul and
 SQLite files with the same calls.")
