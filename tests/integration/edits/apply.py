@@ -240,7 +240,8 @@ def sync_once(case, when, code=0):
     del route["name"]
     words = [route.pop("source"), route.pop("target")]
     for name, value in route.items():
-        words += ["--" + name.replace("_", "-"), value]
+        option = "--" + name.replace("_", "-")
+        words += [option] if name == "allow_empty" else [option, value]
     if case.mode == "sync":
         words += ["--state", f"{case.id}.state"]
     return kvmirror("sync", *words, code=code, env=os.environ | {"XDG_STATE_HOME": os.path.abspath(case.id)}).stderr
