@@ -195,6 +195,7 @@ etcd_auth e
 {
 	ectl e role add reader && ectl e user add reader:pw &&
 		ectl e role grant-permission reader read /read/ --prefix=true &&
+		ectl e role grant-permission reader read /read &&
 		ectl e user grant-role reader reader
 } >/dev/null || fail "reader"
 echo pw >"$T/pw"

@@ -17,6 +17,7 @@ store_start f sqlite
 for i in 1 2 3; do ectl e put "/m/k$i" old >/dev/null || fail "put"; done
 etcd_auth e
 ectl e role grant-permission m readwrite /.kvmirror/ --prefix >/dev/null || fail "grant"
+ectl e role grant-permission m readwrite /m >/dev/null || fail "grant"
 SOURCE="$(etcd_uri e /m)?user=m&password=env:PASSWORD"
 TARGET=$(store_uri f /app)
 LAST=$(etcd_endpoints e3)
