@@ -37,12 +37,13 @@ enum conf_rollback {
 /* A key with a lease or session at the source: copied as a plain key, copied
  * and bound to a lease of kvmirror, or not copied. */
 enum conf_leases { CONF_LEASES_DROP, CONF_LEASES_KEEP, CONF_LEASES_SKIP };
-/* Counters of sequential names: as the target has them, as the source, or above
- * the names at the target. */
+/* Counters of sequential names: see agent/context/env_counters.h. */
 enum conf_counters {
+	CONF_COUNTERS_AUTO, /* KEEP, if the source has counters */
+	CONF_COUNTERS_KEEP, /* those of the source, within a budget */
+	CONF_COUNTERS_ALL,  /* the same without a budget */
 	CONF_COUNTERS_DROP,
-	CONF_COUNTERS_KEEP,
-	CONF_COUNTERS_NAMES
+	CONF_COUNTERS_NAMES /* above the names at the target */
 };
 /* The value at the prefix itself: see agent/rules/prefix_value.h. */
 enum conf_prefix_value {

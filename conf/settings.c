@@ -11,7 +11,8 @@ static const char *const drifts[] = {"repair", "keep", NULL};
 static const char *const rollbacks[] = {"hold", "follow", "strict", NULL};
 static const char *const leases[] = {"drop", "keep", "skip", NULL};
 static const char *const prefix_values[] = {"auto", "skip", "copy", NULL};
-static const char *const counters[] = {"drop", "keep", "names", NULL};
+static const char *const counters[] = {"auto", "keep",	"all",
+				       "drop", "names", NULL};
 static const char *const limits[] = {"reconcile", "all", NULL};
 static const char *const no_yes[] = {"no", "yes", NULL};
 static const char *const prefers[] = {"first", "source", "target", NULL};
@@ -94,10 +95,12 @@ const struct conf_setting conf_settings[] = {
 		 "default), skip or copy (always)"},
 	{"counters", "counters", CONF_CHOICE, AT(counters), .words = counters,
 	 .flags = CONF_SYNC_ONLY, .arg = "HOW",
-	 .help = "the counters of sequential znodes at the target: drop (restart "
-		 "at 0; default), keep (continue those of a ZooKeeper source) or "
-		 "names (continue above the copied names; not with --follow)"},
-	{"prefer", NULL, CONF_CHOICE, AT(prefer), .words = prefers},
+	 	 .help = "the counters of sequential znodes at the target: auto (keep, if "
+		 "the source is a ZooKeeper or its backup; default), keep (continue "
+		 "them, with up to 10,000,000 steps), all (whatever it costs), drop "
+		 "(numbers may repeat) or names (continue above the copied names; "
+		 "not with --follow)"},
+{"prefer", NULL, CONF_CHOICE, AT(prefer), .words = prefers},
 	{"cut", NULL, CONF_CHOICE, AT(cut), .words = no_yes},
 	{"meta_prefix", "meta-prefix", CONF_PREFIX, AT(meta_prefix),
 	 .arg = "PREFIX",

@@ -11,7 +11,8 @@ enum {
 	BACKLOG_DELETE = 1,
 	BACKLOG_INFERRED = 2,
 	BACKLOG_UNREADABLE = 4,
-	BACKLOG_LEASED = 8
+	BACKLOG_LEASED = 8,
+	BACKLOG_LACKS_ACL = 16
 };
 
 static int ready(struct state *st, struct kv_err *err)
@@ -92,7 +93,8 @@ static int put(struct state *st, int64_t route, const struct state_backlog *d,
 		sql_int(&q, (d[i].is_delete ? BACKLOG_DELETE : 0) |
 				(d[i].inferred ? BACKLOG_INFERRED : 0) |
 				(d[i].unreadable ? BACKLOG_UNREADABLE : 0) |
-				(d[i].leased ? BACKLOG_LEASED : 0));
+				(d[i].leased ? BACKLOG_LEASED : 0) |
+				(d[i].lacks_acl ? BACKLOG_LACKS_ACL : 0));
 		sql_blob(&q, d[i].source_key);
 		sql_blob(&q, d[i].value);
 		sql_blob(&q, d[i].attrs);
@@ -137,6 +139,7 @@ static void row_copy(struct sql *q, struct arena *arena,
 	d->inferred = (flags & BACKLOG_INFERRED) != 0;
 	d->unreadable = (flags & BACKLOG_UNREADABLE) != 0;
 	d->leased = (flags & BACKLOG_LEASED) != 0;
+	d->lacks_acl = (flags & BACKLOG_LACKS_ACL) != 0;
 	d->source_key = slice_dup(arena, sql_get_blob(q));
 	d->value = slice_dup(arena, sql_get_blob(q));
 	d->attrs = slice_dup(arena, sql_get_blob(q));

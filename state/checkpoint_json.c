@@ -91,6 +91,23 @@ static const struct member members[] = {
     MEMBER("dropped", dropped.n),
     MEMBER("dropped_more", dropped.at_least),
     MEMBER("dropped_attr", dropped.attr),
+    MEMBER("prefix_acl", acls.prefix.hash),
+    MEMBER("prefix_acl_source", acls.prefix.source),
+    MEMBER("prefix_acl_target", acls.prefix.target),
+    MEMBER("parent_acls", acls.parents),
+    MEMBER("lacks_acls", acls.are_lacking),
+    MEMBER("witness_0", witnesses[0].key),
+    MEMBER("witness_0_index", witnesses[0].index),
+    MEMBER("witness_0_counter", witnesses[0].counter),
+    MEMBER("witness_1", witnesses[1].key),
+    MEMBER("witness_1_index", witnesses[1].index),
+    MEMBER("witness_1_counter", witnesses[1].counter),
+    MEMBER("witness_2", witnesses[2].key),
+    MEMBER("witness_2_index", witnesses[2].index),
+    MEMBER("witness_2_counter", witnesses[2].counter),
+    MEMBER("witness_3", witnesses[3].key),
+    MEMBER("witness_3_index", witnesses[3].index),
+    MEMBER("witness_3_counter", witnesses[3].counter),
 };
 
 /* A name has up to 26 bytes, a number 20, and an escape doubles a byte. */

@@ -197,8 +197,9 @@ static int quarantine_clear(struct state *st, int64_t route,
 		    list_clear(st, SQL_QUARANTINE_CLEAR, route, &gone, err);
 	}
 	t->quarantine -= gone;
+	static_assert(STATE_CLASS_PARENT == 6, "SQL_QUARANTINE_CLEAR has it");
 	for (int c = 0; c < STATE_CLASSES; c++) {
-		t->classes[c] -= now.classes[c];
+		t->classes[c] -= c == STATE_CLASS_PARENT ? 0 : now.classes[c];
 	}
 	return status;
 }

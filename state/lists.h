@@ -15,6 +15,10 @@ enum state_class {
 	STATE_CLASS_NAME,	/* the target or a filter rejects its name */
 	STATE_CLASS_UNREADABLE, /* a store does not let it be read */
 	STATE_CLASS_DENIED,	/* the target does not let it be written */
+	STATE_CLASS_ACL,	/* its ACL cannot be copied */
+	/* It is no key, but the ACL or the counter of a parent znode. A
+	 * reconcile does not empty the list of these. */
+	STATE_CLASS_PARENT,
 	STATE_CLASSES
 };
 
@@ -33,6 +37,13 @@ enum state_cause {
 	STATE_CAUSE_STRANDED = 7,
 	/* An `include` names a key above it, but no pattern covers it. */
 	STATE_CAUSE_OMITTED = 8,
+	STATE_CAUSE_ACL = 9, /* the copy cannot get the original's ACL */
+	/* In a pair, both stores have given out this sequential name. */
+	STATE_CAUSE_SAME_NUMBER = 10,
+	/* These two are of STATE_CLASS_PARENT. A counter's `source_index` is
+	 * the number that it has at the source. */
+	STATE_CAUSE_PARENT_ACL = 11,
+	STATE_CAUSE_COUNTER = 12,
 	STATE_CAUSES
 };
 
@@ -105,8 +116,8 @@ struct state_deleted {
 
 /* How many entries the lists of a route have. */
 struct state_list_counts {
-	uint64_t quarantine;
-	uint64_t classes[STATE_CLASSES]; /* the same by their class */
+	uint64_t quarantine; /* keys, so without STATE_CLASS_PARENT */
+	uint64_t classes[STATE_CLASSES]; /* all its entries by their class */
 	uint64_t foreign;
 	uint64_t yielded;    /* ledger rows that are yielded */
 	uint64_t overridden; /* of them, those of kind OVERRIDDEN */

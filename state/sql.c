@@ -154,6 +154,16 @@ void sql_blob(struct sql *q, struct slice bytes)
 	query_bind_bytes(&q->query, ++q->param, bytes);
 }
 
+void sql_blob_copy(struct sql *q, struct slice bytes)
+{
+	if (bytes.n == 0) {
+		sql_blob(q, bytes);
+	} else if (query_can_bind(&q->query, ++q->param)) {
+		q->query.rc = sqlite3_bind_blob64(q->query.s, q->param, bytes.p,
+						  bytes.n, SQLITE_TRANSIENT);
+	}
+}
+
 void sql_text(struct sql *q, const char *text)
 {
 	PRE(text != NULL);

@@ -18,17 +18,17 @@
 
 /* Rows of the ledger that one statement adds. */
 #define LEDGER_RUN 16
-#define LEDGER_VALUES "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
+#define LEDGER_VALUES "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
 #define LEDGER_VALUES_4 \
 	LEDGER_VALUES ", " LEDGER_VALUES ", " LEDGER_VALUES ", " LEDGER_VALUES
 
 #define ROW_COLUMNS                                                    \
 	"kind, source_index, version_a, version_b, hash, sum, leased," \
-	" revived_index"
+	" acl, revived_index"
 #define SELECT_ROWS "SELECT " ROW_COLUMNS ", key FROM ledger"
 #define INTO_LEDGER                                                           \
 	" INTO ledger(source_index, version_a, version_b, hash, sum, leased," \
-	" revived_index, route, key, kind) VALUES "
+	" acl, revived_index, route, key, kind) VALUES "
 /* The values of enum state_row_kind that count as such. */
 #define KINDS_OURS "1, 4, 7, 8"
 #define KINDS_YIELDED "3, 6"
@@ -77,8 +77,8 @@
 	  "SELECT owned, gone, yielded, stale, left_alone, overridden, "       \
 	  "claims,"                                                            \
 	  " revived, quarantine, foreign_keys, last_conflict, held, hold,"     \
-	  " too_large, bad_name, unreadable, denied, tally_sum FROM progress"  \
-	  " WHERE route = ?")                                                  \
+	  " too_large, bad_name, unreadable, denied, acls, parents,"           \
+	  " tally_sum FROM progress WHERE route = ?")                          \
 	X(DETAILS,                                                             \
 	  "SELECT (SELECT coalesce(sum(n), 0) FROM intent WHERE route = ?1),"  \
 	  " (SELECT count(*) FROM ledger INDEXED BY ledger_leased"             \
@@ -88,7 +88,7 @@
 	  " left_alone = ?, overridden = ?, claims = ?, revived = ?,"          \
 	  " quarantine = ?, foreign_keys = ?, last_conflict = ?, held = ?,"    \
 	  " hold = ?, too_large = ?, bad_name = ?, unreadable = ?,"            \
-	  " denied = ?, tally_sum = ? WHERE route = ?")                        \
+	  " denied = ?, acls = ?, parents = ?, tally_sum = ? WHERE route = ?") \
 	X(LEDGER_LEASED_PAGE, SELECT_ROWS                                      \
 	  " INDEXED BY ledger_leased"                                          \
 	  " WHERE route = ? AND leased = 1 AND kind IN (" KINDS_YIELDED        \
@@ -125,7 +125,7 @@
 	X(LEDGER_KIND, "SELECT kind FROM ledger WHERE route = ? AND key = ?")  \
 	X(LEDGER_UPDATE,                                                       \
 	  "UPDATE ledger SET source_index = ?, version_a = ?, version_b = ?,"  \
-	  " hash = ?, sum = ?, leased = ?, revived_index = ?"                  \
+	  " hash = ?, sum = ?, leased = ?, acl = ?, revived_index = ?"         \
 	  " WHERE route = ? AND key = ? AND kind = ?")                         \
 	X(LEDGER_PUT,                                                          \
 	  "INSERT" INTO_LEDGER LEDGER_VALUES                                   \
@@ -134,7 +134,7 @@
 	  " version_a = excluded.version_a, version_b = excluded.version_b,"   \
 	  " hash = excluded.hash, sum = excluded.sum,"                         \
 	  " leased = excluded.leased, kind = excluded.kind,"                   \
-	  " revived_index = excluded.revived_index")                           \
+	  " acl = excluded.acl, revived_index = excluded.revived_index")       \
 	X(LEDGER_NEW, "INSERT" INTO_LEDGER LEDGER_VALUES                       \
 		      " ON CONFLICT(route, key) DO NOTHING")                   \
 	X(LEDGER_ANY, "SELECT 1 FROM ledger WHERE route = ? AND key >= ?"      \
@@ -249,7 +249,8 @@
 	X(FOREIGN_REMOVE,                                                      \
 	  "DELETE FROM foreign_key WHERE route = ? AND key = ?")               \
 	X(FOREIGN_CLEAR, "DELETE FROM foreign_key WHERE route = ?")            \
-	X(QUARANTINE_CLEAR, "DELETE FROM quarantine WHERE route = ?")          \
+	X(QUARANTINE_CLEAR,                                                    \
+	  "DELETE FROM quarantine WHERE route = ? AND class <> 6")             \
 	X(FOREIGN_PAGE, "SELECT key FROM foreign_key"                          \
 			" WHERE route = ? AND key > ? ORDER BY key LIMIT ?")   \
 	X(FOREIGN_GET,                                                         \
@@ -391,6 +392,8 @@ void sql_int(struct sql *q, int64_t value);
 void sql_u64(struct sql *q, uint64_t value);
 void sql_blob(struct sql *q, struct slice bytes);
 void sql_text(struct sql *q, const char *text);
+/* Like sql_blob, for a few bytes that do not stay. */
+void sql_blob_copy(struct sql *q, struct slice bytes);
 void sql_null(struct sql *q);
 /* Goes to the next row. False at the end and after an error. */
 bool sql_next(struct sql *q);

@@ -174,6 +174,41 @@ struct state_store {
 	uint32_t address;
 };
 
+/* What was known of a znode's ACL when it was last compared with its copy's
+ * (agent/rules/acl.h). All zeros: it never was. */
+struct state_acl {
+	uint64_t hash;		 /* of the original's; 0: it was not read */
+	uint64_t source, target; /* see store_pair.acl_stamp */
+};
+
+static inline bool state_acl_eq(struct state_acl a, struct state_acl b)
+{
+	return a.hash == b.hash && a.source == b.source && a.target == b.target;
+}
+
+static inline bool state_acl_is_set(struct state_acl acl)
+{
+	return !state_acl_eq(acl, (struct state_acl){0});
+}
+
+/* The ACLs of a route, apart from those of its keys. */
+struct state_acls {
+	struct state_acl prefix;
+	/* The sum of the stamps of the source's other parents that are no keys,
+	 * when they were last compared. */
+	uint64_t parents;
+	/* On the way back: the primary was filled without its ACLs. */
+	bool are_lacking;
+};
+
+/* A parent whose counter of sequential names has changed lately. */
+struct state_witness {
+	uint64_t key;	/* a hash; 0: there is none */
+	uint64_t index; /* when its children last changed */
+	uint64_t counter;
+};
+#define STATE_WITNESSES 4
+
 /* Keys of the source with an attribute that the route does not copy. */
 struct state_dropped {
 	bool counted;  /* a reconcile has begun to count */
@@ -307,6 +342,9 @@ struct state_checkpoint {
 	struct state_doubt doubt;
 	struct state_counters counters;
 	struct state_dropped dropped;
+	struct state_acls acls;
+	/* See agent/context/env_counters.h. */
+	struct state_witness witnesses[STATE_WITNESSES];
 	/* Without `complete`: only a changed setting or a long outage calls
 	 * for the reconcile, so it spares keys that only the target changed. */
 	bool is_settings_pass;

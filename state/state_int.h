@@ -179,7 +179,7 @@ int checkpoint_save(struct state *st, int64_t route,
 /* ---- checkpoint_json.c */
 
 /* All of a checkpoint but the identities, as a JSON object in `text`. */
-#define CHECKPOINT_JSON_MAX 5120
+#define CHECKPOINT_JSON_MAX 6144
 struct slice checkpoint_print(const struct state_checkpoint *cp,
 			      char text[CHECKPOINT_JSON_MAX]);
 /* The reverse of that. False: the text is no JSON object. */
@@ -246,7 +246,7 @@ int ledger_read(struct state *st, int64_t route, const struct slice *keys,
 /* Reads all rows of a statement whose parameters are bound into the arena. The
  * key's column comes after those of the row. If a row is damaged, it stops the
  * cursor with KV_BROKEN, and (*rows)[*n] has that row's key. */
-#define LEDGER_KEY_COLUMN 8
+#define LEDGER_KEY_COLUMN 9
 void ledger_rows(struct sql *q, int64_t route, struct arena *arena,
 		 struct state_row **rows, size_t *n);
 

@@ -169,6 +169,8 @@ int state_count_lists(struct state *st, int64_t route,
 		counts->classes[STATE_CLASS_OTHER] -= KV_MIN(
 		    counts->classes[c], counts->classes[STATE_CLASS_OTHER]);
 	}
+	counts->quarantine -=
+	    KV_MIN(counts->classes[STATE_CLASS_PARENT], counts->quarantine);
 	counts->foreign = tally_count(t.foreign);
 	counts->yielded = yielded_of(&t);
 	counts->overridden = tally_count(t.rows[STATE_ROW_OVERRIDDEN]);

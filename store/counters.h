@@ -25,6 +25,7 @@ struct store_behind {
 #define STORE_BEHIND_MAX 100
 
 struct store_counters;
+struct store_raising;
 typedef void (*store_counters_cb)(struct store_counters *req);
 struct store_counters {
 	struct store_req req;
@@ -34,6 +35,7 @@ struct store_counters {
 	/* [in] The server raises a counter one step at a time. A counter that
 	 * is more than this behind is left as it is, and listed. */
 	uint64_t most;
+	struct store_raising *raising; /* internal; leave it NULL */
 	/* [in] or NULL: is the key copied? A parent is left alone unless it or
 	 * a child is copied, or a child of any name would be. */
 	bool (*carries)(void *ctx, struct slice key);

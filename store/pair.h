@@ -8,6 +8,10 @@
  * STORE_ATTRS returns attrs with every value, and a put writes both. This
  * copies a pair completely between two stores of one kind. Without the flag,
  * attrs are not returned, and a put writes the defaults.
+ *
+ * An ACL costs a request of its own, so attrs have it only with acls=copy in
+ * the URI. With STORE_COPIES_ACLS, the caller says when it needs one: see
+ * `acl_stamp` and `lacks_acl`.
  */
 #ifndef KV_STORE_PAIR_H
 #define KV_STORE_PAIR_H
@@ -40,6 +44,11 @@ struct store_pair {
 	/* For a backend whose versions do not show it: the index at which the
 	 * key was created. Read it with store_pair_created(). */
 	uint64_t created;
+	/* ZooKeeper: changes when the ACL is set, and when the znode is created
+	 * again. 0: the attrs only change with the version. */
+	uint64_t acl_stamp;
+	/* ZooKeeper: a sequential child would get at least this number. */
+	uint32_t counter;
 	/* The store refuses to show this key and the keys below it. Value,
 	 * attrs and version are empty. Keys below it that are not returned may
 	 * exist. If index is 0, it is unknown whether this key exists. */
@@ -69,9 +78,8 @@ struct store_pair {
 	/* ZooKeeper: the znode has children, and data that is empty but not
 	 * null. */
 	bool is_empty_parent;
-	/* ZooKeeper: kvmirror has created the znode as a parent, with an ACL
-	 * that it has copied from the source. */
-	bool has_copied_acl;
+	/* The store copies ACLs, but `attrs` were made without reading it. */
+	bool lacks_acl;
 };
 
 /* The index at which the key was created; 0: not known. It tells an edit from a

@@ -34,7 +34,7 @@ const struct store_ops *registry_find(const struct store_registry *r,
 	return NULL;
 }
 
-/* Checks that an option has the same value in both URIs. */
+/* Checks that the URIs do not give an option different values. */
 static int same_option(const struct store_ops *ops, const struct uri *a,
 		       const struct uri *b, const char *name,
 		       struct kv_err *err)
@@ -47,11 +47,10 @@ static int same_option(const struct store_ops *ops, const struct uri *a,
 		rv = option_text(ops->options, b->options, b->n_options, name,
 				 &y, err);
 	}
-	if (rv == KV_OK &&
-	    (x == NULL || y == NULL ? x != y : strcmp(x, y) != 0)) {
+	if (rv == KV_OK && x != NULL && y != NULL && strcmp(x, y) != 0) {
 		rv = kv_fail(err, KV_BAD_ARGUMENT,
 			     "%s: option %s is not the same at both ends; "
-			     "give it in both URIs",
+			     "remove it from one URI",
 			     ops->name, name);
 	}
 	kv_free(x);

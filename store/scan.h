@@ -37,7 +37,6 @@ struct store_page {
 	uint64_t left;
 	/* A list, or NULL. It may lack keys if only names were requested. */
 	struct store_dropped *dropped, *dropped_last;
-	bool acls_unread; /* STORE_ACLS_SAMPLE has left some out */
 	/* With store_scan.lease_left: when the last lease of these keys ends
 	 * unless it is renewed. 0: not known. */
 	uint64_t lease_left_ms;
@@ -52,12 +51,10 @@ void store_page_free(struct store_page *page);
 /* An attribute that is worth a warning when a copy loses it. */
 enum store_attr {
 	STORE_ATTR_NONE = 0,
-	STORE_ATTR_FLAGS = 1, /* Consul: Flags other than 0 */
-	STORE_ATTR_ACL = 2    /* ZooKeeper: an ACL other than the open one */
+	STORE_ATTR_FLAGS = 1 /* Consul: Flags other than 0 */
 };
 
-/* A key, or a directory of ZooKeeper, with such an attribute that its `attrs`
- * do not contain. */
+/* A key with such an attribute that its `attrs` do not contain. */
 struct store_dropped {
 	struct store_dropped *next;
 	struct slice key;
@@ -66,10 +63,6 @@ struct store_dropped {
 };
 
 /* ---- the request --------------------------------------------------------- */
-
-/* Which ACLs a scan reads to fill store_page.dropped. Each ACL takes a request,
- * which costs the server as much as 20 small values. */
-enum store_acls { STORE_ACLS_NONE, STORE_ACLS_SAMPLE, STORE_ACLS_ALL };
 
 /* Reads a page of pairs. There are two ways to select them:
  *   - `dir`: the pairs below this directory. For the next page, set `after` to
@@ -124,7 +117,9 @@ struct store_scan {
 	 * their number in `total`. dir, after, keys and limit are ignored.
 	 * KV_CALL_NOT_SUPPORTED: this backend has no such names. */
 	bool unslashed;
-	enum store_acls acls; /* [in] */
+	/* [in] with STORE_COPIES_ACLS: read the ACLs. Each one takes a request,
+	 * which costs the server as much as 20 small values. */
+	bool with_acls;
 	/* [in] with `keys`: set page->lease_left_ms. Only etcd can, with a
 	 * request for each leased key. */
 	bool lease_left;

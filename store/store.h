@@ -114,9 +114,8 @@ enum store_flag {
 	 * `ephemerals` leave out; see store_pair.hidden. */
 	STORE_HIDDEN = 1 << 6,
 	/* For copying changes back to the store that an application has left in
-	 * a cutover: preserves what the application has set up there. New
-	 * znodes inherit the ACL of their parent, unless ACLs are copied or the
-	 * URI says acls=open. Without STORE_ATTRS, the application's znodes
+	 * a cutover: preserves what the application has set up there.
+	 * Without STORE_ATTRS, the application's znodes
 	 * with null data remain keys (hidden ones) while they have children,
 	 * and its Consul keys keep their Flags. */
 	STORE_WAY_BACK = 1 << 7,
@@ -124,9 +123,8 @@ enum store_flag {
 	/* The rest is only for kvmirror itself. */
 
 	/* In place of STORE_DIRECTORIES, if either end of a mirror has
-	 * data=leaves or data=nonempty. No directory is a key then, whatever
-	 * its ACL: it may stand for a znode with a value that the other end has
-	 * left out. */
+	 * data=leaves or data=nonempty. No directory is a key then: it may
+	 * stand for a znode with a value that the other end has left out. */
 	STORE_SOME_DATA = 1 << 8,
 	/* store_op.purge_from deletes only parents that kvmirror has made. */
 	STORE_PURGES_OWN_PARENTS = 1 << 9,
@@ -139,13 +137,18 @@ enum store_flag {
 	/* Attributes that are not kept are not reset to the defaults: a guarded
 	 * put keeps the key's Flags, and a new znode inherits its ACL. */
 	STORE_LEAVES_ATTRS = 1 << 13,
-	/* KV_DENIED instead of a znode that inherits a partly hidden ACL. */
-	STORE_INHERITS_WHOLE_ACLS = 1 << 14,
+	/* With STORE_ATTRS, between two ZooKeepers: attrs may have ACLs. */
+	STORE_COPIES_ACLS = 1 << 14,
 	/* At most one of these says which attributes a backup keeps: see enum
 	 * store_kept in internal/backup.h. */
 	STORE_KEEPS_FLAGS = 1 << 15,
 	STORE_KEEPS_ZNODES = 1 << 16,
-	STORE_KEEPS_ACLS = 1 << 17
+	STORE_KEEPS_ACLS = 1 << 17,
+	/* As acls=open in the URI, which the other end of a mirror has. */
+	STORE_OPENS_ACLS = 1 << 18,
+	/* Attrs may have an ACL, although the store does not copy those of all
+	 * keys: after a scan `with_acls`, in an export, or in a put. */
+	STORE_SHOWS_ACLS = 1 << 19
 };
 
 /* Opens the store that `uri` names. Free it with store_close(). This does not
@@ -273,7 +276,9 @@ struct store_change {
 	uint64_t index;
 	struct store_version version; /* of the key after the change; 0 after
 					 a delete */
-	enum store_attr dropped; /* see store_dropped; ACLs are not reported */
+	enum store_attr dropped;      /* see store_dropped */
+	uint64_t acl_stamp;	      /* see store_pair */
+	bool lacks_acl; /* likewise; a new znode comes with its ACL */
 	/* The key is bound to a lease or session, whoever owns it. Unlike
 	 * `leased`, this is set regardless of the flags of store_open. */
 	bool any_lease;

@@ -29,6 +29,7 @@
 struct export_keys;
 struct roster;
 struct slice_map;
+struct store_acl_rules;
 struct store_backup;
 struct store_counter_listener;
 struct store_files_visitor;
@@ -64,11 +65,12 @@ struct store {
 
 	/* Only for the backends of this library. The comments name headers in
 	 * store/internal. */
-	bool drops_extensions;		     /* files.h */
-	bool wants_limits;		     /* limits.h */
-	uint8_t logins;			     /* rights.h */
-	uint32_t session_limit;		     /* session_limit.h */
-	const struct slice_map *hiding_keys; /* unreadable.h */
+	bool drops_extensions;			 /* files.h */
+	bool wants_limits;			 /* limits.h */
+	uint8_t logins;				 /* rights.h */
+	uint32_t session_limit;			 /* session_limit.h */
+	const struct slice_map *hiding_keys;	 /* unreadable.h */
+	const struct store_acl_rules *acl_rules; /* acls.h; or NULL */
 
 	/* private to store.c and its neighbours */
 	struct store_measure *measure; /* or NULL */
@@ -360,10 +362,15 @@ struct store_ops {
 	/* unreadable.h */
 	const char *(*why_unreadable)(const struct store *st, struct slice key);
 	const char *(*why_hiding)(const struct store *st);
-	/* source.h */
+	/* acls.h */
 	void (*take_acls_from)(struct store *copy,
 			       struct store_original original);
-	uint64_t (*prefix_acl_version)(const struct store *st);
+	struct store_node (*prefix_node)(const struct store *st);
+	const char *(*why_acl_is_unfit)(const struct store *st,
+					struct slice attrs);
+	bool (*acl_is_copy)(const struct store *st, struct slice attrs,
+			    struct slice original);
+	/* source.h */
 	void (*listen_to_counters)(struct store *st,
 				   struct store_counter_listener *l);
 	/* files.h. The first is only called if st->drops_extensions is set. */

@@ -37,6 +37,13 @@ struct store_op {
 	 * one. From that key down, parents without data are deleted with their
 	 * last child, no matter who created them. */
 	size_t purge_from;
+	/* [in] put with STORE_GUARD_VERSION: the key keeps its ACL, whichever
+	 * `attrs` have. */
+	bool keeps_acl;
+	/* [in] 0, or with STORE_GUARD_VERSION the store_pair.acl_stamp that the
+	 * key must still have. out: its stamp, if the write has changed that.
+	 */
+	uint64_t acl_stamp;
 	/* out: KV_OK if this operation was done. These mean that it was not:
 	 *   KV_KEY_EXISTS     STORE_GUARD_ABSENT, and the key exists
 	 *   KV_KEY_MODIFIED   STORE_GUARD_VERSION, and the key has another

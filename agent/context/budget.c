@@ -152,6 +152,20 @@ bool budget_take(struct budget *b, struct budget_turn *turn, size_t bytes)
 	return false;
 }
 
+size_t budget_take_spare(struct budget *b, size_t bytes)
+{
+	if (b->rate == 0) {
+		return bytes;
+	}
+	refill(b);
+	if (!list_empty(&b->line) || b->credit < PARTS) {
+		return 0;
+	}
+	bytes = KV_MIN(bytes, (size_t)(b->credit / PARTS));
+	pay(b, bytes);
+	return bytes;
+}
+
 void budget_leave(struct budget *b, struct budget_turn *turn)
 {
 	if (turn->waiting) {

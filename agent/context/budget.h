@@ -59,6 +59,9 @@ void budget_set(struct budget *b, uint64_t rate);
 /* Takes `bytes`. False: not yet; turn->go is called when they are taken. */
 bool budget_take(struct budget *b, struct budget_turn *turn,
 		 size_t bytes) KV_MUSTCHECK;
+/* Takes as many of `bytes` as nobody else is waiting for, and returns how many.
+ */
+size_t budget_take_spare(struct budget *b, size_t bytes) KV_MUSTCHECK;
 /* Takes the turn out of the line. Does nothing if it does not wait. */
 void budget_leave(struct budget *b, struct budget_turn *turn);
 /* Corrects an estimate: `taken` bytes were taken, and `used` bytes passed. */

@@ -1,5 +1,5 @@
-/* dropped.c: counts the source's keys that have an attribute which the route
- * does not copy. */
+/* dropped.c: counts the source's keys that have Flags which the route does not
+ * copy. */
 #include "agent/context/dropped.h"
 
 #include <inttypes.h>
@@ -7,8 +7,6 @@
 
 #include "agent/context/env.h"
 #include "agent/context/position.h"
-#include "agent/context/text/command_text.h"
-#include "agent/context/text/scheme.h"
 #include "agent/context/text/topic.h"
 #include "agent/rules/filter.h"
 #include "store/base/log.h"
@@ -87,7 +85,6 @@ void dropped_note_page(struct dropped *d, const struct store_page *page,
 	     k = k->next) {
 		note(d, k, scan);
 	}
-	position_edit_dropped(d->env)->at_least |= page->acls_unread;
 }
 
 void dropped_note_batch(struct dropped *d, const struct store_batch *b)
@@ -99,11 +96,7 @@ void dropped_note_batch(struct dropped *d, const struct store_batch *b)
 		struct store_dropped k = {
 		    .key = c->key, .attr = c->dropped, .leased = c->leased};
 
-		/* A put does not show the ACL. */
-		if (c->action == STORE_DELETE ||
-		    d->env->pos.cp.dropped.attr != STORE_ATTR_ACL) {
-			note(d, &k, false);
-		}
+		note(d, &k, false);
 	}
 	if (none) {
 		dropped_log(d);
@@ -118,12 +111,9 @@ bool dropped_lacks_flags(const struct store *source)
 
 void dropped_log(const struct dropped *d)
 {
-	const struct conf_route *conf = d->env->conf;
-	struct dropped_warning warning = dropped_warning_of(
-	    &d->env->pos.cp.dropped, conf->source, conf->target);
 	char text[KV_ERR_TEXT_MAX];
 
-	if (dropped_text(&warning, text, sizeof text) != NULL) {
+	if (dropped_text(&d->env->pos.cp.dropped, text, sizeof text) != NULL) {
 		LOG_OUTCOME("attributes are dropped",
 			    LOG_S("route", d->env->conf->name),
 			    LOG_U("keys", d->env->pos.cp.dropped.n),
@@ -131,83 +121,18 @@ void dropped_log(const struct dropped *d)
 	}
 }
 
-static bool asks_for_open_acls(const char *uri)
+const char *dropped_text(const struct state_dropped *d, char *text, size_t cap)
 {
-	struct uri *u = NULL;
-	bool asks = uri != NULL && uri_parse(uri, &u, NULL) == KV_OK &&
-		    command_option_is(u, "acls", "open");
-
-	uri_free(u);
-	return asks;
-}
-
-static const char *remedy_for(uint64_t attr, const char *target)
-{
-	if (attr != STORE_ATTR_ACL) {
-		return "only another Consul, or an SQLite file with "
-		       "attributes=keep, keeps Flags, and the locks of Vault "
-		       "and "
-		       "`consul lock` fail without them";
-	}
-	if (scheme_is_zookeeper(target)) {
-		return "protect the copies at the target, or set acls=copy in "
-		       "both URIs";
-	}
-	if (scheme_is(target, "sqlite")) {
-		return "protect the file; a backup needs acls=copy at the "
-		       "source, and an older file attributes=keep";
-	}
-	return "protect the copies at the target; acls=open at the source "
-	       "accepts this, but also leaves znodes open that kvmirror writes "
-	       "there";
-}
-
-struct dropped_warning dropped_warning_of(const struct state_dropped *keys,
-					  const char *source,
-					  const char *target)
-{
-	struct dropped_warning w = {.keys = *keys,
-				    .remedy = remedy_for(keys->attr, target)};
-
-	if (keys->attr == STORE_ATTR_ACL) {
-		w.is_accepted =
-		    asks_for_open_acls(source) || asks_for_open_acls(target);
-	}
-	return w;
-}
-
-/* Writes what all forms of the warning begin with. */
-static const char *write_loss(const struct dropped_warning *w, char *text,
-			      size_t cap)
-{
-	const struct state_dropped *d = &w->keys;
-
-	if (d->n == 0 || w->is_accepted) {
+	if (d->n == 0) {
 		return NULL;
 	}
-	(void)snprintf(text, cap, "the target drops the %s of %s%" PRIu64 " %s",
-		       d->attr == STORE_ATTR_ACL ? "ACL" : "Flags",
-		       d->at_least ? "at least " : "", d->n,
-		       d->n == 1 ? "key" : "keys");
+	(void)snprintf(
+	    text, cap,
+	    "the target drops the Flags of %s%" PRIu64
+	    " %s, for example %s: only "
+	    "another Consul, or an SQLite file with attributes=keep, keeps "
+	    "Flags, and the locks of Vault and `consul lock` fail without them",
+	    d->at_least ? "at least " : "", d->n, d->n == 1 ? "key" : "keys",
+	    d->key);
 	return text;
-}
-
-const char *dropped_text(const struct dropped_warning *w, char *text,
-			 size_t cap)
-{
-	size_t n;
-
-	if (write_loss(w, text, cap) == NULL) {
-		return NULL;
-	}
-	n = strlen(text);
-	(void)snprintf(text + n, cap - n, ", for example %s: %s", w->keys.key,
-		       w->remedy);
-	return text;
-}
-
-const char *dropped_brief(const struct dropped_warning *w, char *text,
-			  size_t cap)
-{
-	return w->keys.attr == STORE_ATTR_ACL ? write_loss(w, text, cap) : NULL;
 }

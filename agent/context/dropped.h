@@ -1,5 +1,5 @@
-/* dropped.h: counts the source's keys that have an attribute which the route
- * does not copy: Consul's Flags, or a ZooKeeper ACL that is not open.
+/* dropped.h: counts the source's keys that have Consul's Flags, if the
+ * route does not copy those.
  *
  *   a reconcile begins --> dropped_begin
  *   pages of the source --> dropped_note_page ----+--> env->pos.cp.dropped
@@ -18,13 +18,6 @@
 #include "store/store.h"
 
 struct route_env;
-
-/* Follows "N existing parents keep their ACLs,", for
- * restore_result.other_logins. */
-#define OTHER_LOGINS_WARNING                                                  \
-	"with other logins than the backup has (%s), so applications may be " \
-	"locked out, and revoked logins let in: check that with getAcl in "   \
-	"zkCli.sh, and correct it with setAcl"
 
 /* For a failover, refill or restore that relies on copied counters. */
 #define LAST_NUMBERS_WARNING                                                 \
@@ -49,27 +42,9 @@ void dropped_note_batch(struct dropped *d, const struct store_batch *b);
 /* Logs the warning, unless the count is 0. */
 void dropped_log(const struct dropped *d);
 
-/* The count, with what the route's URIs say about it. */
-struct dropped_warning {
-	struct state_dropped keys;
-	const char *remedy; /* static */
-	bool is_accepted;   /* the user has asked for it with acls=open */
-};
-
-/* A URI is NULL if it is unknown. */
-struct dropped_warning dropped_warning_of(const struct state_dropped *keys,
-					  const char *source,
-					  const char *target);
-
-/* Writes the warning: how many keys, what they lose, and an example. Returns
- * `text`, or NULL if the count is 0 or the loss is accepted. */
-const char *dropped_text(const struct dropped_warning *w, char *text,
-			 size_t cap);
-
-/* The same without the example and the advice, for screens that repeat the
- * warning about ACLs. NULL also for the warning about Flags. */
-const char *dropped_brief(const struct dropped_warning *w, char *text,
-			  size_t cap);
+/* Writes the warning: how many keys, and an example. Returns `text`, or NULL if
+ * the count is 0. */
+const char *dropped_text(const struct state_dropped *d, char *text, size_t cap);
 
 /* Would a key that is copied back to this source lack its Flags? The count does
  * not tell, because it starts again when the source is wiped. */

@@ -1,7 +1,6 @@
 /* env_keys.c: finds the name of a key at the other store, or why it cannot be
  * copied. */
 #include "agent/context/env.h"
-#include "agent/context/named.h"
 #include "agent/rules/filter.h"
 #include "agent/rules/prefix_value.h"
 #include "store/internal/prefix_key.h"
@@ -37,45 +36,9 @@ const char *env_why_target_hides(const struct store *target, struct slice key)
 	if (is_prefix_key(key)) {
 		return "the value of the prefix itself is not copied, "
 		       "because " ENV_TARGET_HIDDEN
-		       "; grant access to that key, and with acls=copy to its "
-		       "ACL" OR_SKIP;
+		       "; grant access to that key" OR_SKIP;
 	}
 	return ENV_TARGET_HIDDEN;
-}
-
-static bool is_our_copy(const struct store_pair *pair,
-			const struct state_row *row)
-{
-	struct kv_hash hash;
-
-	if (pair == NULL || !state_row_is_ours(row)) {
-		return false;
-	}
-	hash = content_hash(content_of_pair(pair));
-	return kv_hash_eq(&hash, &row->hash);
-}
-
-/* The ACL of the prefix protects the whole tree, and may be an administrator's.
- * So it is not replaced, and the source's value must not get it either. */
-const char *env_why_acl_refuses(const struct conf_route *conf,
-				const struct store_pair *source,
-				const struct named *target,
-				const struct state_row *row)
-{
-	struct slice attrs;
-
-	if (source == NULL || !prefix_value_is_auto(conf, source->key) ||
-	    strcmp(store_backend(target->store), "zookeeper") != 0) {
-		return NULL;
-	}
-	attrs = named_attrs(target, source->key);
-	if (attrs.n == 0 || slice_eq(attrs, source->attrs) ||
-	    is_our_copy(named_find(target, source->key), row)) {
-		return NULL;
-	}
-	return "the value of the prefix itself is not copied, because the "
-	       "target's prefix has another ACL; make both ACLs equal, replace "
-	       "the target's with `prefix_value: copy`" OR_SKIP;
 }
 
 bool env_rights_hide(const struct route_env *env, struct slice source_key)
@@ -174,5 +137,6 @@ struct slice env_source_key(const struct route_env *env, struct slice key,
 bool env_is_no_room(enum state_cause cause)
 {
 	return cause == STATE_CAUSE_NO_ROOM || cause == STATE_CAUSE_NO_RIGHT ||
-	       cause == STATE_CAUSE_UNSAVED;
+	       cause == STATE_CAUSE_UNSAVED ||
+	       cause == STATE_CAUSE_SAME_NUMBER || cause == STATE_CAUSE_ACL;
 }

@@ -17,6 +17,11 @@ void env_take_held(struct route_env *env,
 	env->lists.hold = counts->hold;
 }
 
+void env_take_parents(struct route_env *env, uint64_t listed)
+{
+	env->lists.classes[STATE_CLASS_PARENT] = listed;
+}
+
 void env_take_keys(struct route_env *env, uint64_t keys)
 {
 	env->lists.keys = keys;
@@ -35,11 +40,13 @@ void env_count_held(struct route_env *env)
 void env_lists_emptied(struct route_env *env)
 {
 	struct state_list_counts *lists = &env->lists;
+	uint64_t parents = lists->classes[STATE_CLASS_PARENT];
 
 	revived_note_foreign(env);
 	lists->quarantine = env->contested.keys.n;
 	memset(lists->classes, 0, sizeof lists->classes);
-	lists->classes[STATE_CLASS_OTHER] = lists->quarantine;
+	lists->classes[STATE_CLASS_OTHER] = env->contested.keys.n;
+	lists->classes[STATE_CLASS_PARENT] = parents;
 	lists->foreign = 0;
 	lists->held = 0;
 }

@@ -81,6 +81,7 @@ void named_start(struct named *n)
 
 		*req = (struct store_scan){.names_only = n->names_only,
 					   .with_gone = n->with_gone,
+					   .with_acls = n->with_acls,
 					   .at = n->at,
 					   .since = n->since,
 					   .cb = scan_cb,
@@ -164,17 +165,6 @@ static uint64_t other_index_of(const struct named *n, struct slice key)
 	const struct store_node *node = node_of(n, key);
 
 	return node == NULL ? 0 : node->other_index;
-}
-
-struct slice named_attrs(const struct named *n, struct slice key)
-{
-	const struct store_pair *pair = named_find(n, key);
-	const struct store_node *node = node_of(n, key);
-
-	if (pair != NULL) {
-		return pair->attrs;
-	}
-	return node == NULL ? slice_of(NULL, 0) : node->attrs;
 }
 
 enum row_finding named_compare(const struct named *n, struct slice key,

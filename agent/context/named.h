@@ -21,7 +21,8 @@ struct named {
 	const char *side; /* "source" or "target", for that error */
 	/* Ask the store even if there is no key, for page->origin. */
 	bool needs_origin;
-	/* These four are as in store_scan. */
+	/* These five are as in store_scan. */
+	bool with_acls;
 	bool names_only;
 	bool with_gone;
 	uint64_t at;
@@ -63,8 +64,6 @@ const struct store_pair *named_find(const struct named *n, struct slice key);
  * or its pzxid is older only if both are. */
 enum row_finding named_compare(const struct named *n, struct slice key,
 			       enum row_side side, const struct state_row *row);
-/* The attrs of the key's pair, or else of its node (page_nodes.h). */
-struct slice named_attrs(const struct named *n, struct slice key);
 /* Has the key outlived a session of Consul? Only a read of values can tell. */
 bool named_is_released(const struct named *n, struct slice key);
 /* The index at which the key was created; 0: not known. */

@@ -191,6 +191,16 @@ struct state_dropped *position_edit_dropped(struct route_env *env)
 	return &env->pos.private_cp.dropped;
 }
 
+struct state_acls *position_edit_acls(struct route_env *env)
+{
+	return &env->pos.private_cp.acls;
+}
+
+struct state_witness *position_edit_witnesses(struct route_env *env)
+{
+	return env->pos.private_cp.witnesses;
+}
+
 struct state_counters *position_edit_counters(struct route_env *env)
 {
 	return &env->pos.private_cp.counters;

@@ -72,6 +72,9 @@ struct state_hold *position_edit_hold(struct route_env *env);
 struct state_doubt *position_edit_doubt(struct route_env *env);
 struct state_replaced *position_edit_replaced(struct route_env *env);
 struct state_dropped *position_edit_dropped(struct route_env *env);
+struct state_acls *position_edit_acls(struct route_env *env);
+/* An array of STATE_WITNESSES. */
+struct state_witness *position_edit_witnesses(struct route_env *env);
 struct state_counters *position_edit_counters(struct route_env *env);
 
 /* Counts one more event in the checkpoint's counter of that name (see

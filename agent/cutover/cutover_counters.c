@@ -31,23 +31,29 @@ void cutover_reset_counters(struct cutover *c)
 
 static void describe_behind(struct cutover *c, const struct route_raise *raise)
 {
-	struct finding *f = &c->st.found[FINDING_COUNTERS];
+	bool is_accepted = c->live->conf.counters == CONF_COUNTERS_DROP;
+	enum finding_kind kind =
+	    is_accepted ? FINDING_COUNTERS_LOST : FINDING_COUNTERS;
+	struct finding *f = &c->st.found[kind];
 	const struct store_behind *b = raise->behind;
+	char *why;
 
 	*f = (struct finding){0};
 	if (raise->n_behind == 0) {
 		return;
 	}
+	why = is_accepted ? kv_strdup("`counters: drop` accepts that")
+			  : raising_explain(b->wanted - b->next, b->refused);
 	finding_add_key(f, b->key);
 	cutover_find(
-	    c, FINDING_COUNTERS, raise->n_behind,
-	    "%" PRIu64
-	    " %s of sequential names cannot be raised, such as that of %s "
-	    "from %" PRIu64 " to %" PRIu64
-	    " (%s): numbers would be given out twice",
+	    c, kind, raise->n_behind,
+	    "%" PRIu64 " %s of sequential names %s behind, such as that of %s "
+	    "at %" PRIu64 " instead of %" PRIu64
+	    ", so numbers would be given out twice: %s",
 	    raise->n_behind, plural(raise->n_behind, "counter", "counters"),
-	    f->example, b->next, b->wanted,
-	    b->refused != NULL ? b->refused : "it is too far behind");
+	    plural(raise->n_behind, "stays", "stay"), f->example, b->next,
+	    b->wanted, why);
+	kv_free(why);
 }
 
 void cutover_list_behind(struct cutover *c, const struct store_behind *behind,
@@ -65,7 +71,9 @@ static void take_result(struct cutover *c, const struct route_raise *raise)
 	c->counters.raised = raise->err.status == KV_OK;
 	c->counters.no_ttl = raise->no_ttl;
 	cutover_list_behind(c, raise->behind, raise->n_behind);
-	describe_behind(c, raise);
+	if (c->live != NULL) {
+		describe_behind(c, raise);
+	}
 	if (!c->counters.raised) {
 		cutover_abort(
 		    c, CUTOVER_FAILED,

@@ -188,15 +188,6 @@ static char *advice_for_different(const struct cutover *c,
 {
 	const char *new_store = cutover_new_label(&c->st);
 
-	if (prefix_acl_is_left_out(c->live->source) &&
-	    c->adopt->other_acls >= c->st.different.n) {
-		return kv_asprintf(
-		    "only their ACLs differ, and ZooKeeper does not report "
-		    "such changes; `kvmirror ctl reconcile %s%s` copies those "
-		    "of %s",
-		    ROUTE_WORD(c->st.from), c->options,
-		    cutover_old_label(&c->st));
-	}
 	if (st->left_alone > 0) {
 		return kv_asprintf(
 		    "to end a difference that the last cutover accepted, "

@@ -217,7 +217,11 @@ bool cutover_plan_trial(const struct store *store,
 					   .key = oldest[i]->key,
 					   .value = oldest[i]->value,
 					   .attrs = oldest[i]->attrs};
+		if (i > 0 && oldest[i]->lacks_acl) {
+			ops[i].value.n = 0; /* it could come back open */
+		}
 	}
+	ops[0].keeps_acl = oldest[0]->lacks_acl;
 	ops[0].guard = STORE_GUARD_VERSION;
 	/* Clients may delete all the others meanwhile. ZooKeeper would not get
 	 * as far as these if the first guard failed. */
@@ -277,12 +281,8 @@ static void note_page(struct cutover *c, const struct store_page *page)
 
 static void read_page(struct cutover *c, struct slice after)
 {
-	bool is_planned = c->st.order.kind == CUTOVER_PLANNED;
-
 	c->look.has_tried = false;
-	c->look.scan = (struct store_scan){
-	    .after = after,
-	    .acls = is_planned ? STORE_ACLS_ALL : STORE_ACLS_SAMPLE};
+	c->look.scan = (struct store_scan){.after = after};
 	send_scan(c);
 }
 
@@ -393,51 +393,27 @@ enum cutover_result cutover_check_left_out(struct cutover *c)
 	return CUTOVER_PROCEED;
 }
 
-/* ---- the ACLs of parents ---- */
-
-static void parents_cb(void *ctx, const struct kv_err *err)
-{
-	if (err->status != KV_OK) {
-		cutover_fail(ctx, err);
-	}
-}
+/* ---- ACLs and counters ---- */
 
 void cutover_begin_parents(struct cutover *c)
 {
-	const struct route_env *env = route_env_of(c->live->route);
-	struct route_status st;
-
-	agent_status(c->live, &st);
-	if (st.verify.source_prefix != NULL) {
-		store_parents_free(&c->acls.parents.source_prefix);
-		(void)!store_parents_add(&c->acls.parents.source_prefix,
-					 *st.verify.source_prefix);
-	}
-	if (parent_check_applies(env)) {
-		parent_check_begin(&c->acls.parents, env, COUNT_TARGET,
-				   &c->scope, parents_cb, c);
-	}
-}
-
-static void warn_of_parents(struct cutover *c,
-			    const struct parent_finding *found)
-{
-	struct finding *acls = &c->st.found[FINDING_ACLS];
-
-	if (found->n > 0) {
-		cutover_add_finding(c, FINDING_ACLS, found->n, found->warning);
-		if (acls->example[0] == '\0') {
-			(void)slice_print(slice_str(found->paths[0]),
-					  acls->example, sizeof acls->example);
-		}
-	}
+	route_audit_parents(c->live->route, true);
 }
 
 enum cutover_result cutover_check_parents(struct cutover *c)
 {
-	warn_of_parents(c, &c->acls.parents.found.open);
-	warn_of_parents(c, &c->acls.parents.found.outdated);
-	return CUTOVER_PROCEED;
+	struct route_status st;
+
+	agent_status(c->live, &st);
+	if (route_has_audited_parents(c->live->route)) {
+		return CUTOVER_PROCEED;
+	}
+	if (st.phase == ROUTE_FOLLOWING || st.phase == ROUTE_RECONCILING ||
+	    st.phase <= ROUTE_PROBING) {
+		return CUTOVER_WAIT;
+	}
+	return cutover_abort(c, CUTOVER_FAILED,
+			     "the route is not following the source");
 }
 
 /* ---- leases ---- */

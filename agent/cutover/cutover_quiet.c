@@ -236,15 +236,23 @@ void cutover_begin_drain(struct cutover *c)
 	c->quiet.heard = false;
 	/* Raising the counters may have begun before the last change. */
 	cutover_reset_counters(c);
+	if (c->live->route != NULL) {
+		route_audit_parents(c->live->route, false);
+	}
 }
 
-/* All three must hold at the same time. */
+/* All of these must hold at the same time. */
 enum cutover_result cutover_check_drain(struct cutover *c)
 {
 	enum cutover_result result = await_target(c);
 
 	if (result == CUTOVER_PROCEED) {
 		result = cutover_check_counters(c);
+	}
+	if (result == CUTOVER_PROCEED &&
+	    !route_has_audited_parents(c->live->route)) {
+		result =
+		    cutover_is_late(c) ? cutover_abort_late(c) : CUTOVER_WAIT;
 	}
 	if (result == CUTOVER_PROCEED) {
 		result = cutover_check_findings(c);

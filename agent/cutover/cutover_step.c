@@ -211,9 +211,6 @@ static void close_stores(struct cutover *c)
 		sources_put(&c->agent->sources, c->source, NULL, NULL);
 		c->source = NULL;
 	}
-	prefix_check_close(&c->acls.primary);
-	prefix_check_close(&c->acls.old);
-	parent_check_clear(&c->acls.parents);
 	unfit_clear(&c->former.unfit);
 	c->adopt->rescue = NULL;
 	rescue_close(c->rescue);

@@ -80,14 +80,6 @@ static void note_progress(struct old_store *w)
 	}
 }
 
-/* Why a round that has ended may have missed changes, or "". */
-static const char *why_incomplete(const struct old_store *w)
-{
-	return w->postponed.n == 0 ? ""
-				   : "the primary cannot be read, so missing "
-				     "znodes are not judged";
-}
-
 static void publish(struct old_store *w)
 {
 	char keys[KV_ERR_TEXT_MAX];
@@ -107,8 +99,7 @@ static void publish(struct old_store *w)
 	copy_status(&w->shown, &w->found);
 	w->back->client_changes = w->shown.changed.n;
 	if (w->watch != NULL) {
-		(void)snprintf(w->shown.unchecked, sizeof w->shown.unchecked,
-			       "%s", why_incomplete(w));
+		w->shown.unchecked[0] = '\0';
 	}
 }
 
@@ -272,7 +263,6 @@ static void begin_scan(struct old_store *w)
 	cutover_clear_keys(&w->found.changed);
 	w->found.overwritten = 0;
 	w->seq = 0;
-	old_store_clear_postponed(w); /* the scan finds those keys again */
 	w->queue.n = 0;
 	w->in_round = w->rescan = false;
 	w->stage = SCANNING;
@@ -290,7 +280,6 @@ static void end_chunk(struct old_store *w, const struct kv_err *err)
 	c->stage = CHUNK_NONE;
 	c->pos += c->n;
 	named_free(&c->read);
-	named_free(&c->primary);
 	arena_reset(&c->arena);
 	if (err->status != KV_OK) {
 		fail(w, err);
@@ -305,7 +294,7 @@ static void end_chunk(struct old_store *w, const struct kv_err *err)
 	if (w->stage == LAST_ROUND) {
 		w->stage = COMPLETE;
 		backoff_reset(&w->backoff);
-		answer(w, UINT64_MAX, why_incomplete(w));
+		answer(w, UINT64_MAX, "");
 	}
 }
 
@@ -324,8 +313,6 @@ static void step_chunk(struct old_store *w)
 		old_store_read_ledger(w);
 	} else if (c->err.status != KV_OK) {
 		end_chunk(w, &c->err);
-	} else if (c->stage == CHUNK_READS_LEDGER) {
-		old_store_read_primary(w);
 	} else {
 		old_store_judge_chunk(w);
 		end_chunk(w, &c->err);
@@ -419,18 +406,15 @@ static void free_all(struct old_store *w)
 	end_turn(w);
 	sched_unpost(&w->step);
 	named_free(&w->chunk.read);
-	named_free(&w->chunk.primary);
 	if (w->store != NULL) {
 		sources_put(&w->back->agent->sources, w->store, NULL, NULL);
 	}
 	store_close(w->empty, NULL, NULL);
 	arena_free(&w->queue.arena);
 	arena_free(&w->round.arena);
-	arena_free(&w->postponed.arena);
 	arena_free(&w->chunk.arena);
 	kv_free(w->queue.keys);
 	kv_free(w->round.keys);
-	kv_free(w->postponed.keys);
 	key_table_clear(&w->counted);
 	cutover_clear_keys(&w->found.changed);
 	cutover_clear_keys(&w->shown.changed);

@@ -21,17 +21,12 @@ struct queue {
 };
 
 /* The part of a round that is being judged. Its keys are read at the store
- * first, then in the ledger, and some at the primary. */
+ * first, then in the ledger. */
 struct chunk {
-	enum {
-		CHUNK_NONE,
-		CHUNK_READS_STORE,
-		CHUNK_READS_LEDGER,
-		CHUNK_READS_PRIMARY
-	} stage;
+	enum { CHUNK_NONE, CHUNK_READS_STORE, CHUNK_READS_LEDGER } stage;
 	size_t pos, n;	   /* in `round` */
 	bool moved[CHUNK]; /* ROUTE-back has saved the key's row meanwhile */
-	struct named read, primary;
+	struct named read;
 	struct scope_work reading;
 	struct scope_job job;
 	/* The job's results. */
@@ -52,7 +47,7 @@ struct old_store {
 
 	struct sched_task step;
 	struct scope scope; /* canceled by old_store_close */
-	struct scope_timer timer, silence, postponement;
+	struct scope_timer timer, silence;
 	struct backoff backoff;
 	uint64_t retry_ms, round_ms; /* the next retry, and the next round */
 
@@ -71,9 +66,6 @@ struct old_store {
 	struct list looks; /* struct old_store_look, the oldest first */
 
 	struct queue queue, round;
-	/* Keys that only the primary can explain, while it does not answer.
-	 * Meanwhile they count as they did before. */
-	struct queue postponed;
 	bool in_round;
 	struct chunk chunk;
 	int64_t seq; /* of the last conflict that was counted */
@@ -97,14 +89,12 @@ static inline void old_store_wake(void *ctx)
 bool old_store_is_returned_parent(const struct reconcile_in *in);
 /* Queues `key` for the next round. */
 void old_store_enqueue(struct old_store *w, struct slice key);
-void old_store_clear_postponed(struct old_store *w);
 /* ROUTE-back has saved the ledger's row of `key`. */
 void old_store_row_saved_cb(void *ctx, struct slice key);
 
-/* The four steps of a chunk. The first three wake the step when they end. */
+/* The three steps of a chunk. The first two wake the step when they end. */
 void old_store_begin_chunk(struct old_store *w);
 void old_store_read_ledger(struct old_store *w);
-void old_store_read_primary(struct old_store *w);
 void old_store_judge_chunk(struct old_store *w);
 
 #endif /* KV_OLD_STORE_INT_H */

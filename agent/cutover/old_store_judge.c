@@ -1,13 +1,9 @@
 /* old_store_judge.c: reads a chunk of queued keys at the old store and in the
  * ledger, and counts those that another client has changed. */
-#include "agent/context/text/command_text.h"
 #include "agent/cutover/old_store_int.h"
 #include "agent/write/apply/decide.h"
 #include "agent/write/client_change.h"
 #include "state/commit.h"
-#include "store/base/log.h"
-
-#define ROUND_POLL_MS 100
 
 /* The values of old_store.counted. OVERWRITTEN is final. */
 enum counted_as { NOT_COUNTED, PRESENT, OVERWRITTEN };
@@ -64,41 +60,6 @@ void old_store_enqueue(struct old_store *w, struct slice key)
 	if (w->queue.n == 1 || w->queue.n == QUEUE_FULL) {
 		old_store_wake(w);
 	}
-}
-
-void old_store_clear_postponed(struct old_store *w)
-{
-	scope_timer_stop(&w->postponement);
-	w->postponed.n = 0;
-	arena_reset(&w->postponed.arena);
-}
-
-/* A round that is under way must still end as incomplete. */
-static void postponement_fire(void *ctx)
-{
-	struct old_store *w = ctx;
-
-	if (w->in_round) {
-		scope_timer_start(&w->scope, &w->postponement, ROUND_POLL_MS,
-				  postponement_fire, w);
-		return;
-	}
-	for (size_t i = 0; i < w->postponed.n; i++) {
-		old_store_enqueue(w, w->postponed.keys[i]);
-	}
-	old_store_clear_postponed(w);
-}
-
-static void postpone(struct old_store *w, struct slice key)
-{
-	if (w->postponed.n == 0) {
-		LOG_INFO("missing znodes of the old store are judged later",
-			 LOG_S("route", w->back->conf.name),
-			 LOG_S("error", w->chunk.primary.err.text));
-		scope_timer_start(&w->scope, &w->postponement, RETRY_MS,
-				  postponement_fire, w);
-	}
-	push(&w->postponed, key);
 }
 
 /* A saved row can settle a client change without any event at the old store:
@@ -196,49 +157,6 @@ static const char *compare_with_row(const struct old_store *w, size_t i,
 	return client_change_kind(w->env, &in->target, in->row);
 }
 
-/* A missing znode may be a container that the server has removed, if it was
- * empty. A row's hash cannot show that if it includes an ACL. */
-static bool needs_primary(const struct old_store *w,
-			  const struct reconcile_in *in, const char *kind)
-{
-	return kind != NULL && client_change_lacks_copy(&in->target, in->row) &&
-	       command_option_is(store_uri(w->store), "acls", "copy") &&
-	       w->env->mapping == MAPPING_NONE;
-}
-
-/* A primary that has just failed is not asked, or each chunk would wait for it.
- */
-void old_store_read_primary(struct old_store *w)
-{
-	struct chunk *c = &w->chunk;
-
-	c->stage = CHUNK_READS_PRIMARY;
-	c->primary =
-	    (struct named){.store = w->env->source, .cb = read_cb, .data = c};
-	for (size_t i = 0; w->postponed.n == 0 && i < c->n; i++) {
-		struct reconcile_in in;
-		const char *kind = compare_with_row(w, i, &in);
-
-		if (needs_primary(w, &in, kind)) {
-			named_add(&c->primary, w->round.keys[c->pos + i]);
-		}
-	}
-	scope_begin(&w->scope, &c->reading, cancel_read, &c->primary);
-	named_start(&c->primary);
-}
-
-static bool was_read_at_primary(const struct chunk *c, struct slice key)
-{
-	return c->primary.err.status == KV_OK && named_has(&c->primary, key);
-}
-
-static bool is_empty_at_primary(const struct chunk *c, struct slice key)
-{
-	const struct store_pair *pair = named_find(&c->primary, key);
-
-	return pair != NULL && !pair->unreadable && pair->value.n == 0;
-}
-
 bool old_store_is_returned_parent(const struct reconcile_in *in)
 {
 	return in->target.present &&
@@ -264,15 +182,6 @@ static void judge(struct old_store *w, size_t i)
 	struct reconcile_in in;
 	const char *kind = compare_with_row(w, i, &in);
 
-	if (needs_primary(w, &in, kind)) {
-		if (!was_read_at_primary(c, key)) {
-			postpone(w, key);
-			return;
-		}
-		if (is_empty_at_primary(c, key)) {
-			kind = NULL;
-		}
-	}
 	if (kind == NULL && old_store_is_returned_parent(&in)) {
 		copy_again(w, key);
 	}

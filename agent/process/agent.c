@@ -60,6 +60,7 @@ void agent_maybe_finish(struct agent *a)
 	turns_clear(&a->verifies.requested);
 	turns_clear(&a->audits.turns.scheduled);
 	turns_clear(&a->audits.turns.requested);
+	raisers_clear(&a->raisers);
 	turns_clear(&a->previews);
 	turns_clear(&a->rejoins);
 	turns_clear(&a->comparisons);

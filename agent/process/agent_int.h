@@ -15,6 +15,7 @@
 #include "agent/process/usage.h"
 #include "agent/rules/backoff.h"
 #include "agent/survey/survey.h"
+#include "agent/upkeep/parents/raisers.h"
 
 /* The primary marks of a route's two stores, and the best cut row of them. */
 struct agent_marks {
@@ -152,6 +153,7 @@ struct agent {
 	/* Other scans have their own queues, so that no kind delays another. */
 	struct verify_turns verifies;
 	struct audit_turns audits;
+	struct raisers raisers;
 	struct turns previews; /* of cutovers and --forget */
 	struct turns rejoins;
 	/* Applications wait for these three: see cutover_step.c. */

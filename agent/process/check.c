@@ -10,6 +10,7 @@
 #include "agent/rules/filter.h"
 #include "agent/rules/prefix_value.h"
 #include "agent/rules/slips.h"
+#include "agent/upkeep/rights/open_target.h"
 #include "agent/write/shared.h"
 #include "store/internal/nesting.h"
 
@@ -497,6 +498,34 @@ static int warn_of_sequential_names(const struct stores_of_conf *p,
 	return rv;
 }
 
+static int check_open_targets(const struct store_registry *registry,
+			      const struct stores_of_conf *p,
+			      struct conf_mistakes *all, struct kv_err *err)
+{
+	int rv = KV_OK;
+
+	for (size_t i = 0; i < p->n && rv == KV_OK; i++) {
+		const struct pair_end *end = &p->ends[i];
+		unsigned source = 0, target = 0;
+
+		if (store_has_counters(end->target, end->source)) {
+			rv = store_backup_flags(registry, end->conf->source,
+						end->conf->target, false,
+						&source, &target, err);
+		}
+		if (rv == KV_OK &&
+		    open_target_check_uris(end->source, end->target,
+					   (target & STORE_COPIES_ACLS) != 0,
+					   err) != KV_OK) {
+			err->status = KV_BAD_ARGUMENT;
+			rv = kv_wrap(err, "%s:%u: route '%s'", all->path,
+				     end->conf->line, end->conf->name);
+			rv = conf_mistake(all, rv, err);
+		}
+	}
+	return rv;
+}
+
 int check_routes(const struct store_registry *registry, const struct conf *conf,
 		 struct conf_mistakes *all, char **shared, struct kv_err *err)
 {
@@ -505,6 +534,10 @@ int check_routes(const struct store_registry *registry, const struct conf *conf,
 
 	if (rv == KV_OK) {
 		rv = check_each(conf, &p, all, err);
+	}
+	/* An agent starts, and refuses only those routes. */
+	if (rv == KV_OK && all->warnings != NULL) {
+		rv = check_open_targets(registry, &p, all, err);
 	}
 	if (rv == KV_OK && all->warnings != NULL) {
 		rv = warn_of_strict(&p, all->warnings, err);

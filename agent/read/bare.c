@@ -27,11 +27,7 @@ bool bare_fill(const struct merge_item *item, struct reconcile_in *in)
 {
 	if (item->source != NULL && item->source_is_bare &&
 	    item->refused == NULL) {
-		/* Only its ACL may show that a missing copy was empty. */
-		bool may_be_container =
-		    item->target == NULL && in->copy_predates_switch;
-
-		if (!source_is_as_saved(item) || may_be_container) {
+		if (!source_is_as_saved(item)) {
 			return false;
 		}
 		in->source.hash = item->row->hash;

@@ -4,6 +4,7 @@
  * check these keys again. */
 #include "agent/read/diff.h"
 
+#include "agent/context/env_counters.h"
 #include "agent/read/forecast.h"
 #include "agent/rules/backoff.h"
 #include "agent/rules/content.h"
@@ -18,8 +19,11 @@
 #include "store/internal/directories.h"
 #include "store/internal/page_nodes.h"
 #include "store/internal/source.h"
+#include "store/internal/znode_acl.h"
 
 #define PENDING_BYTES ((size_t)1024 * 1024)
+/* A following route passes a counter on within this time. */
+#define COUNTER_MS 2500
 
 enum stage {
 	STAGE_MERGE,  /* the streams are joined */
@@ -36,6 +40,9 @@ struct diff {
 	struct merge *merge;
 	enum stage stage;
 	bool merge_ended;
+	bool compares_counters;
+	bool has_waited;   /* for the counters of the pending keys */
+	bool found_behind; /* so it waits no more */
 	/* Keys that differed in the merge. */
 	struct arena arena;
 	struct diff_entry pending[DIFF_KEYS];
@@ -67,7 +74,7 @@ struct diff {
 const char *diff_kind_name(enum diff_kind kind)
 {
 	static const char *const names[] = {"missing", "extra", "changed",
-					    "unreadable"};
+					    "unreadable", "behind"};
 
 	return names[kind];
 }
@@ -154,6 +161,18 @@ static void retry_later(struct diff *d, const struct kv_err *err)
 
 /* ---- reading the pending keys again ---------------------------------------*/
 
+static uint64_t acl_version_of(const struct store_pair *pair)
+{
+	return pair->acl_stamp != 0 ? pair->acl_stamp : pair->index;
+}
+
+bool diff_lacks_acl(const struct diff_entry *e, const struct diff_side *source,
+		    const struct diff_side *target)
+{
+	return e->source_acl != 0 && source->acl_version == e->source_acl &&
+	       target->acl_version == e->target_acl;
+}
+
 struct diff_side diff_side_of(const struct store_pair *pair)
 {
 	if (pair == NULL) {
@@ -165,6 +184,8 @@ struct diff_side diff_side_of(const struct store_pair *pair)
 	    .is_empty = !pair->unreadable && pair->value.n == 0,
 	    .is_made_parent = pair->directory && store_is_made_parent(pair),
 	    .index = pair->index,
+	    .acl_version = acl_version_of(pair),
+	    .counter = pair->counter,
 	    .hash = content_hash(content_of_pair(pair))};
 }
 
@@ -208,7 +229,13 @@ static bool set_kind(struct diff_entry *e)
 			return true;
 		}
 		e->kind = DIFF_CHANGED;
-		return !kv_hash_eq(&e->source.hash, &e->target.hash);
+		if (!kv_hash_eq(&e->source.hash, &e->target.hash) ||
+		    diff_lacks_acl(e, &e->source, &e->target)) {
+			return true;
+		}
+		e->kind = DIFF_BEHIND;
+		return e->target.counter <
+		       KV_MIN(e->counter, e->source.counter);
 	}
 	e->kind = e->source.present ? DIFF_MISSING : DIFF_EXTRA;
 	return e->source.present || e->target.present;
@@ -239,6 +266,7 @@ static void report_pending(struct diff *d)
 	for (i = 0; i < d->n_pending; i++) {
 		bool differs = set_kind(&d->pending[i]);
 
+		d->found_behind |= differs && d->pending[i].kind == DIFF_BEHIND;
 		if (!differs && d->pending[i].source.present) {
 			d->equal++;
 		}
@@ -250,6 +278,7 @@ static void report_pending(struct diff *d)
 	}
 	d->n_pending = 0;
 	d->pending_bytes = 0;
+	d->has_waited = false;
 	if (d->merge_ended) {
 		end_ok(d);
 	} else if (report_reached(d)) {
@@ -305,6 +334,18 @@ static void search_lists(struct diff *d)
 	job_submit(d->p.worker, &d->job, list_work, list_done);
 }
 
+static bool must_wait_for_counter(struct diff *d)
+{
+	for (size_t i = 0;
+	     !d->has_waited && !d->found_behind && i < d->n_pending; i++) {
+		if (set_kind(&d->pending[i]) &&
+		    d->pending[i].kind == DIFF_BEHIND) {
+			return true;
+		}
+	}
+	return false;
+}
+
 static void read_cb(struct named *read)
 {
 	struct diff *d = read->data;
@@ -320,6 +361,9 @@ static void read_cb(struct named *read)
 		retry_later(d, &read->err);
 	} else if (d->stage == STAGE_SOURCE) {
 		read_side(d, STAGE_TARGET);
+	} else if (must_wait_for_counter(d)) {
+		d->has_waited = true;
+		sched_timer_start(d->p.sched, &d->retry, COUNTER_MS);
 	} else if (d->p.owned) {
 		search_lists(d);
 	} else {
@@ -372,6 +416,20 @@ static bool is_left_out(const struct diff *d, const struct merge_item *item)
 	return diff_is_excused(item->row, item->source != NULL);
 }
 
+static bool lacks_acl(const struct merge_item *item)
+{
+	return item->source != NULL && item->target != NULL &&
+	       (item->acl.verdict == ACL_WRITE ||
+		item->acl.verdict == ACL_REFUSE);
+}
+
+static bool is_behind(const struct diff *d, const struct merge_item *item)
+{
+	return d->compares_counters && item->source != NULL &&
+	       item->target != NULL &&
+	       item->target->counter < item->source->counter;
+}
+
 /* A directory that only the target has is not a difference, unless it is the
  * copy of a key. Neither is a directory without attributes that only the source
  * has, unless it was mirrored: a flat target needs no directories, and no
@@ -384,14 +442,16 @@ static bool item_differs(const struct diff *d, const struct merge_item *item)
 			!(item->target->directory || item->target->hidden));
 	}
 	if (item->target == NULL) {
-		bool needs_attrs = item->source->attrs.n > 0 &&
-				   store_kept(d->p.source) == STORE_KEPT_NONE &&
-				   !store_is_remnant(d->p.source, item->source);
+		bool needs_attrs =
+		    znode_acl_remove(item->source->attrs).n > 0 &&
+		    store_kept(d->p.source) == STORE_KEPT_NONE &&
+		    !store_is_remnant(d->p.source, item->source);
 
 		return !item->source->directory || needs_attrs ||
 		       reconcile_row_is_at_both(item->row);
 	}
-	return !content_eq(content_of_pair(item->source),
+	return lacks_acl(item) || is_behind(d, item) ||
+	       !content_eq(content_of_pair(item->source),
 			   content_of_pair(item->target));
 }
 
@@ -410,6 +470,11 @@ static void add_pending(struct diff *d, const struct merge_item *item)
 			   !prefix_value_is_key(NULL, item->row),
 	    .key = slice_dup(&d->arena, item->key),
 	    .source_key = slice_dup(&d->arena, item->source_key)};
+	if (lacks_acl(item)) {
+		e->source_acl = acl_version_of(item->source);
+		e->target_acl = acl_version_of(item->target);
+	}
+	e->counter = is_behind(d, item) ? item->source->counter : 0;
 	d->pending_bytes += item->key.n;
 	d->pending_bytes += pair_size(item->source);
 	d->pending_bytes += pair_size(item->target);
@@ -428,12 +493,18 @@ static bool is_due(const struct diff *d, const struct merge_item *item)
 static bool item_cb(void *ctx, const struct merge_item *item)
 {
 	struct diff *d = ctx;
+	struct merge_item without_row;
 	bool due;
 
 	if (d->stage != STAGE_MERGE || d->closing) {
 		return false;
 	}
 	note_answer(d);
+	if (!d->p.owned) {
+		without_row = *item;
+		without_row.row = NULL;
+		item = &without_row;
+	}
 	d->count++;
 	if (d->p.forecast != NULL) {
 		forecast_add_item(d->p.forecast, item);
@@ -547,28 +618,30 @@ struct diff *diff_open(const struct diff_params *p)
 	const struct store_caps *to =
 	    p->target == NULL ? from : store_capabilities(p->target);
 	struct diff *d = kv_calloc(1, sizeof *d);
-	struct merge_params mp = {.sched = p->sched,
-				  .source = p->source,
-				  .target = p->target,
-				  .conf = p->conf,
-				  .worker = p->worker,
-				  .state = p->state,
-				  .route = p->route,
-				  .sort_only = !p->owned,
-				  .shows_foreign_prefix = !p->owned,
-				  .count = true,
-				  .after = p->after,
-				  .has_witnesses = p->has_witnesses,
-				  .source_now = p->source_now,
-				  .source_epoch = p->source_epoch,
-				  .target_epoch = p->target_epoch,
-				  .reads = p->reads,
-				  .source_page = page_cb,
-				  .acls = p->forecast != NULL ? STORE_ACLS_ALL
-							      : STORE_ACLS_NONE,
-				  .item = item_cb,
-				  .end = end_cb,
-				  .ctx = d};
+	struct merge_params mp = {
+	    .sched = p->sched,
+	    .source = p->source,
+	    .target = p->target,
+	    .conf = p->conf,
+	    .worker = p->worker,
+	    .state = p->state,
+	    .route = p->route,
+	    .sort_only = p->route == 0,
+	    .shows_foreign_prefix = !p->owned,
+	    .count = true,
+	    .after = p->after,
+	    .has_witnesses = p->has_witnesses,
+	    .source_now = p->source_now,
+	    .source_epoch = p->source_epoch,
+	    .target_epoch = p->target_epoch,
+	    .reads = p->reads,
+	    .source_page = page_cb,
+	    .acls = p->acls != NULL
+			? *p->acls
+			: acl_policy_between(p->source, p->target, false),
+	    .item = item_cb,
+	    .end = end_cb,
+	    .ctx = d};
 
 	PRE(!p->owned || (p->worker != NULL && p->state != NULL));
 	d->p = *p;
@@ -578,9 +651,15 @@ struct diff *diff_open(const struct diff_params *p)
 	    bring_back_reads_paths(p->source, p->target), to->hierarchical);
 	d->pending_max = KV_MIN(DIFF_KEYS, KV_MIN(from->max_ops, to->max_ops));
 	d->pending_max = KV_MAX(d->pending_max, 1);
+	d->compares_counters = !p->owned && p->target != NULL &&
+			       store_has_counters(p->target, p->source) &&
+			       counters_are_kept(p->conf, p->source, p->target);
 	d->retry.fire = retry_fire;
 	d->deadline.fire = deadline_fire;
 	mp.mapping = d->mapping;
+	mp.with_target_acls = mp.acls.target != NULL && p->route == 0 &&
+			      p->conf->n_include + p->conf->n_exclude == 0;
+	mp.with_source_acls = mp.with_target_acls || p->forecast != NULL;
 	d->merge = merge_open(&mp);
 	return d;
 }

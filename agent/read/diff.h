@@ -18,7 +18,8 @@ enum diff_kind {
 	DIFF_MISSING, /* the target lacks it */
 	DIFF_EXTRA,   /* the source lacks it */
 	DIFF_CHANGED,
-	DIFF_UNREADABLE /* both have it, and one does not let it be read */
+	DIFF_UNREADABLE, /* both have it, and one does not let it be read */
+	DIFF_BEHIND /* only the target's counter of sequential names is lower */
 };
 
 struct diff_side {
@@ -28,6 +29,8 @@ struct diff_side {
 	bool is_made_parent; /* see store_is_made_parent */
 	uint64_t index;
 	struct kv_hash hash;
+	uint64_t acl_version; /* it changes with the ACL */
+	uint32_t counter;
 };
 
 struct diff_entry {
@@ -39,9 +42,16 @@ struct diff_entry {
 	uint64_t source_at; /* the source's index as of which it has this */
 	struct diff_side source;
 	struct diff_side target;
+	/* The copy lacked its ACL when the two had these versions; or 0. */
+	uint64_t source_acl, target_acl;
+	uint32_t counter; /* 0, or the source's, which the copy lacked */
 };
 
-/* "missing", "extra", "changed", "unreadable". */
+/* Does the copy still lack its ACL? */
+bool diff_lacks_acl(const struct diff_entry *e, const struct diff_side *source,
+		    const struct diff_side *target);
+
+/* "missing", "extra", "changed", "unreadable", "behind". */
 const char *diff_kind_name(enum diff_kind kind);
 
 /* The most keys that are read again together. */
@@ -67,7 +77,11 @@ struct diff_params {
 	bool with_outdated;
 	struct worker *worker;
 	struct state *state;
+	/* Without `owned`, this may be 0. Otherwise its ledger shows which ACLs
+	 * need not be read. */
 	int64_t route;
+	/* NULL: the rules for ACLs are those of a plain route. */
+	const struct acl_policy *acls;
 	/* End with KV_TIMED_OUT when no store has answered for this long. 0:
 	 * never. */
 	uint64_t timeout_ms;

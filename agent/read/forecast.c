@@ -11,6 +11,7 @@
 #include "store/internal/page_nodes.h"
 #include "store/internal/prefix_key.h"
 #include "store/internal/unreadable.h"
+#include "store/internal/znode_acl.h"
 
 /* Where an API server keeps its objects by default. */
 #define KUBERNETES_PREFIX "/registry"
@@ -146,6 +147,9 @@ static void add_pair(struct forecast *f, const struct store_pair *p)
 	if (f->inventory != NULL) {
 		add_to_inventory(f, p);
 	}
+	if (znode_acl_is_set(p->attrs)) {
+		add_attribute(f, p->key, true);
+	}
 	if (is_leased) {
 		finding_add_key(&f->seen[FINDING_LEASES], p->key);
 	}
@@ -165,6 +169,9 @@ static void add_node(struct forecast *f, const struct store_node *node)
 	if (forecast_is_unlisted(f->conf, node)) {
 		finding_add_key(&f->seen[FINDING_UNLISTED], node->key);
 	}
+	if (node->is_protected && passes) {
+		add_attribute(f, node->key, true);
+	}
 	if (node->is_hidden && passes) {
 		finding_add_key(&f->seen[FINDING_HIDDEN], node->key);
 	}
@@ -182,7 +189,7 @@ static void add_dropped(struct forecast *f, const struct store_dropped *k)
 	if (!filter_pass(f->conf, k->key)) {
 		return;
 	}
-	add_attribute(f, k->key, k->attr == STORE_ATTR_ACL);
+	add_attribute(f, k->key, false);
 	if (!filter_skips(f->conf, k->leased) && dropped->n++ == 0) {
 		dropped->attr = k->attr;
 		(void)slice_print(k->key, dropped->key, sizeof dropped->key);

@@ -70,7 +70,7 @@ struct forecast *forecast_new(const struct conf_route *conf,
 /* NULL is allowed. */
 void forecast_free(struct forecast *f);
 
-/* The pages must be read with values and STORE_ACLS_ALL. */
+/* The pages must be read with values, and for an inventory with ACLs. */
 void forecast_add_page(struct forecast *f, const struct store_page *page);
 void forecast_add_item(struct forecast *f, const struct merge_item *item);
 bool forecast_source_is_empty(const struct forecast *f);

@@ -188,6 +188,14 @@ static void describe_leases(struct forecast *f)
 		 lease_advice(f->conf->leases));
 }
 
+static bool keeps_counters(const struct forecast *f)
+{
+	return is_backend(f->source, "zookeeper") &&
+	       is_backend(f->target, "zookeeper") &&
+	       f->conf->counters != CONF_COUNTERS_DROP &&
+	       f->conf->counters != CONF_COUNTERS_NAMES;
+}
+
 /* What to do about counters; NULL if none is lost. */
 static const char *counter_advice(const struct forecast *f)
 {
@@ -200,28 +208,11 @@ static const char *counter_advice(const struct forecast *f)
 		       "application that draws its IDs from one continue above "
 		       "it";
 	}
-	if (f->purpose == FORECAST_CUTOVER ||
-	    f->conf->counters == CONF_COUNTERS_KEEP) {
+	if (f->purpose == FORECAST_CUTOVER || keeps_counters(f)) {
 		return NULL;
 	}
-	return f->purpose == FORECAST_COPY
-		   ? "--counters keep raises them at the target, and so does a "
-		     "cutover"
-		   : "without counters: keep, new sequential names may repeat "
-		     "old ones";
-}
-
-static bool leaves_out_znodes(const struct store *st)
-{
-	const char *data = uri_option(store_uri(st), "data");
-
-	return data != NULL && strcmp(data, "all") != 0;
-}
-
-/* A parent that is no key loses its counter together with its last child. */
-static bool drops_empty_parents(const struct forecast *f)
-{
-	return leaves_out_znodes(f->source) || leaves_out_znodes(f->target);
+	return "with this setting of `counters`, new sequential names may "
+	       "repeat old ones";
 }
 
 static void describe_counters(struct forecast *f)
@@ -229,14 +220,8 @@ static void describe_counters(struct forecast *f)
 	const struct finding *seen = &f->seen[FINDING_COUNTERS_LOST];
 	const char *advice = counter_advice(f);
 
-	if (f->purpose == FORECAST_FAILOVER &&
-	    f->conf->counters == CONF_COUNTERS_KEEP) {
-		add(f, FINDING_COUNTERS_LOST, 1,
-		    "even with counters: keep, " LAST_NUMBERS_WARNING "%s",
-		    drops_empty_parents(f)
-			? "; with the option `data`, so can all those of a "
-			  "parent that was empty at times"
-			: "");
+	if (f->purpose == FORECAST_FAILOVER && keeps_counters(f)) {
+		add(f, FINDING_COUNTERS_LOST, 1, LAST_NUMBERS_WARNING);
 	}
 	if (advice == NULL) {
 		return;
@@ -350,16 +335,13 @@ static void describe_changed(struct forecast *f)
 {
 	const struct state_dropped *dropped = &f->saved.dropped;
 	struct finding *revision = &f->seen[FINDING_REVISION];
-	struct dropped_warning warning =
-	    dropped_warning_of(dropped, f->conf->source, f->conf->target);
 	char text[KV_ERR_TEXT_MAX];
 
-	if (dropped_text(&warning, text, sizeof text) != NULL) {
+	if (dropped_text(dropped, text, sizeof text) != NULL) {
 		struct finding *seen = &f->seen[FINDING_DROPPED];
 
 		(void)snprintf(seen->example, sizeof seen->example, "%s",
 			       dropped->key);
-		(void)dropped_brief(&warning, seen->brief, sizeof seen->brief);
 		add(f, FINDING_DROPPED, dropped->n, "%s", text);
 	}
 	describe_counters(f);
@@ -423,23 +405,6 @@ static void describe_lost_leases(struct forecast *f)
 	}
 }
 
-/* Without a state file, no count says whether the copies lack any ACLs. */
-static void describe_uncounted_acls(struct forecast *f)
-{
-	const struct uri *source = store_uri(f->source);
-	const struct state_dropped any = {.attr = STORE_ATTR_ACL};
-	struct dropped_warning warning =
-	    dropped_warning_of(&any, f->conf->source, f->conf->target);
-
-	if (f->saved.dropped.counted || f->has_all_pages ||
-	    warning.is_accepted || command_option_is(source, "acls", "copy")) {
-		return;
-	}
-	add(f, FINDING_DROPPED, command_has_zookeeper_login(source),
-	    "if znodes were protected, their ACLs were not copied: %s",
-	    warning.remedy);
-}
-
 static void describe_settings(struct forecast *f)
 {
 	bool may_exclude = f->has_all_pages ? f->seen[FINDING_EXCLUDED].n > 0
@@ -449,7 +414,6 @@ static void describe_settings(struct forecast *f)
 	    "keys that the route's include and exclude leave out were not "
 	    "mirrored");
 	describe_lost_leases(f);
-	describe_uncounted_acls(f);
 }
 
 void forecast_finish(struct forecast *f)

@@ -286,6 +286,7 @@ static void on_source_page(void *ctx, const struct store_page *page)
 	struct seed *s = ctx;
 
 	dropped_note_page(&s->dropped, page, true);
+	env_note_parents(s->env, page);
 	lease_warning_note_page(&s->env->lease_warning, page);
 	if (s->dry) {
 		forecast_add_page(s->forecast, page);
@@ -329,6 +330,7 @@ static void on_merge_end(void *ctx, const struct kv_err *err)
 		s->trouble(s, err);
 		return;
 	}
+	env_listing_ends(s->env);
 	filter_log_end(&s->filters);
 	dropped_log(&s->dropped);
 	s->merge_state = SEED_MERGE_OVER;
@@ -432,6 +434,22 @@ bool seed_is_idle(const struct seed *s)
 	return s->state == SEED_IDLE;
 }
 
+/* The pass of a cutover runs while the writers pause, so it reads no ACLs: the
+ * route that is cut has just compared them. That of a rejoin needs the ACLs of
+ * all values that it saves. */
+static void choose_acls(const struct route_env *env, struct merge_params *p)
+{
+	const struct conf_route *conf = env->conf;
+
+	if (env->adopt != NULL && !env->adopt->overwrites) {
+		return;
+	}
+	p->acls = env_acl_policy(env);
+	p->with_source_acls =
+	    env->lists.keys == 0 && conf->n_include + conf->n_exclude == 0;
+	p->with_target_acls = env->adopt != NULL;
+}
+
 void seed_start(struct seed *s, bool dry)
 {
 	struct route_env *env = s->env;
@@ -461,7 +479,6 @@ void seed_start(struct seed *s, bool dry)
 			   !needs_flags && env->adopt == NULL,
 	    .has_witnesses = env_has_witnesses(env) && !dry,
 	    .source_page = on_source_page,
-	    .acls = dry ? STORE_ACLS_ALL : STORE_ACLS_SAMPLE,
 	    .item = seed_item,
 	    .end = on_merge_end,
 	    .ctx = s};
@@ -469,6 +486,8 @@ void seed_start(struct seed *s, bool dry)
 	PRE(seed_is_idle(s) && s->merge == NULL);
 	drop_batches(s);
 	backlog_put_clear(&s->put);
+	choose_acls(env, &p);
+	env_listing_begins(env);
 	s->merge = merge_open(&p);
 	s->state = SEED_RUNNING;
 	pace_start(&s->pace, sched_now(env->sched));

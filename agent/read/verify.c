@@ -131,10 +131,11 @@ static enum verdict judge_suspect(const struct route_env *env,
 				  const struct diff_side *source)
 {
 	const struct diff_side *before = &s->e.source;
+	bool has_value = same_content(&s->target, source) ||
+			 same_content(&s->target, before);
 
-	if (same_content(&s->target, source) ||
-	    same_content(&s->target, before) || source->unreadable ||
-	    s->target.unreadable) {
+	if ((has_value && !diff_lacks_acl(&s->e, source, &s->target)) ||
+	    source->unreadable || s->target.unreadable) {
 		return EQUAL;
 	}
 	if (!same_side(source, before)) {
@@ -443,7 +444,9 @@ struct verify *verify_open(const struct verify_params *p)
 {
 	struct route_env *env = p->env;
 	struct verify *v = kv_calloc(1, sizeof *v);
+	struct acl_policy acls = env_acl_policy(env);
 	struct diff_params dp = {.sched = env->sched,
+				 .acls = &acls,
 				 .source = env->source,
 				 .target = env->target,
 				 .conf = env->conf,

@@ -1,10 +1,11 @@
 /* copy_back.c: the command that copies a route's target back to its source. */
 #include "agent/report/copy_back.h"
 
+#include "agent/context/env_counters.h"
 #include "agent/context/text/command_text.h"
-#include "agent/cutover/prefix_acl.h"
 #include "agent/process/agent_int.h"
 #include "agent/rules/slips.h"
+#include "store/internal/acls.h"
 #include "store/uri.h"
 
 bool copy_back_is_from_backup(const struct conf_route *conf)
@@ -22,12 +23,24 @@ bool copy_back_is_from_backup(const struct conf_route *conf)
 
 bool copy_back_loses_acls(const struct store *source)
 {
-	if (!store_has_counters(source, source) ||
-	    prefix_acl_is_left_out(source)) {
-		return false;
+	return store_has_counters(source, source) &&
+	       !store_copies_acls(source) && store_has_login(source);
+}
+
+/* The copies of a route that drops ACLs may be open, and its source may be open
+ * on purpose. */
+static char *uri_of_source(const struct agent_route *r)
+{
+	if (copy_back_loses_acls(r->source)) {
+		return command_with_option(r->conf.source, "inherit_acls",
+					   "yes");
 	}
-	return !store_carries_attrs(source) ||
-	       command_has_zookeeper_login(store_uri(source));
+	if (store_has_login(r->target) && !store_has_login(r->source) &&
+	    !store_copies_acls(r->source) &&
+	    store_uri(r->source)->n_endpoints > 0) {
+		return command_with_option(r->conf.source, "acls", "open");
+	}
+	return command_uri(r->conf.source);
 }
 
 static void add_word(char **line, const char *text)
@@ -78,7 +91,7 @@ char *copy_back_arguments(const struct agent_route *r, bool only_missing)
 {
 	const struct conf_route *conf = &r->conf;
 	bool source_has_counters = store_has_counters(r->source, r->source);
-	char *line = NULL, *source = command_uri_to_write(conf->source);
+	char *line = NULL, *source = uri_of_source(r);
 
 	add_uri(&line, conf->target,
 		copy_back_is_from_backup(conf) ? "&at=0s" : "");
@@ -101,9 +114,10 @@ char *copy_back_arguments(const struct agent_route *r, bool only_missing)
 	} else if (conf->prefix_value == CONF_PREFIX_VALUE_SKIP) {
 		add_option(&line, "--prefix-value", "skip");
 	}
-	if (conf->counters == CONF_COUNTERS_KEEP) {
-		add_option(&line, "--counters", "keep");
-	} else if (source_has_counters && !copy_back_is_from_backup(conf)) {
+	if (conf->counters == CONF_COUNTERS_ALL) {
+		add_option(&line, "--counters", "all");
+	} else if (source_has_counters && !copy_back_is_from_backup(conf) &&
+		   !counters_are_kept(conf, r->source, r->target)) {
 		add_option(&line, "--counters", "names");
 	}
 	if (conf->leases != CONF_LEASES_DROP) {

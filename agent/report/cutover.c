@@ -327,10 +327,6 @@ static void add_restore(json_t *object, const struct agent_route *r,
 	    bring_back_command(&mirror, BRING_BACK_TO_SOURCE, st->saved_file);
 
 	json_add_text(object, "restore", command);
-	json_add_text(object, "restore_warning",
-		      command_loses_acls(mirror.source)
-			  ? COMMAND_ACL_WARNING_FOR_MISSING
-			  : NULL);
 	kv_free(command);
 }
 

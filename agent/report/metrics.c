@@ -37,6 +37,8 @@ enum shown_reason {
 	SHOWN_NAME,
 	SHOWN_UNREADABLE,
 	SHOWN_DENIED,
+	SHOWN_ACL,
+	SHOWN_PARENT,
 	SHOWN_OTHER,
 	SHOWN_REASONS
 };
@@ -157,6 +159,8 @@ static const struct row rows[] = {
 	NEXT("reason=\"name\"", quarantine[SHOWN_NAME]),
 	NEXT("reason=\"unreadable\"", quarantine[SHOWN_UNREADABLE]),
 	NEXT("reason=\"denied\"", quarantine[SHOWN_DENIED]),
+	NEXT("reason=\"acl\"", quarantine[SHOWN_ACL]),
+	NEXT("reason=\"parent\"", quarantine[SHOWN_PARENT]),
 	NEXT("reason=\"other\"", quarantine[SHOWN_OTHER]),
 	FIRST("changes_total", COUNTER, "Keys put or deleted at the target, "
 	      "or found equal and adopted.",
@@ -286,6 +290,8 @@ static void fill(struct figures *f, const struct agent_route *r)
 	f->quarantine[SHOWN_NAME] = st.classes[STATE_CLASS_NAME];
 	f->quarantine[SHOWN_UNREADABLE] = st.classes[STATE_CLASS_UNREADABLE];
 	f->quarantine[SHOWN_DENIED] = st.classes[STATE_CLASS_DENIED];
+	f->quarantine[SHOWN_ACL] = st.classes[STATE_CLASS_ACL];
+	f->quarantine[SHOWN_PARENT] = st.classes[STATE_CLASS_PARENT];
 	f->quarantine[SHOWN_OTHER] = st.classes[STATE_CLASS_OTHER];
 	f->verify = st.verify;
 	f->verify_every_ms = agent_conf(r)->verify_every_ms;

@@ -213,17 +213,7 @@ static void add_warning(json_t *overview, const char *label, const char *text)
 static void add_dropped_warning(json_t *overview, const json_t *r,
 				const char *label)
 {
-	const char *brief = json_text_of(r, "attrs_dropped_brief");
-	char *text;
-
-	if (brief[0] == '\0') {
-		add_warning(overview, label,
-			    json_text_of(r, "attrs_dropped_reason"));
-		return;
-	}
-	text = kv_asprintf("%s; see status --verbose", brief);
-	add_warning(overview, label, text);
-	kv_free(text);
+	add_warning(overview, label, json_text_of(r, "attrs_dropped_reason"));
 }
 
 static void add_agent_warnings(json_t *overview, const json_t *ha)

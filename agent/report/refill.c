@@ -31,35 +31,12 @@ static void warn(json_t *list, const char *name, const char *fmt, ...)
 	json_array_append_new(list, warning);
 }
 
-static void warn_of_copied_acls(json_t *list, const struct refill_status *st)
-{
-	char keys[256];
-
-	if (st->prefix_warning != NULL) {
-		warn(list, "prefix_acl", "%c%s.",
-		     toupper((unsigned char)st->prefix_warning[0]),
-		     st->prefix_warning + 1);
-	}
-	if (st->kept_acls.n > 0) {
-		warn(list, "kept_acls",
-		     "%" PRIu64 " %s the source's ACL, such as %s, because the "
-		     "target's gives everybody more rights.",
-		     st->kept_acls.n,
-		     plural(st->kept_acls.n, "znode keeps", "znodes keep"),
-		     cutover_name_keys(&st->kept_acls, keys, sizeof keys));
-	}
-}
-
 static void warn_of_new_keys(json_t *list, const struct refill_status *st)
 {
 	if (st->lacks_acls) {
-		warn(
-		    list, "acls",
-		    "The route does not copy ACLs, so a new znode gets that of "
-		    "its parent. %s, or everybody can read them.",
-		    st->order.dry_run
-			? "Create protected parents first"
-			: "Set the ACLs of protected znodes again");
+		warn(list, "acls",
+		     "The target has no ACLs, so a new znode gets that of its "
+		     "parent.");
 	}
 	if (st->lacks_flags) {
 		warn(list, "flags",
@@ -151,14 +128,6 @@ static void warn_of_parents(json_t *list, const struct refill_status *st)
 		     st->counters_behind[0] != '\0' ? "; " : "",
 		     st->counters_behind);
 	}
-	if (parents->other_logins.n > 0) {
-		warn(list, "other_logins",
-		     "%" PRIu64 " existing %s " OTHER_LOGINS_WARNING ".",
-		     parents->other_logins.n,
-		     plural(parents->other_logins.n, "parent keeps its ACL,",
-			    "parents keep their ACLs,"),
-		     parents->other_logins.example);
-	}
 	if (parents->unsaved.n > 0) {
 		warn(
 		    list, "unsaved_acls",
@@ -190,10 +159,6 @@ static void add_saved(json_t *object, const struct refill_status *st)
 	json_add_text(object, "saved_file",
 		      st->saved > 0 ? st->saved_file : NULL);
 	json_add_text(object, "undo", undo);
-	json_add_text(object, "undo_warning",
-		      undo != NULL && command_loses_acls(st->source)
-			  ? COMMAND_ACL_WARNING_FOR_MISSING
-			  : NULL);
 	kv_free(undo);
 }
 
@@ -246,7 +211,6 @@ json_t *report_refill(struct agent *a, const struct refill_status *st)
 		warn_of_new_keys(warnings, st);
 	}
 	warn_of_values(warnings, st);
-	warn_of_copied_acls(warnings, st);
 	warn_of_parents(warnings, st);
 	json_add_bool(object, "paused", st->is_paused);
 	add_waiting(object, agent_find(a, st->name));

@@ -100,10 +100,6 @@ static json_t *describe(const struct files *f, const struct saved_name *file)
 	json_add_text(object, "file", path);
 	json_add_text(object, "restore", restore);
 	json_add_text(object, "command", command);
-	json_add_text(object, "warning",
-		      bring_back_warning(&r->stores, f->way));
-	json_add_text(object, "restore_warning",
-		      bring_back_warning(&r->stores, BRING_BACK_TO_TARGET));
 	json_add_text(object, "show_earlier", show_earlier);
 	json_add_bool(object, "of_loss", is_of_loss(f, file));
 	kv_free(path);
@@ -231,8 +227,7 @@ json_t *report_replaced(const struct report_replaced *r)
 	return object;
 }
 
-char *report_command_after_switch(const struct report_replaced *r,
-				  const char **warning)
+char *report_command_after_switch(const struct report_replaced *r)
 {
 	enum bring_back_way way = r->stores.target_is_primary
 				      ? BRING_BACK_TO_TARGET
@@ -247,7 +242,6 @@ char *report_command_after_switch(const struct report_replaced *r,
 	if (n == 0) {
 		return NULL;
 	}
-	*warning = bring_back_warning(&r->stores, way);
 	return bring_back_command(&r->stores, way, "FILE");
 }
 

@@ -27,10 +27,8 @@ json_t *report_replaced(const struct report_replaced *r) KV_MUSTCHECK;
 
 /* After a switch, the agent lacks the checkpoint that says which files have a
  * rehearsal's values. So this command has FILE, for the user to choose. For
- * kv_free; NULL if the route has no files on this machine. With a command, it
- * also sets `*warning`, as bring_back_warning() does. */
-char *report_command_after_switch(const struct report_replaced *r,
-				  const char **warning) KV_MUSTCHECK;
+ * kv_free; NULL if the route has no files on this machine. */
+char *report_command_after_switch(const struct report_replaced *r) KV_MUSTCHECK;
 
 /* The entries of its `bring_back` that have what the source has lost, as a new
  * array. */

@@ -38,7 +38,7 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 		     const struct report_process *p) KV_MUSTCHECK;
 
 /* Adds the members about attributes that a route does not copy. */
-void report_dropped(json_t *object, const struct dropped_warning *w);
+void report_dropped(json_t *object, const struct state_dropped *d);
 
 /* {"phase":"FOLLOWING","cutover":{...}}: the last cutover of the route since
  * the agent began; null: there was none. */

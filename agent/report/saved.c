@@ -369,8 +369,7 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	s.target = target;
 	s.stores = stores_of(f, &s, stores);
 	st->forgotten = s.stores.is_once ? 0 : last_forget(f, r);
-	st->dropped = dropped_warning_of(&r->checkpoint.dropped,
-					 s.stores.source, s.stores.target);
+	st->dropped = r->checkpoint.dropped;
 	if (removed) { /* it is not expected to work */
 		st->health.since_ms = s.updated_ms;
 	} else if (standby && cut->cut_ms == 0) {

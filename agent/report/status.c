@@ -30,17 +30,14 @@ static void add_positions(json_t *object, const struct route_status *s)
 	add_number(object, "lag_ms", s->lag_ms);
 }
 
-void report_dropped(json_t *object, const struct dropped_warning *w)
+void report_dropped(json_t *object, const struct state_dropped *d)
 {
-	const struct state_dropped *d = &w->keys;
 	char text[KV_ERR_TEXT_MAX];
 
 	add_number(object, "attrs_dropped",
 		   d->counted || d->n > 0 ? d->n : REPORT_UNKNOWN);
 	json_add_text(object, "attrs_dropped_reason",
-		      dropped_text(w, text, sizeof text));
-	json_add_text(object, "attrs_dropped_brief",
-		      dropped_brief(w, text, sizeof text));
+		      dropped_text(d, text, sizeof text));
 }
 
 static void add_counts(json_t *object, const struct route_status *s)
@@ -158,24 +155,6 @@ const char *report_difference_kind(enum state_difference_kind kind)
 	return names[kind];
 }
 
-static void add_parents(json_t *verify, const char *name,
-			const struct parent_finding *found)
-{
-	json_t *part, *paths;
-
-	if (found->n == 0) {
-		json_add_text(verify, name, NULL);
-		return;
-	}
-	part = json_add_object(verify, name);
-	add_number(part, "count", found->n);
-	paths = json_add_array(part, "paths");
-	for (size_t i = 0; i < found->n_paths; i++) {
-		json_array_append_new(paths, json_string(found->paths[i]));
-	}
-	json_add_text(part, "warning", found->warning);
-}
-
 /* What comparisons beside the stream have found. null: there was none. */
 static void add_verify(json_t *object, const struct verify_status *v)
 {
@@ -203,8 +182,6 @@ static void add_verify(json_t *object, const struct verify_status *v)
 		json_array_append_new(list, entry);
 	}
 	json_add_bool(part, "outdated", v->is_outdated);
-	add_parents(part, "open_parents", &v->parents.open);
-	add_parents(part, "outdated_parents", &v->parents.outdated);
 	if (v->began_ms == 0) {
 		json_add_text(part, "running", NULL);
 		return;
@@ -315,7 +292,6 @@ void status_json_replaced(json_t *object, const struct report_status *s)
 				    .forgotten = s->route.forgotten,
 				    .has_ha = s->ha.role != AGENT_ALONE};
 	json_t *replaced;
-	const char *warning = NULL;
 	char *command = NULL;
 
 	r.has_failed_over = s->route.awaits_rejoin;
@@ -323,11 +299,10 @@ void status_json_replaced(json_t *object, const struct report_status *s)
 	    s->primary != NULL && s->primary->side == MARK_TARGET;
 	replaced = report_replaced(&r);
 	if (s->primary != NULL && json_is_null(replaced)) {
-		command = report_command_after_switch(&r, &warning);
+		command = report_command_after_switch(&r);
 	}
 	(void)json_object_set_new(object, "replaced", replaced);
 	json_add_text(object, "replaced_command", command);
-	json_add_text(object, "replaced_warning", warning);
 	(void)json_object_set_new(object, "not_saved",
 				  not_saved_json(&s->route.not_saved));
 	kv_free(command);

@@ -154,7 +154,6 @@ void plan_add(struct plan *p, const struct seed_decision *d)
 		plan.bytes =
 		    plan.key.n + content_size(content_of_pair(d->item->source));
 		plan.value_bytes = d->item->source->value.n;
-		plan.is_new = !d->in->target.present;
 	}
 	count_row(p, d->item->key, d->in, d->out);
 	if (p->n > 0 || plan.verdict == RECONCILE_DELETE ||

@@ -49,15 +49,16 @@
 #include "store/store.h"
 
 /* The warning for a pair of two ZooKeepers. */
-#define SEQUENTIAL_NAMES_COLLIDE                                           \
-	"in a pair, both ZooKeepers assign the same sequential names, so " \
-	"creates can fail or overwrite each other; make sure that both "   \
-	"routes exclude all sequential znodes, such as queues"
+#define SEQUENTIAL_NAMES_COLLIDE                                              \
+	"in a pair, both ZooKeepers can give out the same sequential name, "  \
+	"which is then quarantined; create such znodes at one side only, or " \
+	"exclude them in both routes"
 
 /* What it means if a route does not continue an earlier ledger. */
 #define DELETED_KEYS_STAY \
 	"keys that the source has deleted meanwhile stay at the target"
 
+struct raisers;
 struct roster_verdict;
 struct route;
 
@@ -131,9 +132,9 @@ struct route_status {
 	uint64_t made_persistent;
 	char made_persistent_text[KV_ERR_TEXT_MAX];
 	uint64_t skipped; /* by the last scan, because of `leases: skip` */
-	struct dropped_warning dropped; /* attributes that are not copied */
-	bool is_session_overfull;	/* see context/keys/session.h */
-	const char *lease_warning;	/* or NULL */
+	struct state_dropped dropped; /* attributes that are not copied */
+	bool is_session_overfull;     /* see context/keys/session.h */
+	const char *lease_warning;    /* or NULL */
 	struct state_replaced replaced;
 	uint64_t saved_values; /* of those, since the start */
 	uint64_t would_save;   /* the same of a dry run */
@@ -151,7 +152,8 @@ struct route_status {
 	bool judges_deletes;  /* `held` may be out of date */
 	bool source_is_empty; /* the last scan found no key to copy */
 	struct verify_status verify;
-	const char *counters_behind; /* see counters.behind; or NULL */
+	bool keeps_counters;	     /* of another ZooKeeper */
+	const char *counters_behind; /* see counters.summary */
 	uint64_t reconciled_ms; /* when the last reconcile ended; 0: unknown */
 	uint64_t scanned;	/* keys that the reconcile has compared */
 	uint64_t written;	/* keys written since start */
@@ -233,7 +235,6 @@ const char *health_level_name(enum health_level level);
 struct route_plan {
 	enum reconcile_verdict verdict;
 	bool conflict;
-	bool is_new;		 /* the put creates the key */
 	bool spared;		 /* see reconcile_out */
 	struct slice key;	 /* the target's */
 	struct slice source_key; /* n == 0: no source key maps to it */
@@ -286,6 +287,10 @@ struct route_params {
 	struct turns *turns;
 	struct verify_turns *verifies; /* likewise */
 	struct audit_turns *audits;    /* likewise */
+	struct raisers *raisers;       /* NULL: the route has its own */
+	/* For asking a server what it allows without a login. NULL: it is not
+	 * asked. */
+	const struct store_registry *registry;
 	/* Likewise, limits the memory for their changes. */
 	struct permits *permits;
 	/* See history_check_share_memory(). NULL: no limit. */
@@ -466,6 +471,12 @@ bool route_has_as_of(struct route *r, uint64_t when_ms);
 /* Lets a pass continue that waits for its struct rescue; see
  * read/switch/adopt.h. */
 void route_go_on(struct route *r);
+
+/* ZooKeeper reports neither ACLs nor all counters, so this lists the source,
+ * and the target too if that is asked for. The second function says when all
+ * that it has found is copied or listed. */
+void route_audit_parents(struct route *r, bool with_target);
+bool route_has_audited_parents(const struct route *r);
 
 /* ---- counters of sequential names, see store_raise_counters() ---- */
 

@@ -155,7 +155,8 @@ static bool note_key(void *ctx, const struct merge_item *item)
 	struct route *r = ctx;
 	struct route_audit *a = &r->scan.audit;
 
-	if (!is_left_to_watch(a, item) && missed_in_listing(&r->env, item)) {
+	if ((!is_left_to_watch(a, item) && missed_in_listing(&r->env, item)) ||
+	    missed_acl(&r->env, item)) {
 		a->is_clean = false;
 	}
 	count_key(a, item);

@@ -133,6 +133,9 @@ void route_begin_prepare(struct route *r)
 	env_limit(&r->env, true);
 	copy_begin(&r->copy);
 	delete_reconcile_begins(&r->env);
+	if (r->env.history.source == HISTORY_REPLACED) {
+		env_forget_witnesses(&r->env);
+	}
 	if (r->p.dry_run) {
 		route_give_intents_to_scan(r);
 	} else {
@@ -231,22 +234,8 @@ static void on_left_out(struct left_out *b)
 	}
 }
 
-/* One route warns for both. It does not look for such names, because a queue is
- * often empty. */
-static void warn_of_sequential_names(const struct route_env *env)
-{
-	bool is_first_copy = env->pos.cp.index == 0;
-
-	if (is_first_copy && env->pair.active && env->pair.prefer_source &&
-	    store_has_counters(env->target, env->source)) {
-		LOG_WARN("check this route", LOG_S("route", env->conf->name),
-			 LOG_S("reason", SEQUENTIAL_NAMES_COLLIDE));
-	}
-}
-
 void route_begin_seed(struct route *r)
 {
-	warn_of_sequential_names(&r->env);
 	position_scan_begins(&r->env, r->follow.position);
 	r->scan.run = r->check.source.run;
 	r->scan.keys = r->env.lists.keys;

@@ -203,7 +203,8 @@ void route_status(const struct route *r, struct route_status *out)
 	out->counters = r->env.pos.cp.counters;
 	out->seeded = r->env.pos.cp.complete;
 	out->keys = r->env.lists.keys;
-	out->quarantine = r->env.lists.quarantine;
+	out->quarantine =
+	    r->env.lists.quarantine + r->env.lists.classes[STATE_CLASS_PARENT];
 	memcpy(out->classes, r->env.lists.classes, sizeof out->classes);
 	out->foreign = r->env.lists.foreign;
 	out->held_keys = r->env.lists.held;
@@ -224,8 +225,9 @@ void route_status(const struct route *r, struct route_status *out)
 	out->owes_audit = auditor_need(&r->auditor) == AUDIT_OWED;
 	out->past = store_past(r->env.source);
 	out->restored = restore_result(&r->files.restore);
-	out->dropped = dropped_warning_of(&r->env.pos.cp.dropped,
-					  r->p.conf->source, r->p.conf->target);
+	out->dropped = r->env.pos.cp.dropped;
+	out->keeps_counters =
+	    env_keeps_counters(&r->env) && !store_keeps_backups(r->env.source);
 	out->is_session_overfull = session_is_overfull(&r->env.session);
 	out->lease_warning = lease_warning_text(&r->env.lease_warning);
 	out->replaced = r->env.pos.cp.replaced;
@@ -250,9 +252,7 @@ void route_status(const struct route *r, struct route_status *out)
 		out->progress = copy_progress(&r->copy, r->stage >= STAGE_SEED);
 	}
 	verifier_status(&r->verify, &out->verify);
-	if (r->counters.behind[0] != '\0') {
-		out->counters_behind = r->counters.behind;
-	}
+	out->counters_behind = r->counters.summary;
 	out->reconciled_ms = r->reconciled_ms;
 	out->scanned = r->seed.scanned;
 	out->written = r->env.counts.written;

@@ -150,6 +150,8 @@ void route_begin_follow(struct route *r)
 	contest_follow(&r->contest);
 	hidden_follow(&r->hidden, r->previous == STAGE_FINISH);
 	auditor_follow(&r->auditor, last_listing(r));
+	guard_follow(&r->guard);
+	counters_follow(&r->counters);
 	target_watch_follow(&r->target);
 	left_out_watch_count(&r->left_out);
 	warn_of_no_keys(r);
@@ -182,6 +184,17 @@ static void note_position(struct route *r)
 	}
 }
 
+/* Nothing has reported the counters while there was no watch. */
+static void follow_counters_anew(struct route *r)
+{
+	counter_watch_follow(&r->counter_watch);
+	if (env_keeps_counters(&r->env)) {
+		env_recall_witnesses(&r->env);
+		counters_follow(&r->counters);
+		auditor_require(&r->auditor, false);
+	}
+}
+
 static void on_ready(struct follow *f, const struct store_origin *origin)
 {
 	struct route *r = f->ctx;
@@ -199,7 +212,7 @@ static void on_ready(struct follow *f, const struct store_origin *origin)
 		route_trouble(r, &err);
 	} else {
 		if (upkeep_may_work(&r->u)) {
-			counter_watch_follow(&r->counter_watch);
+			follow_counters_anew(r);
 		}
 		route_work_done(r, STAGE_WATCH);
 		note_position(r);

@@ -15,12 +15,14 @@ static enum route_stage after_load(const struct stage_facts *f)
 	return f->has_new_address ? STAGE_RECOGNIZE : STAGE_CHECK;
 }
 
+static enum route_stage after_access(const struct stage_facts *f)
+{
+	return f->reconciles ? STAGE_PREPARE : STAGE_RECOVER;
+}
+
 static enum route_stage after_audit(const struct stage_facts *f)
 {
-	if (!f->reconciles) {
-		return STAGE_RECOVER;
-	}
-	return f->checks_parents ? STAGE_PARENTS : STAGE_PREPARE;
+	return f->adopts ? after_access(f) : STAGE_ACCESS;
 }
 
 static enum route_stage after_check(const struct stage_facts *f)
@@ -46,7 +48,12 @@ static enum route_stage after_check(const struct stage_facts *f)
 	return f->needs_audit ? STAGE_AUDIT : after_audit(f);
 }
 
-/* Each of these needs other kinds of store, so at most one applies. */
+static enum route_stage after_parents(const struct stage_facts *f)
+{
+	return f->keeps_counters ? STAGE_COUNTERS : STAGE_RELEASE;
+}
+
+/* Each of these needs other kinds of store. */
 static enum route_stage after_single_pass(const struct stage_facts *f)
 {
 	if (f->writes_backup) {
@@ -55,7 +62,7 @@ static enum route_stage after_single_pass(const struct stage_facts *f)
 	if (f->restores_parents) {
 		return STAGE_RESTORE;
 	}
-	return f->keeps_counters ? STAGE_COUNTERS : STAGE_RELEASE;
+	return f->guards_parents ? STAGE_PARENTS : after_parents(f);
 }
 
 /* The work of the stage is done. */
@@ -84,8 +91,10 @@ static enum route_stage after_work(const struct stage_facts *f)
 		return STAGE_CHECK; /* the last check is out of date */
 	case STAGE_AUDIT:
 		return after_audit(f);
+	case STAGE_ACCESS:
+		return after_access(f);
 	case STAGE_PARENTS:
-		return STAGE_PREPARE;
+		return after_parents(f);
 	case STAGE_COUNT:
 		return STAGE_DOUBT;
 	case STAGE_PREPARE:

@@ -3,11 +3,11 @@
 /*
  * The first start of a plain mirror (WATCH only if the source reports deletes):
  *
- *   WAIT -> LOAD -> CHECK -> PREPARE -> RECOVER -> WATCH -> SEED -> QUIET -> BACKLOG -> FINISH -> FOLLOW
+ *   WAIT -> LOAD -> CHECK -> ACCESS -> PREPARE -> RECOVER -> WATCH -> SEED -> QUIET -> BACKLOG -> FINISH -> FOLLOW
  *
  * A restart that resumes at the checkpoint:
  *
- *   WAIT -> LOAD -> CHECK -> RECOVER -> FOLLOW
+ *   WAIT -> LOAD -> CHECK -> ACCESS -> RECOVER -> FOLLOW
  *
  * With the special cases:
  *
@@ -18,17 +18,16 @@
  *                            +-> TURN -> CHECK
  *                            +-> COUNT -> DOUBT -> HELD    (it is in doubt)
  *                            +-> DOUBT -> WAIT             (after an upgrade)
- *                            +-> AUDIT -> one of the next three
- *                            +-> RECOVER -> FOLLOW         (it resumes)
- *                            +-> PARENTS -> PREPARE        (a one-shot)
- *                            `-> PREPARE -> RECOVER -> WATCH -> SEED
+ *                            +-> AUDIT -> ACCESS
+ *                            `-> ACCESS -+-> RECOVER -> FOLLOW  (it resumes)
+ *                                        `-> PREPARE -> RECOVER -> WATCH -> SEED
  *
  *   SEED -> CATCHUP -> QUIET -> BACKLOG -> FINISH -+-> FOLLOW
- *                                                  +-> BACKUP ---.
- *                                                  +-> RESTORE --+
- *                                                  `-> COUNTERS -+-> RELEASE -> DONE
+ *                                                  +-> BACKUP --------------.
+ *                                                  +-> RESTORE -------------+
+ *                                                  `-> PARENTS -> COUNTERS -+-> RELEASE -> DONE
  *
- *   any stage, canceled -> WAIT, HELD or DONE
+*   any stage, canceled -> WAIT, HELD or DONE
  */
 /* clang-format on */
 #ifndef KV_STAGE_H
@@ -53,7 +52,7 @@ enum route_stage {
 	STAGE_LEASE,	 /* gets the lease at the target */
 	STAGE_TURN,	 /* waits while other routes reconcile */
 	STAGE_AUDIT,	 /* is any source key older than its ledger row? */
-	STAGE_PARENTS,	 /* one-shot: warns of parents with a wrong ACL */
+	STAGE_ACCESS,	 /* could everybody read the copies? */
 	STAGE_COUNT,	 /* in doubt: counts what a reconcile would destroy */
 	STAGE_DOUBT,	 /* saves the doubt, or that there is none */
 	STAGE_RECOVER,	 /* settles writes that an earlier run left open */
@@ -66,6 +65,7 @@ enum route_stage {
 	STAGE_FINISH,  /* saves the checkpoint of the reconcile */
 	STAGE_BACKUP,  /* one-shot: saves its manifest in the target file */
 	STAGE_RESTORE, /* one-shot: restores the parents of a ZooKeeper */
+	STAGE_PARENTS, /* one-shot: gives the parents their ACLs */
 	STAGE_COUNTERS, /* one-shot: raises the counters of sequential names */
 	STAGE_RELEASE,	/* one-shot: checks once whether held deletes may go */
 	STAGE_FOLLOW,	/* copies each change of the source to the target */
@@ -95,7 +95,7 @@ struct stage_facts {
 	bool keeps_counters;
 	bool writes_backup;
 	bool restores_parents;
-	bool checks_parents;
+	bool guards_parents;
 
 	bool has_new_address; /* the result of LOAD */
 

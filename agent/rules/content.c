@@ -7,7 +7,8 @@
 bool content_eq(struct content a, struct content b)
 {
 	return !a.unreadable && !b.unreadable && slice_eq(a.value, b.value) &&
-	       slice_eq(a.attrs, b.attrs) && a.leased == b.leased;
+	       slice_eq(znode_acl_remove(a.attrs), znode_acl_remove(b.attrs)) &&
+	       a.leased == b.leased;
 }
 
 struct kv_hash content_leased_hash(struct kv_hash plain)
@@ -20,7 +21,7 @@ struct kv_hash content_leased_hash(struct kv_hash plain)
 	return kv_hash(slice_of(bytes, sizeof bytes));
 }
 
-struct kv_hash content_hash(struct content c)
+struct kv_hash content_hash_with_acl(struct content c)
 {
 	struct kv_hash parts[2] = {kv_hash(c.value)};
 	struct kv_hash plain = parts[0];
@@ -30,6 +31,12 @@ struct kv_hash content_hash(struct content c)
 		plain = kv_hash(slice_of(parts, sizeof parts));
 	}
 	return c.leased ? content_leased_hash(plain) : plain;
+}
+
+struct kv_hash content_hash(struct content c)
+{
+	c.attrs = znode_acl_remove(c.attrs);
+	return content_hash_with_acl(c);
 }
 
 bool content_stands_in(const struct store *target,
@@ -58,10 +65,8 @@ struct store_pair content_as_null(const struct store *target,
 {
 	struct store_pair null = *pair;
 
-	null.attrs = store_capabilities(target)->null_attrs;
-	if (znode_acl_is_set(pair->attrs)) {
-		null.attrs = znode_acl_replace(arena, null.attrs, pair->attrs);
-	}
+	null.attrs = znode_acl_replace(
+	    arena, store_capabilities(target)->null_attrs, pair->attrs);
 	return null;
 }
 

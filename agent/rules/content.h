@@ -2,7 +2,9 @@
  * beside it, and whether the key is leased.
  *
  * Everything that compares, hashes, counts or copies the content of a key uses
- * these functions, so that no part is forgotten. */
+ * these functions, so that no part is forgotten. The attributes may include an
+ * ACL. It travels with the content, but a copy may rightly have another, so it
+ * is neither compared nor hashed: see acl.h. */
 #ifndef KV_CONTENT_H
 #define KV_CONTENT_H
 
@@ -15,8 +17,10 @@ struct content {
 			       route understand them */
 	bool unreadable;    /* the store does not let it be read: the content is
 			       unknown and cannot be carried */
-	bool leased; /* the key goes when its lease ends; reported only with
-			`leases: keep` */
+	bool leased;	/* the key goes when its lease ends; reported only with
+			   `leases: keep` */
+	bool lacks_acl; /* these two are as in store_pair */
+	uint64_t acl_stamp;
 };
 
 static inline struct content content_of(struct slice value, struct slice attrs)
@@ -32,6 +36,8 @@ static inline struct content content_of_pair(const struct store_pair *p)
 
 	c.unreadable = p->unreadable;
 	c.leased = p->leased;
+	c.lacks_acl = p->lacks_acl;
+	c.acl_stamp = p->acl_stamp;
 	return c;
 }
 
@@ -53,6 +59,8 @@ bool content_eq(struct content a, struct content b);
 /* The hash that ledger, intents and journal keep. For a plain key without
  * attributes it is the hash of the value. */
 struct kv_hash content_hash(struct content c);
+/* The same with its ACL, as in the ledgers of releases up to 1.1. */
+struct kv_hash content_hash_with_acl(struct content c);
 /* The hash that the same content has on a lease. */
 struct kv_hash content_leased_hash(struct kv_hash plain);
 

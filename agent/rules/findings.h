@@ -31,7 +31,6 @@
 	X(EXPIRED,      "expired",         false) \
 	X(STALE,        "stale",           false) \
 	X(UNFIT,        "only_copy",       false) \
-	X(ACLS,         "acls_lost",       false) \
 	X(DROPPED,      "dropped",         false) \
 	X(COUNTERS_LOST, "counters_lost",  false) \
 	X(PATTERN,      "pattern",         false) \

@@ -182,7 +182,8 @@ static void page_work(void *ctx)
 static bool can_be_watched(const struct known *k,
 			   const struct state_quarantined *q)
 {
-	if (slice_eq(q->key, slice_str(STORE_PREFIX_KEY))) {
+	if (slice_eq(q->key, slice_str(STORE_PREFIX_KEY)) ||
+	    q->class == STATE_CLASS_PARENT) {
 		return false;
 	}
 	return q->cause == STATE_CAUSE_SOURCE_HIDDEN ||

@@ -32,23 +32,6 @@ struct copy_result {
 	uint64_t ended_ms; /* sched_now() of then */
 };
 
-/* Parent znodes with the same fault; see rights/parent_check.h. */
-struct parent_finding {
-	uint64_t n;
-	char *
-	    *paths; /* of the first of them, in the store that has the fault */
-	size_t n_paths;
-	char *warning; /* what that means, and what to do; NULL if n is 0 */
-};
-#define PARENTS_NAMED 100
-
-struct parent_findings {
-	struct parent_finding open;	/* STORE_ACL_OPEN */
-	struct parent_finding outdated; /* STORE_ACL_DIFFERS */
-};
-
-struct store_parent;
-
 /* What comparisons beside the stream have found (`verify`). */
 struct verify_status {
 	uint64_t began_ms; /* of the one under way; 0: there is none */
@@ -62,9 +45,6 @@ struct verify_status {
 	uint64_t n[STATE_DIFFERENCES];	      /* keys that differ, by kind */
 	const struct state_difference *first; /* some of them */
 	size_t n_first;
-	struct parent_findings parents; /* not in the state file */
-	/* Likewise: see parent_check.source_prefix. NULL: it is unknown. */
-	const struct store_parent *source_prefix;
 };
 #define VERIFY_FIRST 3
 
@@ -106,23 +86,17 @@ struct restore_result {
 	bool is_partial;    /* its first copy has not ended */
 	bool has_foreign;   /* keys that its source lacked */
 	uint64_t uncovered; /* keys to restore that no manifest covers */
-	bool lacks_flags, lacks_acls, lacks_counters;
+	bool lacks_flags, lacks_counters;
 	bool has_counters;	      /* and the target gets them */
 	struct restore_paths unsaved; /* directories whose ACL is not known */
 	/* Directories that were deleted later, and that the filters leave out.
 	 */
 	struct restore_paths unselected;
-	/* Existing parents that keep other logins than the file has. `example`
-	 * names as many as fit. */
-	struct restore_paths other_logins;
 	uint64_t matches; /* keys and directories that pass the filters */
 	uint64_t created, closed, raised; /* directories, ACLs and counters */
 	uint64_t unfinished; /* parents; the first of them is in `why` */
 	struct kv_err why;
 };
-
-/* A counter that is farther behind is listed, not raised. */
-#define ROUTE_COUNTER_STEPS 1000000
 
 struct route_raise {
 	/* Called once, later. */

@@ -12,7 +12,7 @@ static uint64_t steps_of(const struct stall *s)
 {
 	const struct restore *restore = s->restore;
 
-	return s->raising->steps + s->raising->read + s->backup->req.read +
+	return counters_progress(s->counters) + s->backup->req.read +
 	       restore->req.read + restore->counters.steps +
 	       restore->counters.read;
 }

@@ -6,11 +6,12 @@
 
 #include "agent/upkeep/backup/backup.h"
 #include "agent/upkeep/backup/restore.h"
+#include "agent/upkeep/parents/counters.h"
 
 struct stall {
 	struct upkeep *u;
 	/* Long requests, whose steps are progress, too. */
-	const struct store_counters *raising;
+	const struct counters *counters;
 	const struct backup *backup;
 	const struct restore *restore;
 	uint64_t timeout_ms;

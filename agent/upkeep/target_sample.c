@@ -90,7 +90,7 @@ static bool may_vanish(const struct route_env *env, const struct state_row *row)
 	    env->conf->leases == CONF_LEASES_KEEP && env->leases.exists;
 	bool may_be_container =
 	    containers_predates(containers_cut_index(env), row) &&
-	    containers_was_empty(env, row, NULL);
+	    containers_was_empty(env, row);
 
 	return expects_deletes(env) || may_be_container ||
 	       (row->leased && !is_kept);

@@ -29,8 +29,7 @@ static bool is_empty_with(const struct state_row *row, struct slice attrs)
 }
 
 bool containers_was_empty(const struct route_env *env,
-			  const struct state_row *row,
-			  const struct store_pair *source)
+			  const struct state_row *row)
 {
 	const struct store_caps *caps = store_capabilities(env->target);
 
@@ -38,6 +37,5 @@ bool containers_was_empty(const struct route_env *env,
 		return false;
 	}
 	return is_empty_with(row, slice_of(NULL, 0)) ||
-	       is_empty_with(row, caps->null_attrs) ||
-	       (source != NULL && is_empty_with(row, source->attrs));
+	       is_empty_with(row, caps->null_attrs);
 }

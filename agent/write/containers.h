@@ -20,11 +20,8 @@ static inline bool containers_predates(uint64_t cut_index,
 	       row->version_b <= cut_index;
 }
 
-/* Is the row of a znode without data? If its hash includes an ACL, only the
- * source's key can show that, as long as it has the same ACL. `source` may be
- * NULL. */
+/* Is the row of a znode without data? */
 bool containers_was_empty(const struct route_env *env,
-			  const struct state_row *row,
-			  const struct store_pair *source);
+			  const struct state_row *row);
 
 #endif /* KV_CONTAINERS_H */

@@ -28,6 +28,9 @@ static bool is_plain(const struct route_env *env, const struct batch_item *it)
 	if (it->is_delete) {
 		return it->why == DELETE_REPORTED; /* the fuse counts others */
 	}
+	if (it->acl.verdict != ACL_KEEP) {
+		return false; /* an intent has no record of the ACL */
+	}
 	/* Only its exact version shows that a key on an old lease is ours, and
 	 * a repeated value may or may not get a new one. */
 	return !it->content.leased || !kv_hash_eq(&it->hash, &it->row.hash);

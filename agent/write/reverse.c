@@ -214,6 +214,7 @@ bool reverse_row(const struct route_env *env, const struct batch_item *it,
 	}
 	out->version_a = it->source_version.a;
 	out->version_b = it->source_version.b;
+	out->acl = acl_reverse(it->row.acl);
 	if (it->row.kind == STATE_ROW_OWNED) {
 		return true;
 	}

@@ -8,9 +8,34 @@
 
 #define ROW_LEASED ((uint64_t)256)
 
+#define ACL_BYTES (3 * sizeof(uint64_t))
+
+/* Most rows have no ACL, which takes no bytes. */
+static void pack_acl(struct pack *b, struct state_acl acl)
+{
+	if (state_acl_is_set(acl)) {
+		pack_u64(b, acl.hash);
+		pack_u64(b, acl.source);
+		pack_u64(b, acl.target);
+	}
+}
+
+static struct state_acl unpack_acl(struct slice bytes)
+{
+	struct unpack b = {.p = bytes.p, .n = bytes.n};
+	struct state_acl acl = {0};
+
+	if (bytes.n > 0) {
+		acl.hash = unpack_u64(&b);
+		acl.source = unpack_u64(&b);
+		acl.target = unpack_u64(&b);
+	}
+	return acl;
+}
+
 static int64_t row_sum(int64_t route, const struct state_row *r)
 {
-	uint8_t bytes[72];
+	uint8_t bytes[72 + ACL_BYTES];
 	struct pack b = {.p = bytes};
 
 	pack_u64(&b, (uint64_t)route);
@@ -23,6 +48,7 @@ static int64_t row_sum(int64_t route, const struct state_row *r)
 	if (r->kind == STATE_ROW_REVIVED) {
 		pack_u64(&b, r->revived_index);
 	}
+	pack_acl(&b, r->acl);
 	return sum_of(slice_of(b.p, b.n));
 }
 
@@ -48,6 +74,7 @@ static void row_read(struct sql *q, int64_t route, struct state_row *row)
 	memcpy(row->hash.b, hash.p, sizeof row->hash.b);
 	sum = sql_get_int(q);
 	row->leased = sql_get_int(q) != 0;
+	row->acl = unpack_acl(sql_get_blob(q));
 	row->revived_index = kind == STATE_ROW_REVIVED ? sql_get_u64(q) : 0;
 	if (sum != row_sum(route, row)) {
 		sql_stop(q, KV_BROKEN, "a ledger row has a wrong checksum");
@@ -173,12 +200,17 @@ int state_ledger_ends(struct state *st, int64_t route, size_t n,
 
 static void bind_row(struct sql *q, int64_t route, const struct state_row *r)
 {
+	uint8_t bytes[ACL_BYTES];
+	struct pack acl = {.p = bytes};
+
+	pack_acl(&acl, r->acl);
 	sql_u64(q, r->source_index);
 	sql_u64(q, r->version_a);
 	sql_u64(q, r->version_b);
 	sql_blob(q, slice_of(r->hash.b, sizeof r->hash.b));
 	sql_int(q, row_sum(route, r));
 	sql_int(q, r->leased ? 1 : 0);
+	sql_blob_copy(q, slice_of(acl.p, acl.n));
 	sql_u64(q, r->revived_index);
 	sql_int(q, route);
 	sql_blob(q, r->key);

@@ -69,6 +69,7 @@ struct state_row {
 	 * see those kinds. */
 	struct kv_hash hash;
 	uint64_t revived_index; /* only for REVIVED */
+	struct state_acl acl;	/* only if the route copies ACLs */
 };
 
 /* Most rules treat a special case like its base kind, so they call these four

@@ -11,6 +11,7 @@ static void each_key(struct coder *c, void *key)
 static void each_row(struct coder *c, void *element)
 {
 	struct state_row *x = element;
+	bool has_acl = state_acl_is_set(x->acl);
 
 	code_key(c, &x->key);
 	CODE(c, x->kind, STATE_ROW_KINDS - 1);
@@ -21,6 +22,12 @@ static void each_row(struct coder *c, void *element)
 	code_bool(c, &x->leased);
 	if (x->kind == STATE_ROW_REVIVED) {
 		code_u64(c, &x->revived_index);
+	}
+	code_bool(c, &has_acl);
+	if (has_acl) {
+		code_u64(c, &x->acl.hash);
+		code_u64(c, &x->acl.source);
+		code_u64(c, &x->acl.target);
 	}
 }
 

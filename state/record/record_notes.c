@@ -107,6 +107,10 @@ static struct state_row row_after(const struct state_row *before,
 		row.kind = STATE_ROW_OWNED;
 		row.hash = intent->hash;
 		row.leased = intent->leased;
+		if (intent->versioned) {
+			row.acl =
+			    before->acl; /* or the note is not conclusive */
+		}
 		infer_version(&row, before, intent, note);
 	}
 	return row;

@@ -7,6 +7,8 @@
 #include "state/fields.h"
 
 #define DAY_MS ((uint64_t)24 * 3600 * 1000)
+/* They are copied now, or not counted. */
+#define DROPPED_ACLS 2
 
 /* ---- rows
  *
@@ -255,6 +257,9 @@ static int convert(struct state *st, struct route_row *route,
 	    !(old->owners && cp->dropped.counted)) {
 		cp->complete = false;
 		cp->is_settings_pass = true;
+	}
+	if (cp->dropped.attr == DROPPED_ACLS) {
+		cp->dropped = (struct state_dropped){.counted = true};
 	}
 	return status;
 }

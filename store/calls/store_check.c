@@ -9,6 +9,8 @@
 #include "store/internal/limits.h"
 #include "store/internal/prefix_key.h"
 
+#define ANY_ATTRS (STORE_ATTRS | STORE_SHOWS_ACLS)
+
 struct slice check_strip_dir(struct slice dir)
 {
 	if (dir.n > 0 && dir.p[dir.n - 1] == '/') {
@@ -289,7 +291,7 @@ static int check_op(const struct store *st, const struct store_op *op,
 	size_t value = put ? op->value.n : 0;
 	size_t attrs = put ? op->attrs.n : 0;
 
-	if (attrs > 0 && (st->flags & STORE_ATTRS) == 0) {
+	if (attrs > 0 && (st->flags & ANY_ATTRS) == 0) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "write: key %s has attrs, and this %s store was "
 			       "not opened for them",
@@ -404,7 +406,7 @@ int check_page(const struct store_scan *req, struct kv_err *err)
 	}
 	for (i = 0; i < page->n; i++) {
 		if (pairs[i].attrs.n > 0 &&
-		    (req->names_only || (st->flags & STORE_ATTRS) == 0)) {
+		    (req->names_only || (st->flags & ANY_ATTRS) == 0)) {
 			return fail_page("has attrs that were not requested",
 					 pairs[i].key, err);
 		}

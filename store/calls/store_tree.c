@@ -72,7 +72,7 @@ static int start_scan(struct tree *t, bool self, store_scan_cb cb)
 	t->scan.at = req->at;
 	t->scan.names_only = req->names_only;
 	t->scan.local = req->local;
-	t->scan.acls = req->acls;
+	t->scan.with_acls = req->with_acls;
 	t->scan.cb = cb;
 	t->scan.data = t;
 	rv = scan_plain(req->req.store, &t->scan);

@@ -30,6 +30,7 @@ static const struct option_row options[] = {
     SERVERS_OPTIONS,
     {"txn_max_bytes", OPTION_UINT, "524288", NULL, false,
      "the server's txn_max_req_len"},
+    SERVERS_ACLS_OPTION,
     {NULL, OPTION_STR, NULL, NULL, false, NULL},
 };
 

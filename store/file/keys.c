@@ -6,6 +6,7 @@
 #include "store/base/files/input.h"
 #include "store/base/hash.h"
 #include "store/base/log.h"
+#include "store/internal/znode_acl.h"
 
 #define FLAGS_SIZE 8
 
@@ -97,22 +98,6 @@ static uint64_t flags_of(const struct document_pair *p)
 	return flags;
 }
 
-static void warn_of_acls(const struct file_keys *k)
-{
-	for (size_t i = 0; i < k->document.n; i++) {
-		const struct document_pair *p = &k->document.pairs[i];
-
-		if (p->attrs.n > FLAGS_SIZE &&
-		    slice_starts(p->key, tree_of(k))) {
-			LOG_WARN("the ACLs in this export are not copied; "
-				 "protect the copies at the target",
-				 LOG_S("file", input_name(k->store->uri->path)),
-				 LOG_B("first_key", p->key));
-			return;
-		}
-	}
-}
-
 static enum export_share share_of(const struct export_keys *keys,
 				  const char *start, bool is_raw)
 {
@@ -175,7 +160,6 @@ int file_keys_parse(struct file_keys *k, struct slice text, struct kv_err *err)
 	}
 	if (rv == KV_OK) {
 		warn_if_none_matches(k);
-		warn_of_acls(k);
 		document_warn(&k->document, input_name(path), tree_of(k));
 		return KV_OK;
 	}
@@ -193,6 +177,9 @@ static struct store_version version_of(const struct document_pair *p)
 
 	if (p->unreadable) {
 		return (struct store_version){0};
+	}
+	if (p->attrs.n > FLAGS_SIZE) {
+		memcpy(&parts[2], kv_hash(p->attrs).b, sizeof parts[2]);
 	}
 	memcpy(parts, &hash, sizeof hash);
 	hash = kv_hash(slice_of(parts, sizeof parts));
@@ -267,6 +254,17 @@ static bool set_flags(struct store_pair *pair, uint64_t flags, struct arena *a)
 	       store_attrs_set(a, &pair->attrs, slice_of(bytes, sizeof bytes));
 }
 
+static bool set_attrs(const struct file_keys *k, struct store_pair *pair,
+		      const struct document_pair *p, struct arena *a)
+{
+	if (p->attrs.n <= FLAGS_SIZE ||
+	    (k->store->flags & STORE_SHOWS_ACLS) == 0) {
+		return set_flags(pair, flags_of(p), a);
+	}
+	pair->attrs = znode_acl_replace(a, slice_of(NULL, 0), p->attrs);
+	return pair->attrs.n == 0 || pair->attrs.p != NULL;
+}
+
 int file_keys_read(const struct file_keys *k, struct store_pair *pair,
 		   bool names_only, struct arena *a, struct kv_err *err)
 {
@@ -292,7 +290,7 @@ int file_keys_read(const struct file_keys *k, struct store_pair *pair,
 		return KV_OK;
 	}
 	pair->value = slice_dup(a, p->value);
-	if (pair->value.p == NULL || !set_flags(pair, flags_of(p), a)) {
+	if (pair->value.p == NULL || !set_attrs(k, pair, p, a)) {
 		return no_memory(err);
 	}
 	return KV_OK;

@@ -37,11 +37,16 @@ bool store_parents_add(struct store_parents *list, struct store_parent parent)
 	parent.key = slice_dup(&list->arena, parent.key);
 	if (parent.key.p == NULL ||
 	    !store_attrs_set(&list->arena, &parent.attrs, parent.attrs) ||
-	    !store_attrs_set(&list->arena, &parent.former_attrs,
-			     parent.former_attrs) ||
 	    !kv_grow((void **)&list->items, &list->cap, list->n + 1,
 		     sizeof parent)) {
 		return false;
+	}
+	if (parent.refusal != NULL) {
+		parent.refusal = arena_memdup(&list->arena, parent.refusal,
+					      strlen(parent.refusal) + 1);
+		if (parent.refusal == NULL) {
+			return false;
+		}
 	}
 	list->items[list->n++] = parent;
 	return true;

@@ -35,6 +35,8 @@ int store_backup_flags(const struct store_registry *r, const char *source,
 
 /* What these flags have chosen. */
 enum store_kept store_kept(const struct store *st);
+/* The flags of a file that is to keep these attributes. */
+unsigned store_flags_to_keep(enum store_kept kept);
 /* Do the server's keys have Flags or ACLs that a restore does not set? */
 bool store_leaves_attrs(const struct store *st);
 /* Is the store a file that can be a backup? */
@@ -42,32 +44,12 @@ bool store_keeps_backups(const struct store *st);
 /* Did the file keep a history at its last scan or write? */
 bool store_keeps_history(const struct store *st);
 
-/* How the ACL of a parent compares with that of its original. */
-enum store_acl_fit {
-	STORE_ACL_FITS, /* or a client has chosen it, or a znode is missing */
-	STORE_ACL_OPEN, /* only the original is protected */
-	/* It was copied, but the original has another by now, or hides it. An
-	 * added entry for our login is no difference. See also
-	 * store_backup.compares_logins. */
-	STORE_ACL_DIFFERS
-};
-
-/* Who has chosen the ACL of a parent, and when. */
-enum store_acl_author {
-	STORE_ACL_CREATED, /* a client, when it created the znode */
-	STORE_ACL_COPIED,  /* kvmirror, likewise */
-	STORE_ACL_CHANGED  /* a client, later */
-};
-
 /* A znode that has or had children. */
 struct store_parent {
 	struct slice key;   /* "/" is the prefix */
 	struct slice attrs; /* its ACL; empty: open, or not kept */
-	/* For STORE_COMPARE_PARENTS: an ACL that it had before, or empty. A
-	 * copy that still has it differs, whoever has set it. */
-	struct slice former_attrs;
-	uint64_t counter; /* the number in its next sequential name */
-	uint64_t index;	  /* from a watch: when its children last changed */
+	uint64_t counter;   /* the number in its next sequential name */
+	uint64_t index;	    /* from a watch: when its children last changed */
 	/* It has null data, and is created if no key restores it. Whether such
 	 * a znode is a key changes with its last child. */
 	bool is_directory;
@@ -83,8 +65,17 @@ struct store_parent {
 	/* Its ACL is unknown: STORE_READ_PARENTS may not read it, or a watch
 	 * has not. */
 	bool hides_acl;
-	enum store_acl_author author; /* set by STORE_READ_PARENTS */
-	enum store_acl_fit fit;	      /* set by STORE_COMPARE_PARENTS */
+	/* The rest is set by STORE_READ_PARENTS. */
+	uint64_t acl_stamp; /* see store_pair */
+	bool has_own_acl;   /* kvmirror has made the znode, and chosen that */
+	/* With store_backup.with_children: their names, in ascending order. */
+	struct slice *children;
+	size_t n_children;
+	/* Set by ZooKeeper's STORE_RAISE_COUNTERS while it works. */
+	uint64_t steps_behind;
+	/* Why the server has refused to change it, in the list's arena; or
+	 * NULL. */
+	const char *refusal;
 };
 
 /* In ascending order of their keys. A zero-filled list is empty. */
@@ -156,19 +147,17 @@ enum store_backup_action {
 	STORE_LIST_PARENTS,
 	/* ZooKeeper: creates the directories that are missing. */
 	STORE_CREATE_PARENTS,
-	/* ZooKeeper: gives their ACL to the parents that have the open one, and
-	 * to those that a write has created with it and with our login. One
-	 * that keeps an ACL with other logins gets STORE_ACL_DIFFERS. */
+	/* ZooKeeper: gives their ACL to the parents that have the open one. */
 	STORE_PROTECT_PARENTS,
 	/* ZooKeeper: reads the ACLs of the parents, which need not be sorted.
 	 */
 	STORE_READ_PARENTS,
-	/* ZooKeeper: compares its ACLs with those that another store has read.
-	 */
-	STORE_COMPARE_PARENTS,
+	/* ZooKeeper: gives the parents their ACLs, and our login if it needs
+	 * that, unless their acl_stamp has changed. It sets the new stamps. */
+	STORE_SET_ACLS,
 	/* Both: raises the counters to those of the parents, which need not be
-	 * sorted. ZooKeeper counts one as `refused` if it may not raise it, or
-	 * if it is more than `most_steps` behind. A file drops each parent that
+	 * sorted. ZooKeeper leaves one behind if it may not raise it, or at
+	 * the limit that `raising` sets. A file drops each parent that
 	 * `is_deleted`. It adds each one that it lacks and needs, but only
 	 * marks it as `is_gone` if its ACL is unknown. */
 	STORE_RAISE_COUNTERS,
@@ -197,12 +186,15 @@ struct store_backup {
 	 * the source has them again, for at most a day after the last such
 	 * save. */
 	bool doubts_source;
-	/* [in] COMPARE: the applications have made this store's parents, so no
-	 * administrator has chosen their ACLs to differ. An ACL then differs if
-	 * a client has since replaced one of its logins in the original. */
-	bool compares_logins;
-	bool only_adds;	     /* [in] SAVE: parents that are not listed stay */
-	uint64_t most_steps; /* [in] RAISE */
+	bool with_children; /* [in] READ */
+	bool only_adds;	    /* [in] SAVE: parents that are not listed stay */
+	/* [in] READ: in place of a missing znode, read the nearest one above
+	 * it.
+	 */
+	bool looks_above;
+	/* [in] RAISE: as in store_counters. */
+	uint64_t most_steps;
+	struct store_raising *raising;
 	/* [in] LIST, SAVE, and RAISE in a file: the origin.epoch that the store
 	 * must still have. */
 	uint64_t epoch;
@@ -213,8 +205,8 @@ struct store_backup {
 	/* out, LIST: changes when the ACL of a key is set, which no watch
 	 * reports. 0: all keys have the ACL that they were created with. */
 	uint64_t acl_sum;
-	/* out: how many parents CREATE or PROTECT has changed, and how many of
-	 * them or of RAISE were refused. `refusal` names the first of those. */
+	/* out: how many parents were changed, and how many were refused.
+	 * `refusal` names the first of those. RAISE only counts the former. */
 	uint64_t changed, refused;
 	struct kv_err refusal;
 };

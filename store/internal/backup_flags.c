@@ -1,19 +1,14 @@
 /* backup_flags.c: chooses the attributes that a mirror copies between a server
- * and a file. */
+ * and a file, and whether it copies ACLs between two servers. */
 #include "store/calls/store_impl.h"
+#include "store/internal/acls.h"
 #include "store/internal/backup.h"
 
-/* Does the URI name the option with this value, even if that is the default? */
-static bool says(const struct store *st, const char *name, const char *value)
+/* Has the user chosen the ACLs of this store's new znodes in another way? */
+static bool declines_acls(const struct store *st)
 {
-	const char *given = uri_option(st->uri, name);
-	char *text = NULL;
-	bool is_equal = given != NULL &&
-			option_resolve(name, given, &text, NULL) == KV_OK &&
-			strcmp(text, value) == 0;
-
-	kv_free(text);
-	return is_equal;
+	return store_says(st, "acls", "open") ||
+	       (store_inherits_acls(st) && !store_says(st, "acls", "copy"));
 }
 
 static enum store_kept kept_by_default(const struct store *st)
@@ -31,10 +26,11 @@ static bool share_flags(const struct store *a, const struct store *b)
 
 static enum store_kept kept_by_backup(const struct store *server)
 {
-	if (says(server, "acls", "copy")) {
-		return STORE_KEPT_ACLS;
-	}
-	return kept_by_default(server);
+	enum store_kept kept = kept_by_default(server);
+
+	return kept == STORE_KEPT_ZNODES && !store_says(server, "acls", "open")
+		   ? STORE_KEPT_ACLS
+		   : kept;
 }
 
 static enum store_kept common_part(enum store_kept a, enum store_kept b)
@@ -53,12 +49,10 @@ static enum store_kept common_part(enum store_kept a, enum store_kept b)
 static enum store_kept kept_by_manifests(const struct store *server,
 					 const struct store_peek *peek)
 {
-	enum store_kept wanted = kept_by_default(server);
+	enum store_kept wanted = declines_acls(server) ? kept_by_default(server)
+						       : kept_by_backup(server);
 	enum store_kept kept = STORE_KEPT_NONE;
 
-	if (wanted == STORE_KEPT_ZNODES && !says(server, "acls", "open")) {
-		wanted = STORE_KEPT_ACLS;
-	}
 	for (size_t i = 0; i < peek->n_manifests; i++) {
 		kept =
 		    KV_MAX(kept, common_part(wanted, peek->manifests[i].kept));
@@ -88,6 +82,16 @@ static enum store_kept choose(const struct store *server,
 	return kept_by_manifests(server, peek);
 }
 
+unsigned store_flags_to_keep(enum store_kept kept)
+{
+	static const unsigned keeps[] = {[STORE_KEPT_FLAGS] = STORE_KEEPS_FLAGS,
+					 [STORE_KEPT_ZNODES] =
+					     STORE_KEEPS_ZNODES,
+					 [STORE_KEPT_ACLS] = STORE_KEEPS_ACLS};
+
+	return kept == STORE_KEPT_NONE ? 0 : STORE_ATTRS | keeps[kept];
+}
+
 struct end {
 	struct store *st;
 	unsigned flags;
@@ -96,10 +100,6 @@ struct end {
 static int set_flags(struct end *server, struct end *file,
 		     enum direction direction, struct kv_err *err)
 {
-	static const unsigned keeps[] = {[STORE_KEPT_FLAGS] = STORE_KEEPS_FLAGS,
-					 [STORE_KEPT_ZNODES] =
-					     STORE_KEEPS_ZNODES,
-					 [STORE_KEPT_ACLS] = STORE_KEEPS_ACLS};
 	struct store_peek peek = {0};
 	enum store_kept kept;
 	bool sets_all;
@@ -111,16 +111,29 @@ static int set_flags(struct end *server, struct end *file,
 	rv = store_peek(file->st, &peek, err);
 	kept = choose(server->st, &peek, direction);
 	store_peek_free(&peek);
-	if (kept != STORE_KEPT_NONE) {
-		file->flags = STORE_ATTRS | keeps[kept];
-		server->flags = file->flags;
-	}
+	server->flags = file->flags = store_flags_to_keep(kept);
 	sets_all = kept == STORE_KEPT_FLAGS || kept == STORE_KEPT_ACLS ||
-		   says(server->st, "acls", "open");
+		   store_says(server->st, "acls", "open");
 	if (direction == RESTORES_FILE && !sets_all) {
 		server->flags |= STORE_LEAVES_ATTRS;
 	}
 	return rv;
+}
+
+/* Between two ZooKeepers. On the way back, a primary whose ACLs are inherited
+ * has none to copy, and one whose ACLs are open must not open the old store. */
+static void choose_acls(struct end *from, struct end *to, bool is_way_back)
+{
+	bool is_chosen = store_says(from->st, "acls", "copy") ||
+			 store_says(to->st, "acls", "copy");
+	bool is_declined =
+	    declines_acls(to->st) || (is_way_back && declines_acls(from->st));
+
+	if (store_says(from->st, "acls", "open")) {
+		to->flags = is_way_back ? 0 : STORE_OPENS_ACLS;
+	} else if (is_chosen || !is_declined) {
+		from->flags = to->flags = STORE_COPIES_ACLS;
+	}
 }
 
 int store_backup_flags(const struct store_registry *r, const char *source,
@@ -136,6 +149,9 @@ int store_backup_flags(const struct store_registry *r, const char *source,
 	if (are_valid && share_flags(from.st, to.st)) {
 		from.flags = to.flags = STORE_ATTRS;
 	}
+	if (are_valid && store_has_counters(to.st, from.st)) {
+		choose_acls(&from, &to, (*target_flags & STORE_WAY_BACK) != 0);
+	}
 	if (are_valid && store_keeps_backups(to.st)) {
 		rv = set_flags(&from, &to, TO_FILE, err);
 		to.flags |= STORE_AS_TARGET;
@@ -143,6 +159,14 @@ int store_backup_flags(const struct store_registry *r, const char *source,
 	if (are_valid && rv == KV_OK && store_keeps_backups(from.st)) {
 		rv = set_flags(&to, &from,
 			       is_once ? RESTORES_FILE : FOLLOWS_FILE, err);
+	}
+	/* The values that a mirror replaces are saved with their ACLs. */
+	if (are_valid && store_has_counters(to.st, to.st)) {
+		to.flags |= STORE_SHOWS_ACLS;
+		if (from.st->has_flags && !declines_acls(to.st)) {
+			from.flags |=
+			    STORE_SHOWS_ACLS; /* it may be an export */
+		}
 	}
 	*source_flags |= from.flags | STORE_AS_SOURCE;
 	*target_flags |= to.flags;

@@ -26,16 +26,11 @@ static inline bool store_is_remnant(const struct store *st,
 	       STORE_REMNANT_VERSION;
 }
 
-/* Is it a key that only holds children: it has no data, and no ACL that a
- * client has given it? */
+/* Is it a key that only holds children? */
 static inline bool store_is_plain_directory(const struct store *st,
 					    const struct store_pair *pair)
 {
-	if (pair == NULL || !pair->directory || !store_has_directory_keys(st)) {
-		return false;
-	}
-	return slice_eq(pair->attrs, st->caps.null_attrs) ||
-	       pair->has_copied_acl;
+	return pair != NULL && pair->directory && store_has_directory_keys(st);
 }
 
 /* Has kvmirror created this plain directory, and nobody written it since? */

@@ -2,8 +2,7 @@
  * znodes in the order of their keys. Many of them are no keys, and so have no
  * pair. This header is not installed.
  *
- * Every scan of ZooKeeper or a folder lists those that are closed. ZooKeeper
- * lists the others for STORE_ACLS_ALL and for a read by name. */
+ * A folder lists only those that are closed. */
 #ifndef KV_PAGE_NODES_H
 #define KV_PAGE_NODES_H
 
@@ -15,17 +14,24 @@ struct store_node {
 	struct slice key;
 	uint64_t counter; /* the number in its next sequential name */
 	uint64_t children;
+	uint64_t created;   /* its czxid */
+	uint64_t index;	    /* its pzxid */
+	uint64_t acl_stamp; /* see store_pair */
 	/* Its pzxid, if that is its index with another ACL or another `data`;
 	 * otherwise 0. */
 	uint64_t other_index;
-	/* Of a prefix with null data: the attrs that it would have with data.
-	 * They are in the page's arena. */
-	struct slice attrs;
 	/* It cannot be read, and may have children. */
 	bool is_closed;
 	/* It is no key only because of `data` or `ephemerals`. */
 	bool is_hidden;
+	/* It is no key, and the scan has read an ACL that is not open. */
+	bool is_protected;
 };
+
+/* A ZooKeeper's prefix, with the key "/". No watch reports its ACL, but each
+ * scan reads its Stat, and so does each question for the latest index. All
+ * zeros: there is no such znode. */
+struct store_node store_prefix_node(const struct store *st);
 
 /* Appends a copy. False: memory is out. */
 static inline bool store_page_add_node(struct store_page *page,

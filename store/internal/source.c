@@ -35,21 +35,6 @@ bool store_is_loading(const struct store *st, unsigned *percent)
 	       st->ops->is_loading(st, percent != NULL ? percent : &ignored);
 }
 
-void store_take_acls_from(struct store *copy, struct store_original original)
-{
-	if (copy->ops->take_acls_from != NULL) {
-		copy->ops->take_acls_from(copy, original);
-	}
-}
-
-uint64_t store_prefix_acl_version(const struct store *st)
-{
-	if (st->ops->prefix_acl_version == NULL) {
-		return 0;
-	}
-	return st->ops->prefix_acl_version(st);
-}
-
 void store_listen_to_counters(struct store *st,
 			      struct store_counter_listener *l)
 {

@@ -1,54 +1,113 @@
 /* znode_acl.c: compares and replaces the ACL in the attrs of a znode. */
 #include "store/internal/znode_acl.h"
 
-/* The attrs begin with flags, of which only the last byte is used. */
-#define FLAGS_SIZE 4
-#define HAS_NULL 1U
-#define ALL_RIGHTS 31U
-#define INT_SIZE 4
+#include <endian.h>
 
-/* A scheme and an ID with their lengths. An entry's rights come just before. */
+#define INT_SIZE 4
+/* The attrs begin with flags, of which only the last byte is used. The number
+ * of entries follows. */
+#define FLAGS_SIZE INT_SIZE
+#define HEAD_SIZE (FLAGS_SIZE + INT_SIZE)
+#define HAS_NULL 1U
+
+/* A scheme and an ID, each behind its length. */
 static const char world[] = "\0\0\0\5world\0\0\0\6anyone";
+static const char digest[] = "\0\0\0\6digest";
+
+struct entry {
+	struct slice bytes;
+	unsigned rights;
+	struct slice who; /* like `world` */
+};
+
+/* Where the string at that offset ends, or the end of the bytes. */
+static size_t skip_string(struct slice bytes, size_t at)
+{
+	size_t n = 0;
+
+	for (size_t i = at; i < at + INT_SIZE && i < bytes.n; i++) {
+		n = n << 8 | bytes.p[i];
+	}
+	return KV_MIN(at + INT_SIZE + KV_MIN(n, bytes.n), bytes.n);
+}
+
+static struct slice entries_of(struct slice attrs)
+{
+	return znode_acl_is_set(attrs)
+		   ? slice_of(attrs.p + HEAD_SIZE, attrs.n - HEAD_SIZE)
+		   : slice_of(NULL, 0);
+}
+
+/* Takes the first of the entries. False: none is left. */
+static bool take_entry(struct slice *rest, struct entry *e)
+{
+	size_t end;
+
+	if (rest->n <= INT_SIZE) {
+		return false;
+	}
+	end = skip_string(*rest, skip_string(*rest, INT_SIZE));
+	*e =
+	    (struct entry){.bytes = slice_of(rest->p, end),
+			   .rights = rest->p[INT_SIZE - 1] & ZNODE_ALL,
+			   .who = slice_of(rest->p + INT_SIZE, end - INT_SIZE)};
+	*rest = slice_of(rest->p + end, rest->n - end);
+	return true;
+}
+
+static bool is_for_everybody(const struct entry *e)
+{
+	return slice_eq(e->who, slice_of(world, sizeof world - 1));
+}
+
+/* ---- comparing ---- */
 
 bool znode_acl_is_set(struct slice attrs)
 {
-	return attrs.n > FLAGS_SIZE;
+	return attrs.n > HEAD_SIZE;
+}
+
+struct slice znode_acl_bytes(struct slice attrs)
+{
+	return entries_of(attrs);
 }
 
 bool znode_acl_eq(struct slice a, struct slice b)
 {
-	if (!znode_acl_is_set(a) || !znode_acl_is_set(b)) {
-		return znode_acl_is_set(a) == znode_acl_is_set(b);
-	}
-	return slice_eq(slice_of(a.p + FLAGS_SIZE, a.n - FLAGS_SIZE),
-			slice_of(b.p + FLAGS_SIZE, b.n - FLAGS_SIZE));
+	return slice_eq(entries_of(a), entries_of(b));
 }
 
-/* Where the string at that offset ends, or the end of the attrs. */
-static size_t skip_string(struct slice attrs, size_t at)
+bool znode_acl_is_hidden(struct slice attrs)
 {
-	size_t n = 0;
+	struct entry e;
 
-	for (size_t i = at; i < at + INT_SIZE && i < attrs.n; i++) {
-		n = n << 8 | attrs.p[i];
+	for (struct slice rest = entries_of(attrs); take_entry(&rest, &e);) {
+		if (slice_starts(e.who, slice_of(digest, sizeof digest - 1)) &&
+		    memcmp(e.who.p + e.who.n - 2, ":x", 2) == 0) {
+			return true;
+		}
 	}
-	return KV_MIN(at + INT_SIZE + KV_MIN(n, attrs.n), attrs.n);
+	return false;
+}
+
+static bool names(struct slice attrs, struct slice who)
+{
+	struct entry e;
+
+	for (struct slice rest = entries_of(attrs); take_entry(&rest, &e);) {
+		if (slice_eq(e.who, who)) {
+			return true;
+		}
+	}
+	return false;
 }
 
 bool znode_acl_has_logins(struct slice attrs, struct slice other)
 {
-	/* The count comes first. Each entry has rights, a scheme and an ID. */
-	size_t at = FLAGS_SIZE + INT_SIZE;
+	struct entry e;
 
-	while (at + INT_SIZE < other.n) {
-		size_t begin = at + INT_SIZE;
-		struct slice who;
-
-		at = skip_string(other, skip_string(other, begin));
-		who = slice_of(other.p + begin, at - begin);
-		if (!slice_eq(who, slice_of(world, sizeof world - 1)) &&
-		    (attrs.n == 0 ||
-		     memmem(attrs.p, attrs.n, who.p, who.n) == NULL)) {
+	for (struct slice rest = entries_of(other); take_entry(&rest, &e);) {
+		if (!is_for_everybody(&e) && !names(attrs, e.who)) {
 			return false;
 		}
 	}
@@ -57,38 +116,84 @@ bool znode_acl_has_logins(struct slice attrs, struct slice other)
 
 static unsigned rights_of_everybody(struct slice attrs)
 {
-	const size_t size = sizeof world - 1;
-	unsigned rights = 0;
+	unsigned rights = znode_acl_is_set(attrs) ? 0 : ZNODE_ALL;
+	struct entry e;
 
-	if (!znode_acl_is_set(attrs)) {
-		return ALL_RIGHTS;
+	for (struct slice rest = entries_of(attrs); take_entry(&rest, &e);) {
+		rights |= is_for_everybody(&e) ? e.rights : 0;
 	}
-	for (size_t i = FLAGS_SIZE; i + size <= attrs.n; i++) {
-		if (memcmp(attrs.p + i, world, size) == 0) {
-			rights |= attrs.p[i - 1];
-		}
-	}
-	return rights & ALL_RIGHTS;
+	return rights;
 }
 
-bool znode_acl_opens(struct slice now, struct slice next)
+unsigned znode_acl_opened(struct slice now, struct slice next)
 {
-	return (rights_of_everybody(next) & ~rights_of_everybody(now)) != 0;
+	return rights_of_everybody(next) & ~rights_of_everybody(now);
+}
+
+bool znode_acl_is_public(struct slice attrs)
+{
+	return (rights_of_everybody(attrs) & ZNODE_READ) != 0;
+}
+
+/* ---- changing ---- */
+
+static bool has_null(struct slice attrs)
+{
+	return attrs.n >= FLAGS_SIZE &&
+	       (attrs.p[FLAGS_SIZE - 1] & HAS_NULL) != 0;
+}
+
+struct slice znode_acl_remove(struct slice attrs)
+{
+	static const uint8_t null[FLAGS_SIZE] = {[FLAGS_SIZE - 1] = HAS_NULL};
+
+	if (!znode_acl_is_set(attrs)) {
+		return attrs;
+	}
+	return has_null(attrs) ? slice_of(null, sizeof null)
+			       : slice_of(NULL, 0);
 }
 
 struct slice znode_acl_replace(struct arena *arena, struct slice attrs,
 			       struct slice from)
 {
-	uint8_t *bytes = arena_alloc(arena, from.n);
+	uint8_t *bytes;
 
-	PRE(from.n > FLAGS_SIZE);
-	if (bytes == NULL) {
+	if (!znode_acl_is_set(from)) {
+		return znode_acl_remove(attrs);
+	}
+	bytes = arena_memdup(arena, from.p, from.n);
+	if (bytes != NULL) {
+		bytes[FLAGS_SIZE - 1] &= (uint8_t)~HAS_NULL;
+		bytes[FLAGS_SIZE - 1] |= has_null(attrs) ? HAS_NULL : 0;
+	}
+	return (struct slice){.p = bytes, .n = from.n};
+}
+
+struct slice znode_acl_without_owners(struct arena *arena, struct slice attrs,
+				      unsigned which)
+{
+	uint8_t *bytes = arena_alloc(arena, attrs.n + HEAD_SIZE);
+	size_t n = HEAD_SIZE;
+	uint32_t count = 0;
+	struct entry e;
+
+	for (struct slice rest = entries_of(attrs);
+	     bytes != NULL && take_entry(&rest, &e);) {
+		bool is_left_out = e.rights == ZNODE_ALL && (which & 1) != 0;
+
+		which >>= e.rights == ZNODE_ALL ? 1 : 0;
+		if (!is_left_out) {
+			memcpy(bytes + n, e.bytes.p, e.bytes.n);
+			n += e.bytes.n;
+			count++;
+		}
+	}
+	if (count == 0 || which != 0) {
 		return slice_of(NULL, 0);
 	}
-	memcpy(bytes, from.p, from.n);
-	bytes[FLAGS_SIZE - 1] &= (uint8_t)~HAS_NULL;
-	if (attrs.n >= FLAGS_SIZE) {
-		bytes[FLAGS_SIZE - 1] |= attrs.p[FLAGS_SIZE - 1] & HAS_NULL;
-	}
-	return slice_of(bytes, from.n);
+	count = htobe32(count);
+	memcpy(bytes, attrs.p, FLAGS_SIZE);
+	memcpy(bytes + FLAGS_SIZE, &count, sizeof count);
+	return slice_of(bytes, n);
 }

@@ -36,6 +36,16 @@
 			"time limit for a call, including connecting; in "   \
 			"milliseconds, or with a unit: 10s")
 
+/* For a backend that copies no ACLs. */
+#define SERVERS_ACLS_OPTION                                                  \
+	{"acls",                                                             \
+	 OPTION_ENUM,                                                        \
+	 NULL,                                                               \
+	 "open",                                                             \
+	 false,                                                              \
+	 "open: copy from a source with a login, although this server lets " \
+	 "everybody read"}
+
 struct net_server {
 	char *host;
 	char *port;

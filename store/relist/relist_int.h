@@ -10,6 +10,7 @@
 #define KV_RELIST_INT_H
 
 #include "store/base/slice_map.h"
+#include "store/internal/znode_acl.h"
 #include "store/relist/extras.h"
 
 #define PAGE_KEYS 1000
@@ -175,7 +176,8 @@ void relist_free_read(struct read *rd);
 static inline bool drops_flags(const struct relist *r,
 			       const struct store_pair *p)
 {
-	return p->attrs.n > 0 && !store_carries_attrs(r->st);
+	return p->attrs.n > 0 && !store_carries_attrs(r->st) &&
+	       !znode_acl_is_set(p->attrs);
 }
 
 #endif /* KV_RELIST_INT_H */

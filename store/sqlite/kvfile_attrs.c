@@ -7,6 +7,8 @@
  */
 #include "store/sqlite/kvfile_sql.h"
 
+#include "store/internal/znode_acl.h"
+
 enum { ZNODE_NULL = 1, ZNODE_ACL = 2 };
 #define ZNODE_HEAD 4
 
@@ -91,8 +93,27 @@ static int change_attrs(struct kvfile *f, enum kvfile_stmt which,
 	return query_finish(&q);
 }
 
-int kvfile_put_attrs(struct kvfile *f, struct slice key,
-		     const struct store_op *op)
+/* Gives the put the ACL that the key had just before it. */
+static int keep_acl(struct kvfile *f, struct slice key, struct store_op *put,
+		    struct arena *a)
+{
+	struct query q = query_of(f, KVFILE_ATTRS);
+
+	query_bind_bytes(&q, 1, key);
+	query_bind_uint(&q, 2, put->expect.a);
+	put->attrs = znode_acl_remove(put->attrs);
+	if (query_step(&q) && query_uint(&q, 0) == STORE_KEPT_ZNODES) {
+		put->attrs =
+		    znode_acl_replace(a, put->attrs, query_copy(&q, 1, a));
+	}
+	if (put->attrs.n > 0 && put->attrs.p == NULL) {
+		q.rc = SQLITE_NOMEM;
+	}
+	return query_close(&q);
+}
+
+static int replace_attrs(struct kvfile *f, struct slice key,
+			 const struct store_op *op)
 {
 	int rc = SQLITE_OK;
 
@@ -105,6 +126,23 @@ int kvfile_put_attrs(struct kvfile *f, struct slice key,
 	rc = kvfile_add_part(f, SCHEMA_ATTRS);
 	return rc == SQLITE_OK ? change_attrs(f, KVFILE_ADD_ATTRS, key, op)
 			       : rc;
+}
+
+int kvfile_put_attrs(struct kvfile *f, struct slice key,
+		     const struct store_op *op)
+{
+	struct store_op put = *op;
+	struct arena scratch = {0};
+	int rc = SQLITE_OK;
+
+	if (op->keeps_acl && f->has[SCHEMA_ATTRS]) {
+		rc = keep_acl(f, key, &put, &scratch);
+	}
+	if (rc == SQLITE_OK) {
+		rc = replace_attrs(f, key, &put);
+	}
+	arena_free(&scratch);
+	return rc;
 }
 
 int kvfile_oldest(struct kvfile *f, uint64_t *revision)

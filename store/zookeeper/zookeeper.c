@@ -1,6 +1,7 @@
 /* zookeeper.c: the backend's table, its options, opening and closing. */
 #include "store/zookeeper/zookeeper.h"
 
+#include "store/internal/page_nodes.h"
 #include "store/zookeeper/tree/zk_impl.h"
 
 #define DEFAULT_PORT "2181"
@@ -24,12 +25,13 @@ static const struct option_row options[] = {
      "of data"},
     {"ephemerals", OPTION_ENUM, "mirror", "mirror|skip", false,
      "mirror ephemeral znodes as plain keys, or leave them out"},
-    {"acls", OPTION_ENUM, "open", "copy|open", false,
-     "copy ACLs to another ZooKeeper or to a backup (one more read per znode), "
-     "or leave all znodes open to everyone"},
-    {"inherit_acls", OPTION_BOOL, "no", NULL, false,
-     "give new znodes the ACL of their parent, unless ACLs are copied; "
-     "kvmirror's own znodes always get it"},
+    {"acls", OPTION_ENUM, NULL, "copy|open", false,
+     "open: new znodes are open to everyone, whatever protects the source; "
+     "copy: also restore ACLs whose logins have been replaced (default: copy "
+     "the ACLs of a ZooKeeper or its backup, and otherwise inherit)"},
+    {"inherit_acls", OPTION_BOOL, NULL, NULL, false,
+     "yes: new znodes get the ACL of their parent instead of their original's; "
+     "no: they are open if there is none to copy"},
     {"reader", OPTION_ENUM, "auto", "auto|general|fast", false,
      "how to read and watch: fast needs servers >= 3.6 (multiRead, recursive "
      "watches)"},
@@ -105,18 +107,6 @@ static int read_choice(struct opener *o, const char *name)
 	return choice;
 }
 
-static bool read_bool(struct opener *o, const char *name)
-{
-	const struct uri *u = o->st->uri;
-	bool v = false;
-
-	if (o->rv == KV_OK) {
-		o->rv = option_bool(options, u->options, u->n_options, name, &v,
-				    o->err);
-	}
-	return v;
-}
-
 static uint32_t read_session_ms(struct opener *o)
 {
 	const struct uri *u = o->st->uri;
@@ -189,23 +179,26 @@ static uint32_t read_session_limit(struct opener *o)
  * of store: it keeps directories as parents (backup.h). */
 static void read_attr_options(struct opener *o)
 {
+	const struct store *st = o->st;
 	struct zk *zk = o->zk;
-	enum store_kept kept = store_kept(o->st);
-	bool way_back = (o->st->flags & STORE_WAY_BACK) != 0;
-	bool copy = read_choice(o, "acls") == 0;
-	bool is_open = !copy && uri_option(o->st->uri, "acls") != NULL;
-	bool protects = (way_back && !is_open) || store_leaves_attrs(o->st);
+	bool way_back = (st->flags & STORE_WAY_BACK) != 0;
+	bool is_open = store_says(st, "acls", "open") ||
+		       (st->flags & STORE_OPENS_ACLS) != 0;
+	bool declines_to_inherit =
+	    uri_option(st->uri, "inherit_acls") != NULL && !way_back &&
+	    !store_leaves_attrs(st);
 	bool peer_is_zk;
 
-	zk->attrs = (o->st->flags & STORE_ATTRS) != 0;
-	peer_is_zk = zk->attrs && kept == STORE_KEPT_NONE;
-	zk->copy_acls = peer_is_zk ? copy : kept == STORE_KEPT_ACLS;
-	zk->always_inherits = read_bool(o, "inherit_acls");
-	zk->inherits_acls = !zk->copy_acls && (zk->always_inherits || protects);
-	zk->needs_whole_acls = (o->st->flags & STORE_INHERITS_WHOLE_ACLS) != 0;
+	zk->attrs = (st->flags & STORE_ATTRS) != 0;
+	peer_is_zk = zk->attrs && store_kept(st) == STORE_KEPT_NONE;
+	zk->reads_all_acls = peer_is_zk && !store_copies_acls(st) &&
+			     store_says(st, "acls", "copy");
+	zk->copy_acls = store_copies_acls(st) || zk->reads_all_acls;
+	zk->always_inherits = store_inherits_acls(st);
+	zk->inherits_acls =
+	    !zk->copy_acls &&
+	    (zk->always_inherits || (!is_open && !declines_to_inherit));
 	zk->keeps_dirs = way_back && !peer_is_zk;
-	zk->dir_keys = peer_is_zk && copy && zk->uri_data == ZK_DATA_ALL &&
-		       (o->st->flags & STORE_SOME_DATA) == 0;
 }
 
 static void read_options(struct opener *o)
@@ -289,16 +282,40 @@ static void take_acls_from(struct store *copy, struct store_original original)
 	}
 }
 
-/* Each change of the ACL uses a zxid, so a znode that is created later begins
- * above all numbers of an earlier one. */
-static uint64_t prefix_acl_version(const struct store *st)
+static struct store_node prefix_node(const struct store *st)
 {
-	const struct zk_root *root = &zk_of(st)->root_znode;
+	const struct zk *zk = zk_of(st);
 
-	if (!root->there) {
-		return 0;
-	}
-	return (uint64_t)root->stat.czxid + (uint32_t)root->stat.aversion + 1;
+	return zk->root_znode.there
+		   ? zk_node_from(zk, slice_str("/"), &zk->root_znode.stat)
+		   : (struct store_node){0};
+}
+
+/* Attrs that cannot be decoded fail their write. */
+static const char *why_acl_is_unfit(const struct store *st, struct slice attrs)
+{
+	struct arena scratch = {0};
+	struct zk_attrs acl;
+	const char *why = zk_attrs_decode(&scratch, attrs, &acl, NULL) == KV_OK
+			      ? zk_why_acl_is_unfit(zk_of(st)->session, &acl)
+			      : NULL;
+
+	arena_free(&scratch);
+	return why;
+}
+
+static bool acl_is_copy(const struct store *st, struct slice attrs,
+			struct slice original)
+{
+	struct arena scratch = {0};
+	struct zk_attrs copy, acl;
+	bool is_copy =
+	    zk_attrs_decode(&scratch, attrs, &copy, NULL) == KV_OK &&
+	    zk_attrs_decode(&scratch, original, &acl, NULL) == KV_OK &&
+	    acl.n > 0 && zk_acl_is_copy(zk_of(st)->session, &copy, &acl);
+
+	arena_free(&scratch);
+	return is_copy;
 }
 
 static void listen_to_counters(struct store *st,
@@ -506,7 +523,7 @@ static void zk_cancel(struct store *st KV_UNUSED, struct store_req *req)
 	}
 }
 
-/* Where one end copies ACLs, the other does. */
+/* The two ends must not contradict each other. */
 static const char *const attrs_options[] = {"acls", NULL};
 
 /* Other credentials may read other znodes. */
@@ -547,7 +564,9 @@ const struct store_ops store_zookeeper_ops = {
     .backup = zk_backup,
     .revalidate = zk_revalidate,
     .take_acls_from = take_acls_from,
-    .prefix_acl_version = prefix_acl_version,
+    .prefix_node = prefix_node,
+    .why_acl_is_unfit = why_acl_is_unfit,
+    .acl_is_copy = acl_is_copy,
     .listen_to_counters = listen_to_counters,
     .kept = STORE_KEPT_ZNODES,
     .cancel = zk_cancel,

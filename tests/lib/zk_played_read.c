@@ -159,6 +159,25 @@ static int do_count(struct played *p, struct jute_in *in,
 	return error;
 }
 
+/* Every znode is open. */
+static int do_get_acl(struct played *p, struct jute_in *in,
+		      struct played_bytes *o)
+{
+	char *path = played_text(jute_get_bytes(in, NULL));
+	const struct played_node *n = played_find(p, path);
+
+	free(path);
+	if (n == NULL) {
+		return ZK_NO_NODE;
+	}
+	put_int(o, 1);
+	put_int(o, ZK_PERM_ALL);
+	put_bytes(o, "world", strlen("world"));
+	put_bytes(o, "anyone", strlen("anyone"));
+	put_stat(o, &n->stat);
+	return ZK_OK;
+}
+
 /* Requests about a path that read nothing. */
 static void do_path(struct played *p, int op, struct jute_in *in,
 		    struct played_bytes *o, struct peer *peer)
@@ -191,6 +210,8 @@ int played_answer(struct played *p, int op, struct jute_in *in,
 	case ZK_OP_SET_WATCHES:
 		do_set_watches(p, in, peer);
 		return ZK_OK;
+	case ZK_OP_GET_ACL:
+		return do_get_acl(p, in, o);
 	case ZK_OP_COUNT:
 		return do_count(p, in, o);
 	case ZK_OP_SYNC:

@@ -37,6 +37,7 @@
 #include "agent/upkeep/backup/restore_place.h"
 #include "agent/upkeep/left_out.h"
 #include "state/summary.h"
+#include "store/internal/acls.h"
 
 struct job {
 	const struct cli *cli;
@@ -268,6 +269,36 @@ static int open_state(struct job *j)
 	return j->conf->escape == CONF_ESCAPE_PERCENT ? open_scratch(j) : KV_OK;
 }
 
+/* The ledger of an earlier run shows which ACLs need not be read. Without one,
+ * all of them are. */
+static int borrow_ledger(struct job *j)
+{
+	struct state_summary *row = NULL;
+	struct arena arena = {0};
+	struct state *state = NULL;
+	struct kv_err ignored;
+	char *stores, *filters;
+
+	if (j->state != NULL || j->state_path == NULL ||
+	    !store_copies_acls(j->target) ||
+	    state_open(j->state_path, STATE_READ, &state, &ignored) != KV_OK) {
+		return KV_OK;
+	}
+	route_fingerprint(j->conf, j->source, j->target, &stores, &filters);
+	if (state_summary_of(state, j->conf->name, &arena, &row, &ignored) ==
+		KV_OK &&
+	    row != NULL && strcmp(row->stores, stores) == 0) {
+		j->route = row->route;
+		j->state = state;
+	} else {
+		state_close(state);
+	}
+	kv_free(stores);
+	kv_free(filters);
+	arena_free(&arena);
+	return j->route != 0 ? open_worker(j) : KV_OK;
+}
+
 /* Keeps the comparison to the servers that are the stores of the route. If the
  * state file cannot tell which they are, all servers must agree. */
 static void join_surveys(struct job *j)
@@ -366,6 +397,7 @@ static int open_all(struct job *j)
 		marks_hide(j->conf, j->source, j->target);
 		excluded_files_hide(j->conf, j->source);
 		join_surveys(j);
+		status = borrow_ledger(j);
 	}
 	if (status == KV_OK && j->args->repair) {
 		status = check_one_way(j);

@@ -32,6 +32,9 @@ static void print_json(const struct diff_out *o, const struct diff_entry *e)
 	if (o->route != NULL) {
 		json_add_text(object, "route", o->route);
 	}
+	if (diff_lacks_acl(e, &e->source, &e->target)) {
+		json_add_bool(object, "lacks_acl", true);
+	}
 	side_json(object, "source", &e->source);
 	side_json(object, "target", &e->target);
 	out_json(o->out, object);

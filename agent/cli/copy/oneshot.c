@@ -116,10 +116,6 @@ bool oneshot_changed(struct oneshot *o, const struct agent_route *r)
 		conf_route_copy(agent_conf(r), &o->conf);
 		o->began_ms = sched_wall(agent_sched(o->agent));
 	}
-	if (!o->is_open && agent_source(r) != NULL) {
-		o->is_open = true;
-		lost_acls_begin(&o->lost_acls, r, o->args, o->command);
-	}
 	agent_status(r, &st);
 	keep_status(o, &st);
 	o->deletes_all = agent_conf(r)->delete_policy == CONF_DELETE_ALL;
@@ -145,9 +141,6 @@ void oneshot_note_key(struct oneshot *o, const struct route_plan *p)
 	    !progress_has_terminal()) {
 		/* Only the log can name the keys that the report will not. */
 		topic_set_muted(topic_muted() & ~(unsigned)TOPIC_QUARANTINE);
-	}
-	if (p->is_new) {
-		lost_acls_note_new(&o->lost_acls, p->key);
 	}
 	if (o->args->dry_run) {
 		o->planned_puts += p->verdict == RECONCILE_PUT;
@@ -177,8 +170,7 @@ static int report_restore(const struct oneshot *o)
 	    .status = st,
 	    .puts = o->planned_puts + st->copied.put,
 	    .deletes = o->planned_deletes + st->counters.deletes,
-	    .copies_counters_back =
-		o->args->is_stateless && o->conf.counters == CONF_COUNTERS_KEEP,
+	    .copies_counters_back = o->args->is_stateless && st->keeps_counters,
 	    .allows_empty = o->conf.allow_empty == CONF_ALLOW_EMPTY_YES,
 	    .undeleted = o->deletes_all ? st->foreign : 0};
 
@@ -218,9 +210,6 @@ int oneshot_report(const struct oneshot *o)
 		arena_reset(&arena);
 	}
 	arena_free(&arena);
-	if (!plans) {
-		lost_acls_report(&o->lost_acls, &o->last);
-	}
 	if (!plans && !o->args->quiet) {
 		report_skipped(o);
 	}
@@ -238,24 +227,13 @@ int oneshot_report(const struct oneshot *o)
 	    plural(o->spared, "key differs and is", "keys differ and are"));
 }
 
-/* A run that finds most keys already copied gives the short warning. */
-static void warn_of_dropped(const struct oneshot *o)
-{
-	bool is_repeat = o->last.copied.equal > o->last.copied.put;
-	char text[KV_ERR_TEXT_MAX];
-
-	if (is_repeat &&
-	    dropped_brief(&o->last.dropped, text, sizeof text) != NULL) {
-		(void)cli_complain(CLI_OK, "%s: %s; see sync --dry-run",
-				   o->command, text);
-	} else if (dropped_text(&o->last.dropped, text, sizeof text) != NULL) {
-		(void)cli_complain(CLI_OK, "%s: %s", o->command, text);
-	}
-}
-
 void oneshot_warn(const struct oneshot *o)
 {
-	warn_of_dropped(o);
+	char text[KV_ERR_TEXT_MAX];
+
+	if (dropped_text(&o->last.dropped, text, sizeof text) != NULL) {
+		(void)cli_complain(CLI_OK, "%s: %s", o->command, text);
+	}
 	if (o->last.made_persistent > 0) {
 		(void)cli_complain(CLI_OK, "%s: %s", o->command,
 				   o->last.made_persistent_text);
@@ -302,7 +280,6 @@ void oneshot_free(struct oneshot *o)
 	json_decref(o->findings);
 	json_decref(o->advice);
 	key_table_clear(&o->named);
-	lost_acls_free(&o->lost_acls);
 }
 
 bool oneshot_failed(const struct oneshot *o, struct kv_err *err)

@@ -7,7 +7,6 @@
 #define KV_ONESHOT_H
 
 #include "agent/cli/cli.h"
-#include "agent/cli/copy/lost_acls.h"
 #include "agent/context/key_table.h"
 #include "agent/process/agent.h"
 #include "agent/report/json.h"
@@ -29,8 +28,6 @@ struct oneshot {
 	uint64_t work_done;
 	const struct cli_args *args; /* [in] */
 	const char *command;	     /* [in] begins its messages */
-	struct lost_acls lost_acls;
-	bool is_open; /* the route has been seen with its stores */
 	/* Keys that were not copied, and that `status` could not name: those
 	 * that were spared and, in a restore, the first quarantined ones. */
 	json_t *not_copied; /* objects with key and reason; NULL: none */

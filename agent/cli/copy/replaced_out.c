@@ -12,18 +12,11 @@
 
 #define PART_MAX 128
 
-static void print_commands(const json_t *files, const char *member,
-			   const char *warning_member)
+static void print_commands(const json_t *files, const char *member)
 {
-	const char *warning =
-	    json_text_of(json_array_get(files, 0), warning_member);
-
 	for (size_t i = 0; i < json_array_size(files); i++) {
 		(void)fprintf(stderr, "  %s\n",
 			      json_text_of(json_array_get(files, i), member));
-	}
-	if (warning[0] != '\0') {
-		(void)fprintf(stderr, "  # Warning: %s.\n", warning);
 	}
 }
 
@@ -123,7 +116,7 @@ void replaced_out(const char *command, const json_t *replaced, uint64_t deleted,
 				   "%s: %s. If the source should have %s too "
 				   "(overwrites the source):",
 				   command, what, plural(n, "it", "them"));
-		print_commands(files, "command", "warning");
+		print_commands(files, "command");
 		(void)cli_complain(CLI_OK,
 				   "%s: To undo until the route runs again "
 				   "(overwrites the target):",
@@ -136,5 +129,5 @@ void replaced_out(const char *command, const json_t *replaced, uint64_t deleted,
 		    "%s: %s. To undo%s (overwrites the target):", command, what,
 		    runs_again ? " until the route runs again" : "");
 	}
-	print_commands(files, "restore", "restore_warning");
+	print_commands(files, "restore");
 }

@@ -87,7 +87,6 @@ static void tell_directories(const struct restore_report *r)
 	const struct restore_paths *unsaved = &r->status->restored.unsaved;
 	const struct restore_paths *unselected =
 	    &r->status->restored.unselected;
-	const struct restore_paths *other = &r->status->restored.other_logins;
 
 	if (unsaved->n > 0) {
 		(void)cli_complain(
@@ -98,15 +97,6 @@ static void tell_directories(const struct restore_report *r)
 		    r->command, unsaved->n,
 		    plural(unsaved->n, "directory,", "directories, such as"),
 		    unsaved->example);
-	}
-	if (other->n > 0) {
-		(void)cli_complain(CLI_OK,
-				   "%s: warning: %" PRIu64
-				   " existing %s " OTHER_LOGINS_WARNING,
-				   r->command, other->n,
-				   plural(other->n, "parent keeps its ACL,",
-					  "parents keep their ACLs,"),
-				   other->example);
 	}
 	if (unselected->n > 0) {
 		(void)cli_complain(
@@ -129,13 +119,6 @@ static void tell_missing_attributes(const struct restore_report *r)
 				   "%s: the file has no Flags: existing keys "
 				   "keep theirs, and new keys get 0",
 				   r->command);
-	}
-	if (restored->lacks_acls) {
-		(void)cli_complain(
-		    CLI_OK,
-		    "%s: the file has no ACLs: existing znodes keep theirs, "
-		    "and new znodes get their parent's",
-		    r->command);
 	}
 	if (restored->lacks_counters) {
 		(void)cli_complain(

@@ -167,22 +167,6 @@ static void print_first_foreign(struct out *o, const json_t *route)
 	}
 }
 
-static void print_parents(struct out *o, const json_t *route,
-			  const char *member, const char *kind)
-{
-	const json_t *found =
-	    json_object_get(json_object_get(route, "verify"), member);
-	const json_t *paths = json_object_get(found, "paths");
-
-	if (json_is_object(found)) {
-		out_text(o, "  warning: %s\n", word(found, "warning"));
-	}
-	for (size_t i = 0; i < json_array_size(paths); i++) {
-		out_text(o, "    %s %s\n", kind,
-			 json_string_value(json_array_get(paths, i)));
-	}
-}
-
 int verify_result_show(struct admin_client *c, json_t *route, bool json,
 		       struct out *o)
 {
@@ -202,7 +186,5 @@ int verify_result_show(struct admin_client *c, json_t *route, bool json,
 	}
 	print_totals(o, route);
 	print_first_foreign(o, route);
-	print_parents(o, route, "open_parents", "open");
-	print_parents(o, route, "outdated_parents", "outdated");
 	return code;
 }

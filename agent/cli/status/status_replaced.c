@@ -153,17 +153,11 @@ static void print_commands(struct out *o, const json_t *route)
 {
 	const json_t *replaced = json_object_get(route, "replaced");
 	const json_t *files = json_object_get(replaced, "bring_back");
-	const json_t *first = json_array_get(files, 0);
-	const char *warning = "warning";
 	size_t n = json_array_size(files);
 	char more[SUMMARY_MAX];
 
-	if (text(first, warning) == NULL && shows_both_commands(route)) {
-		warning = "restore_warning";
-	}
 	warn_of_not_saved(o, route);
 	warn_of_rehearsal(o, route);
-	print_line(o, "  ", "warning", first, warning);
 	if (n > 0 && json_flag_of(replaced, "needs_pause")) {
 		print_pause(o, route);
 	}
@@ -203,7 +197,6 @@ static void print_before_switch(struct out *o, const json_t *route)
 		 "  to see the values saved before the switch, and their FILE: "
 		 "kvmirror status %s --list replaced%s\n",
 		 LONG_ROUTE_WORD(word(route, "name")), suggest_options());
-	print_line(o, "  ", "warning", route, "replaced_warning");
 	print_line(o, "  ",
 		   "if you need them back, and they are not a rehearsal's "
 		   "(overwrites the primary)",

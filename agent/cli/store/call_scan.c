@@ -2,6 +2,7 @@
 #include "agent/cli/store/store_call.h"
 #include "agent/cli/store/store_print.h"
 #include "agent/rules/prefix_value.h"
+#include "store/internal/acls.h"
 #include "store/internal/paging.h"
 #include "store/internal/prefix_key.h"
 
@@ -114,6 +115,8 @@ static bool submit_scan(struct cli_call *c,
 	c->scan = (struct store_scan){.dir = c->key,
 				      .after = after,
 				      .names_only = fn == store_list,
+				      .with_acls =
+					  !store_says(c->store, "acls", "open"),
 				      .cb = scan_cb};
 	if (fn(c->store, &c->scan) != KV_OK) {
 		*err = c->scan.err;

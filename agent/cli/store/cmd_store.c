@@ -52,7 +52,7 @@ static int prepare_store(struct cli_call *c, const struct cli *cli,
 	int status = cli_prepare_store(cli, uri, c->row->use, err);
 
 	c->open_flags = (c->row->kind == CALL_PUT ? STORE_CREATE : 0U) |
-			(c->args->json ? STORE_ATTRS : 0U);
+			(c->args->json ? STORE_ATTRS | STORE_SHOWS_ACLS : 0U);
 	if (status == KV_OK && c->args->format != NULL) {
 		status = export_open_flags(cli, uri, &c->open_flags, err);
 	}

@@ -49,10 +49,6 @@ static void print_for_backup(const struct history_advice *a, struct slice tree)
 		print_indented(
 		    kv_asprintf("# /TREE is %s, or begins with it", rest));
 	}
-	if (history_advice_loses_acls(a, tree)) {
-		print_indented(kv_strdup(
-		    "# Warning: " COMMAND_ACL_WARNING_FOR_MISSING "."));
-	}
 	kv_free(rest);
 }
 

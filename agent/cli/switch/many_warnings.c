@@ -60,7 +60,6 @@ static void print_of_route(struct out *o, const struct cli_args *args,
 			 "  If you need saved keys that the primary lacks: %s "
 			 "--conflict target-wins\n",
 			 json_text_of(c, "restore"));
-		saved_values_warn(o, c, "restore_warning");
 	}
 	if (args->dry_run) {
 		failover_print_no_mark(o, c);

@@ -171,7 +171,6 @@ static void show_work(struct out *o, const json_t *refill)
 			     saved, sizeof saved, number(refill, "saved_keys"),
 			     "replaced value is", "replaced values are"),
 			 text(refill, "undo"));
-		saved_values_warn(o, refill, "undo_warning");
 	}
 }
 

@@ -15,13 +15,6 @@ bool saved_values_are_expected(const json_t *c)
 	       result_count(c, "overwritten") + result_count(c, "deleted") > 0;
 }
 
-void saved_values_warn(struct out *o, const json_t *result, const char *member)
-{
-	if (!result_has(result, member, "")) {
-		out_text(o, "  Warning: %s.\n", json_text_of(result, member));
-	}
-}
-
 /* The saved values may be older than the primary's, so
  * the command that overwrites nothing comes first. */
 static void print_commands(struct out *err, const json_t *c)
@@ -29,7 +22,6 @@ static void print_commands(struct out *err, const json_t *c)
 	const char *command = json_text_of(c, "restore");
 	const char *primary = result_new_store(c);
 
-	saved_values_warn(err, c, "restore_warning");
 	out_text(err,
 		 "  If you need saved keys that %s lacks (overwrites "
 		 "nothing):\n      %s --conflict target-wins\n",

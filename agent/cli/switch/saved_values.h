@@ -10,7 +10,4 @@
 bool saved_values_are_expected(const json_t *c);
 /* `is_final`: the route has ended its comparison, and saves no more. */
 void saved_values_print(struct out *o, const json_t *c, bool is_final);
-/* Prints the warning in that member of a result, if it has one. */
-void saved_values_warn(struct out *o, const json_t *result, const char *member);
-
 #endif /* KV_CLI_SAVED_VALUES_H */

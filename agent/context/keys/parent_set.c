@@ -14,25 +14,27 @@ static void merge(struct parent_set *s, struct store_parent *into,
 	if (into->hides_acl && !from->hides_acl) {
 		into->hides_acl = false;
 		into->attrs = slice_dup(&s->list.arena, from->attrs);
-		s->bytes += from->attrs.n;
 	}
 }
 
-bool parent_set_add(struct parent_set *s, const struct store_parent *parent)
+struct store_parent *parent_set_find(const struct parent_set *s,
+				     struct slice key)
 {
-	const size_t *place = key_table_find(&s->places, parent->key);
+	const size_t *place = key_table_find(&s->places, key);
 
-	if (place != NULL) {
-		merge(s, &s->list.items[*place], parent);
-		return true;
+	return place == NULL ? NULL : &s->list.items[*place];
+}
+
+void parent_set_add(struct parent_set *s, const struct store_parent *parent)
+{
+	struct store_parent *known = parent_set_find(s, parent->key);
+
+	if (known != NULL) {
+		merge(s, known, parent);
+	} else {
+		*(size_t *)key_table_add(&s->places, parent->key) = s->list.n;
+		(void)!store_parents_add(&s->list, *parent);
 	}
-	if (s->list.n >= PARENT_SET_MAX || s->bytes >= PARENT_SET_BYTES) {
-		return false;
-	}
-	*(size_t *)key_table_add(&s->places, parent->key) = s->list.n;
-	(void)!store_parents_add(&s->list, *parent);
-	s->bytes += parent->key.n + parent->attrs.n;
-	return true;
 }
 
 struct store_parents parent_set_take(struct parent_set *s)

@@ -103,65 +103,23 @@ char *command_with_prefix(const struct uri *u, const char *option)
 	return uri;
 }
 
-static bool has_option(const struct uri *u, const char *name)
+char *command_with_option(const char *uri, const char *name, const char *value)
 {
-	return uri_option(u, name) != NULL;
+	char *bare = command_without_option(uri, name);
+	char *text =
+	    kv_asprintf("%s%c%s=%s", bare,
+			strchr(bare, '?') == NULL ? '?' : '&', name, value);
+
+	kv_free(bare);
+	return text;
 }
 
-bool command_has_zookeeper_login(const struct uri *u)
-{
-	if (strcmp(u->scheme, "zks") == 0 && has_option(u, "cert")) {
-		return true;
-	}
-	return has_option(u, "digest") || has_option(u, "sasl");
-}
-
-bool command_uri_has_login(const char *uri)
+bool command_uri_says(const char *uri, const char *name, const char *value)
 {
 	struct uri *u = NULL;
-	bool has_login =
-	    uri_parse(uri, &u, NULL) == KV_OK && command_has_zookeeper_login(u);
+	bool says = uri_parse(uri, &u, NULL) == KV_OK &&
+		    command_option_is(u, name, value);
 
 	uri_free(u);
-	return has_login;
-}
-
-bool command_needs_inherited_acls(const char *uri)
-{
-	struct uri *u = NULL;
-	bool needs;
-
-	if (uri_parse(uri, &u, NULL) != KV_OK) {
-		return false;
-	}
-	needs =
-	    command_has_zookeeper_login(u) && !has_option(u, "inherit_acls");
-	uri_free(u);
-	return needs;
-}
-
-char *command_uri_to_write(const char *text)
-{
-	if (command_needs_inherited_acls(text)) {
-		return kv_asprintf("%s&inherit_acls=yes", text);
-	}
-	return command_uri(text);
-}
-
-bool command_loses_acls(const char *uri)
-{
-	struct uri *u = NULL;
-	bool loses =
-	    uri_parse(uri, &u, NULL) == KV_OK &&
-	    (command_has_zookeeper_login(u) || has_option(u, "inherit_acls"));
-
-	uri_free(u);
-	return loses;
-}
-
-bool command_inherits_acls(const struct uri *u)
-{
-	return command_option_is(u, "inherit_acls", "yes") ||
-	       command_option_is(u, "inherit_acls", "true") ||
-	       command_option_is(u, "inherit_acls", "1");
+	return says;
 }

@@ -22,31 +22,10 @@ char *command_start_option(const char *start, bool is_raw) KV_MUSTCHECK;
 /* The URI with such an option in place of its own. */
 char *command_with_prefix(const struct uri *u, const char *option) KV_MUSTCHECK;
 
-/* For a command that puts data without ACLs back into a ZooKeeper with a login.
- * An empty znode would keep the value out of one that overwrites nothing, so
- * that command has a warning of its own. */
-#define COMMAND_LOSES_ACLS                                                   \
-	"a deleted znode comes back with its parent's ACL or the open one, " \
-	"so everybody may be able to read it"
-#define COMMAND_ACL_WARNING                                               \
-	COMMAND_LOSES_ACLS "; list the znodes with --dry-run, and first " \
-			   "create the protected ones with their ACLs"
-#define COMMAND_ACL_WARNING_FOR_MISSING                                     \
-	COMMAND_LOSES_ACLS "; list the znodes with --dry-run, and protect " \
-			   "them afterwards with setAcl, also in any mirror"
-
-bool command_has_zookeeper_login(const struct uri *u);
-/* The same for the text of a URI. */
-bool command_uri_has_login(const char *uri);
-/* Does the URI log in to ZooKeeper, and leave open which ACL a new znode gets?
- * Values that are put back there must not become readable by everybody. */
-bool command_needs_inherited_acls(const char *uri);
-/* command_uri() for a store that gets values back. */
-char *command_uri_to_write(const char *text) KV_MUSTCHECK;
-/* Does a command that gives this store values back need the warning above? */
-bool command_loses_acls(const char *uri);
-
-/* Is `inherit_acls` turned on? */
-bool command_inherits_acls(const struct uri *u);
+/* The URI with this option in place of its own. The value is not escaped. */
+char *command_with_option(const char *uri, const char *name,
+			  const char *value) KV_MUSTCHECK;
+/* command_option_is() for the text of a URI. */
+bool command_uri_says(const char *uri, const char *name, const char *value);
 
 #endif /* KV_COMMAND_TEXT_H */

@@ -13,7 +13,6 @@
 #include "agent/rules/filter.h"
 #include "store/base/text/shown.h"
 #include "store/internal/paging.h"
-#include "store/internal/znode_acl.h"
 
 /* How long the store may take to answer one request. */
 #define PATIENCE_MS 20000
@@ -405,7 +404,6 @@ static void count_page(struct cutover_count *count,
 		if (counts && forecast_is_kubernetes(p)) {
 			count->is_kubernetes = true;
 		}
-		count->has_protected_znode |= znode_acl_is_set(p->attrs);
 	}
 }
 

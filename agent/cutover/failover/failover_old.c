@@ -36,8 +36,7 @@ static bool read_page(struct cutover *c, struct slice after)
 
 	store_page_free(old->page);
 	old->page = NULL;
-	old->scan = (struct store_scan){
-	    .after = after, .acls = STORE_ACLS_ALL, .cb = scan_cb};
+	old->scan = (struct store_scan){.after = after, .cb = scan_cb};
 	if (spent_ms >= PATIENCE_MS ||
 	    store_scan(c->source, &old->scan) != KV_OK) {
 		return false;

@@ -1,7 +1,6 @@
-/* failover_znodes.c: what a ZooKeeper needs beside its keys to become primary:
- * an ACL on its prefix, and counters above its sequential names. Neither fails
- * a failover. The counters are raised after the switch, when no more names
- * arrive from the old store. */
+/* failover_znodes.c: raises the counters of a ZooKeeper that becomes primary
+ * above its sequential names. That happens after the switch, when no more names
+ * arrive from the old store, and never fails a failover. */
 #include <inttypes.h>
 
 #include "agent/cutover/cutover_int.h"
@@ -11,73 +10,6 @@
 
 /* For all counters together. */
 #define PATIENCE_MS 30000
-
-/* ---- the ACL of the prefix ---- */
-
-/* What the route has last read of the old store's prefix, or NULL. A route that
- * is held may have found it open only because the store was wiped. */
-static const struct store_parent *last_known_prefix(const struct cutover *c)
-{
-	const struct agent_route *live = agent_find(c->agent, c->st.from);
-	const struct store_parent *prefix;
-	struct route_status st;
-
-	if (live == NULL) {
-		return NULL;
-	}
-	agent_status(live, &st);
-	prefix = st.verify.source_prefix;
-	if (prefix != NULL && prefix->attrs.n == 0 && st.held != NULL) {
-		return NULL;
-	}
-	return prefix;
-}
-
-void failover_begin_acl(struct cutover *c)
-{
-	const struct agent_route *r = agent_find(c->agent, c->name);
-	bool back = c->st.order.back;
-	struct prefix_question q = {
-	    .agent = c->agent, .scope = &c->scope, .compares_logins = back};
-
-	if (r == NULL || c->source == NULL ||
-	    !prefix_acl_is_left_out(c->source)) {
-		return;
-	}
-	q.copy = store_uri(c->source)->text;
-	q.known = last_known_prefix(c);
-	if (failover_is_mirrored_now(c)) {
-		q.original = back ? r->conf.target : r->conf.source;
-	}
-	prefix_check_begin(&c->acls.primary, &q);
-}
-
-/* Without the original, protected znodes are the only sign that their prefix
- * needs an ACL. With --back, the prefix is the applications' own. */
-static bool may_be_open(const struct cutover *c)
-{
-	const struct prefix_check *check = &c->acls.primary;
-
-	return check->original.known.n == 0 && !c->st.order.back &&
-	       prefix_acl_is_open(&check->copy) && c->count.has_protected_znode;
-}
-
-enum cutover_result failover_check_acl(struct cutover *c)
-{
-	const struct prefix_check *check = &c->acls.primary;
-	enum prefix_fault fault =
-	    may_be_open(c) ? PREFIX_MAY_BE_OPEN : prefix_check_fault(check);
-	char *text = prefix_check_warning(check, fault,
-					  cutover_new_label(&c->st), false);
-
-	if (text != NULL) {
-		cutover_add_finding(c, FINDING_ACLS, 1, text);
-		kv_free(text);
-	}
-	return CUTOVER_PROCEED;
-}
-
-/* ---- counters ---- */
 
 static bool carries(void *ctx, struct slice key)
 {
@@ -156,14 +88,20 @@ void failover_begin_counters(struct cutover *c)
 		warn_of_error(c, &req->err);
 		return;
 	}
-	*req = (struct store_counters){.from = c->source,
-				       .most = ROUTE_COUNTER_STEPS,
-				       .names = true,
-				       .dry_run = c->st.order.dry_run,
-				       .carries = carries,
-				       .ctx = c,
-				       .cb = raised_cb,
-				       .data = c};
+	*req = (struct store_counters){
+	    .from = c->source,
+	    .raising = raising_for_gaps(&c->names.limits, &c->agent->raisers,
+					&r->conf, c->source, NULL),
+	    .names = true,
+	    .dry_run = c->st.order.dry_run,
+	    .carries = carries,
+	    .ctx = c,
+	    .cb = raised_cb,
+	    .data = c};
+	req->raising->allow = NULL; /* the applications are waiting */
+	if (req->dry_run) {
+		raising_pretend(&c->names.limits);
+	}
 	if (store_raise_counters(c->source, req) != KV_OK) {
 		warn_of_error(c, &req->err);
 		return;

@@ -119,7 +119,7 @@ static int open_rescue(struct cutover *c, uint64_t failed_ms,
 		status = make_private(path, err);
 	}
 	if (status == KV_OK) {
-		status = rescue_open(a->p.registry, agent_sched(a), uri,
+		status = rescue_open(a->p.registry, c->source, c->st.saved_file,
 				     rescue_moved, c, &c->rescue, err);
 	}
 	kv_free(path);

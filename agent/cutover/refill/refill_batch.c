@@ -7,8 +7,6 @@
  * A batch always does the earliest step that one of its keys needs. */
 #include "agent/cutover/refill/refill_batch.h"
 
-#include "store/internal/znode_acl.h"
-
 #define TRIES_MAX 3
 /* Rows that are read to find a key below a znode. Some may be tombstones. */
 #define ROWS_BELOW 16
@@ -51,10 +49,11 @@ bool refill_batch_add(struct refill_batch *b, const struct merge_item *item)
 	struct refill_entry *e = &b->entries[b->n++];
 	/* A key that the merge had to sort has lost its version. */
 	bool is_sorted = f->mapping != MAPPING_NONE && item->source != NULL;
+	bool lacks_acl = item->source != NULL && item->source->lacks_acl;
 
 	e->key = slice_dup(&b->arena, item->key);
 	e->source_key = slice_dup(&b->arena, item->source_key);
-	e->step = is_sorted ? KEY_READ : KEY_DECIDE;
+	e->step = is_sorted || lacks_acl ? KEY_READ : KEY_DECIDE;
 	e->facts =
 	    (struct refill_key){.source = copy_pair(b, item->source),
 				.target = copy_pair(b, item->target),
@@ -162,29 +161,13 @@ void refill_batch_start(struct refill_batch *b)
 
 /* ---- DECIDE ---- */
 
-/* A change of only an ACL reaches the target late, so even a restored source
- * may have the newer one. Therefore the target's ACL never opens a znode. */
-static void choose_attrs(struct refill_batch *b, struct refill_entry *e)
+static bool loses_no_value(const struct refill_key *k)
 {
-	const struct store_pair *source = e->facts.source;
-	const struct store_pair *target = e->facts.target;
-
-	e->attrs = target->attrs;
-	if (!b->refill->has_znodes || source == NULL ||
-	    !znode_acl_opens(source->attrs, target->attrs)) {
-		return;
+	if (k->source == NULL || (k->is_emptied && k->source->directory)) {
+		return true;
 	}
-	e->keeps_acl = true;
-	e->attrs = znode_acl_replace(&b->arena, target->attrs, source->attrs);
-	if (content_eq(content_of_pair(source),
-		       content_of(target->value, e->attrs))) {
-		e->verdict = REFILL_EQUAL;
-	}
-}
-
-static bool has_no_value(const struct refill_key *k)
-{
-	return k->source == NULL || (k->is_emptied && k->source->directory);
+	return k->target != NULL && content_eq(content_of_pair(k->source),
+					       content_of_pair(k->target));
 }
 
 static void decide(struct refill_batch *b, struct refill_entry *e)
@@ -193,10 +176,10 @@ static void decide(struct refill_batch *b, struct refill_entry *e)
 	bool is_after_deletes =
 	    f->st.step == REFILL_STEP_WRITE && !f->st.order.dry_run;
 
+	e->facts.lacks_acl = refill_restores_acl(f, &e->facts);
 	e->verdict = refill_decide(&f->policy, &e->facts);
-	e->keeps_acl = false;
 	if (e->verdict == REFILL_WRITE) {
-		choose_attrs(b, e);
+		e->attrs = refill_attrs(&e->facts, &b->arena);
 	}
 	/* A client has written such a key since. */
 	if (refill_deletes(e) && is_after_deletes) {
@@ -204,7 +187,7 @@ static void decide(struct refill_batch *b, struct refill_entry *e)
 	}
 	if (e->verdict != REFILL_WRITE && !refill_deletes(e)) {
 		refill_count(f, e);
-	} else if (f->st.order.dry_run || has_no_value(&e->facts)) {
+	} else if (f->st.order.dry_run || loses_no_value(&e->facts)) {
 		e->step = KEY_WRITE;
 	} else {
 		e->step = KEY_SAVE;
@@ -276,6 +259,7 @@ static void begin_read(struct refill_batch *b)
 	b->read = (struct named){.store = f->source,
 				 .epoch = &f->origin.epoch,
 				 .side = "source",
+				 .with_acls = true,
 				 .cb = read_cb,
 				 .data = b};
 	for (size_t i = 0; i < b->n; i++) {

@@ -12,7 +12,6 @@ struct refill_entry {
 	struct refill_key facts;
 	enum refill_verdict verdict;
 	struct slice attrs; /* to write */
-	bool keeps_acl;	    /* they have the source's ACL */
 	enum key_step step;
 	bool may_be_last_child; /* of a znode: the ledger has no other */
 	unsigned tries;		/* whose guard has failed */

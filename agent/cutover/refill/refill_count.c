@@ -40,9 +40,6 @@ void refill_count(struct refill *f, struct refill_entry *e)
 	if (refill_deletes(e) && e->may_be_last_child) {
 		note_emptied_parent(f, e->key);
 	}
-	if (e->keeps_acl) {
-		cutover_add_key(&st->kept_acls, e->source_key, NULL);
-	}
 	switch (e->verdict) {
 	case REFILL_EQUAL:
 		st->equal++;

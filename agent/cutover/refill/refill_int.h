@@ -6,6 +6,7 @@
  *   refill_look.c    opens the stores, and reads the state
  *   refill_scan.c    walks through both stores, and fills batches
  *   refill_key.c     decides about one key
+ *   refill_acl.c     decides which ACL a znode gets back
  *   refill_batch.c   takes the keys of a batch through their steps
  *   refill_write.c   saves and writes them
  *   refill_count.c   lists them in the result
@@ -17,7 +18,6 @@
 #define KV_REFILL_INT_H
 
 #include "agent/cutover/cutover_keys.h"
-#include "agent/cutover/prefix_acl.h"
 #include "agent/cutover/refill/refill.h"
 #include "agent/cutover/refill/refill_key.h"
 #include "agent/process/agent_int.h"
@@ -45,8 +45,6 @@ struct refill_scan {
 	bool is_paused;
 	struct refill_batch *filling; /* or NULL */
 	uint64_t written_before;      /* by attempts that an error has ended */
-	/* Of the target's znodes: see refill_note_acl(). */
-	bool has_protected_znode, has_logins_of_prefix;
 	bool has_numbered_key;
 	bool needs_round;  /* another one of deletes */
 	bool only_emptied; /* this is such a round */
@@ -61,6 +59,14 @@ struct refill_writer {
 	bool is_saving;		   /* they take turns with the file */
 	bool has_tried;		   /* a dry run has tested our rights */
 	struct kv_err refusal;	   /* of the first key in st.failed */
+};
+
+/* refill_acl.c */
+struct refill_acls {
+	struct store_acl_rules rules;
+	struct state_acl record;     /* of the prefix */
+	struct store_parents prefix; /* the target's */
+	struct store_backup req;
 };
 
 /* refill_follow.c */
@@ -111,7 +117,7 @@ struct refill {
 	struct key_table emptied;
 	struct refill_known known;
 	struct restore restore;
-	struct prefix_check prefix; /* its copy is the source's */
+	struct refill_acls acls;
 	struct refill_scan scan;
 	struct refill_writer writer;
 	struct refill_follow follow;
@@ -143,6 +149,13 @@ static inline bool refill_saves_beginning(const struct refill *f)
 	return f->has_znodes && !f->st.order.dry_run;
 }
 
+/* Has the route raised the counters of another ZooKeeper? */
+static inline bool refill_keeps_counters(const struct refill *f)
+{
+	return f->has_znodes && !store_keeps_backups(f->target) &&
+	       counters_are_kept(&f->conf, f->source, f->target);
+}
+
 /* Empty for a key at the top. */
 static inline struct slice refill_parent_of(struct slice key)
 {
@@ -170,17 +183,23 @@ int refill_open_stores(struct refill *f, struct kv_err *err) KV_MUSTCHECK;
 void refill_close_stores(struct refill *f);
 /* Sets f->origin. If it is set already, the connection must be the same. */
 void refill_ask_source(struct refill *f);
-/* Together, these set st.prefix_warning. The scan notes each key's attrs at the
- * target. */
-void refill_read_prefix(struct refill *f);
-void refill_note_acl(struct refill *f, struct slice attrs);
-void refill_judge_prefix(struct refill *f);
 void refill_load(struct refill *f);
 void refill_unload(struct refill *f);
 /* For struct refill_key. `key` is the target's, and `target` may be NULL. */
 bool refill_was_deleted(const struct refill *f, struct slice key);
 bool refill_shows_open_write(const struct refill *f, struct slice key,
 			     const struct store_pair *target);
+
+/* ---- refill_acl.c ---- */
+
+/* Call this when the stores are open. */
+void refill_limit_acls(struct refill *f);
+/* The target's attrs, with the ACL that the source had. */
+struct slice refill_attrs(const struct refill_key *k, struct arena *arena);
+/* Both stores have the znode. Must the source's get that ACL back? */
+bool refill_restores_acl(const struct refill *f, const struct refill_key *k);
+/* Adds the prefix to the parents that are restored, if it was protected. */
+void refill_read_prefix(struct refill *f);
 
 /* ---- refill_scan.c ---- */
 

@@ -123,7 +123,7 @@ static enum refill_verdict decide_copy(const struct refill_policy *p,
 enum refill_verdict refill_decide(const struct refill_policy *p,
 				  const struct refill_key *k)
 {
-	if (k->source != NULL && k->target != NULL &&
+	if (k->source != NULL && k->target != NULL && !k->lacks_acl &&
 	    content_eq(content_of_pair(k->source),
 		       content_of_pair(k->target))) {
 		return REFILL_EQUAL;

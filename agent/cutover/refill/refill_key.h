@@ -35,6 +35,7 @@ struct refill_key {
 	bool is_held; /* its delete waits, because the source lost it */
 	bool is_quarantined;
 	bool is_parent; /* a znode with mirrored keys below it */
+	bool lacks_acl; /* the source must get its ACL back */
 };
 
 enum refill_verdict {

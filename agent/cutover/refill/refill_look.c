@@ -11,18 +11,15 @@
 #include "state/commit.h"
 #include "state/saved_files.h"
 #include "store/internal/source.h"
-#include "store/internal/znode_acl.h"
 
 /* ---- the stores ---- */
 
 /* Does the target have the source's ACLs or Flags? */
 static bool has_copied_attrs(const struct store *source)
 {
-	if (store_takes_option(source, "acls") &&
-	    !command_option_is(store_uri(source), "acls", "copy")) {
-		return false;
-	}
-	return store_carries_attrs(source);
+	return store_takes_option(source, "inherit_acls")
+		   ? store_copies_acls(source)
+		   : store_carries_attrs(source);
 }
 
 static void note_counters(struct refill *f)
@@ -31,8 +28,7 @@ static void note_counters(struct refill *f)
 			 store_kept_has_parents(store_kept(f->target));
 	struct route_status route;
 
-	f->st.has_counters =
-	    is_backup || f->conf.counters == CONF_COUNTERS_KEEP;
+	f->st.has_counters = is_backup || refill_keeps_counters(f);
 	agent_status(f->live, &route);
 	if (route.counters_behind != NULL) {
 		(void)snprintf(f->st.counters_behind,
@@ -60,13 +56,16 @@ int refill_open_stores(struct refill *f, struct kv_err *err)
 	}
 	f->policy.loses_directories =
 	    skips_ephemerals && (flags.source & STORE_DIRECTORIES) == 0;
-	f->st.lacks_acls = f->has_znodes && !has_copied_attrs(source);
+	f->st.lacks_acls = f->has_znodes && !has_copied_attrs(source) &&
+			   store_has_login(source);
 	if (!has_copied_attrs(source) &&
 	    !command_option_is(store_uri(source), "acls", "open")) {
 		flags.source |= STORE_LEAVES_ATTRS;
 	}
-	flags.source |= STORE_HIDDEN | STORE_INHERITS_WHOLE_ACLS;
-	uri = command_uri_to_write(f->conf.source);
+	flags.source |= STORE_HIDDEN | STORE_SHOWS_ACLS;
+	uri = f->st.lacks_acls
+		  ? command_with_option(f->conf.source, "inherit_acls", "yes")
+		  : kv_strdup(f->conf.source);
 	status =
 	    store_open(registry, sched, uri, flags.source, &f->source, err);
 	kv_free(uri);
@@ -76,6 +75,7 @@ int refill_open_stores(struct refill *f, struct kv_err *err)
 	}
 	if (status == KV_OK) {
 		note_counters(f);
+		refill_limit_acls(f);
 		store_take_acls_from(
 		    f->source, (struct store_original){
 				   .store = f->target,
@@ -84,7 +84,7 @@ int refill_open_stores(struct refill *f, struct kv_err *err)
 						   : NULL});
 	}
 	if (status == KV_OK && f->st.saved_file != NULL) {
-		status = saving_open(registry, sched, f->st.saved_file,
+		status = saving_open(registry, f->source, f->st.saved_file,
 				     &f->file, err);
 	}
 	return status;
@@ -100,7 +100,6 @@ void refill_close_stores(struct refill *f)
 			*stores[i] = NULL;
 		}
 	}
-	prefix_check_close(&f->prefix);
 }
 
 static bool continues(const struct store_origin *before,
@@ -141,99 +140,6 @@ void refill_ask_source(struct refill *f)
 	} else {
 		refill_fail_at_source(f, f->ask.err);
 	}
-}
-
-/* ---- the ACL of the prefix ---- */
-
-void refill_read_prefix(struct refill *f)
-{
-	const struct store_parent *saved =
-	    store_parents_find(&f->restore.file.parents, slice_str("/"));
-	struct prefix_question q = {.agent = f->agent,
-				    .scope = &f->scope,
-				    .copy = f->conf.source,
-				    .compares_logins = true};
-	struct store_parent of_backup;
-
-	if (!prefix_acl_is_left_out(f->source)) {
-		return;
-	}
-	if (!store_keeps_backups(f->target)) {
-		q.original = f->conf.target;
-	} else if (saved != NULL) {
-		of_backup = *saved;
-		of_backup.is_gone = false;
-		of_backup.author = STORE_ACL_CHANGED; /* or it may have been */
-		q.known = &of_backup;
-	}
-	prefix_check_begin(&f->prefix, &q);
-}
-
-void refill_note_acl(struct refill *f, struct slice attrs)
-{
-	const struct prefix_acl *prefix = prefix_check_outcome(&f->prefix);
-
-	f->scan.has_protected_znode |= znode_acl_is_set(attrs);
-	f->scan.has_logins_of_prefix |=
-	    prefix->known.n > 0 &&
-	    znode_acl_has_logins(attrs, prefix->known.items->attrs);
-}
-
-/* May the source's prefix have lost its ACL together with the keys? */
-static bool may_have_lost_acl(const struct refill *f)
-{
-	bool is_emptied = f->st.equal + f->st.overwritten.n == 0;
-
-	if (prefix_acl_is_missing(&f->prefix.copy) || !f->policy.only_held) {
-		return true;
-	}
-	/* A prefix that was created again counts as gone back. But the root
-	 * never is, and `rollback: follow` only holds the deletes. */
-	return is_emptied && (store_uri(f->source)->prefix_n == 0 ||
-			      f->conf.rollback == CONF_ROLLBACK_FOLLOW);
-}
-
-/* Then no store has the latest ACL: the target's was copied once, or never.
- * Only the other znodes can show whether something may be wrong. */
-static enum prefix_fault guess_fault(const struct refill *f)
-{
-	const struct prefix_check *check = &f->prefix;
-	const struct prefix_acl *original = &check->original;
-
-	if (prefix_acl_is_open(prefix_check_outcome(check))) {
-		return f->scan.has_protected_znode ? PREFIX_MAY_BE_OPEN
-						   : PREFIX_FITS;
-	}
-	if (!f->scan.has_logins_of_prefix &&
-	    prefix_acl_is_protected(original) &&
-	    original->known.items->author == STORE_ACL_COPIED) {
-		return PREFIX_MAY_BE_OUTDATED;
-	}
-	return PREFIX_FITS;
-}
-
-static enum prefix_fault fault_of_prefix(const struct refill *f)
-{
-	enum prefix_fault fault = prefix_check_fault(&f->prefix);
-
-	/* A backup keeps that ACL up to date, and protects an open prefix. */
-	if (store_keeps_backups(f->target)) {
-		return fault == PREFIX_OUTDATED ? fault : PREFIX_FITS;
-	}
-	if (fault == PREFIX_FITS && may_have_lost_acl(f)) {
-		return guess_fault(f);
-	}
-	return fault;
-}
-
-void refill_judge_prefix(struct refill *f)
-{
-	struct refill_status *st = &f->st;
-
-	kv_free(st->prefix_warning);
-	st->prefix_warning =
-	    prefix_check_warning(&f->prefix, fault_of_prefix(f),
-				 st->labels[AGENT_SOURCE], st->order.dry_run);
 }
 
 /* ---- the list of deletes ---- */
@@ -343,8 +249,7 @@ static int load_parents(struct refill *f)
 
 	if (!store_kept_has_parents(store_kept(f->target)) ||
 	    !store_keeps_backups(f->target)) {
-		f->restore.result.lacks_counters =
-		    f->conf.counters != CONF_COUNTERS_KEEP;
+		f->restore.result.lacks_counters = !refill_keeps_counters(f);
 		return KV_OK;
 	}
 	restore.is_once = true;
@@ -427,4 +332,5 @@ void refill_unload(struct refill *f)
 	restore_clear(&f->restore);
 	f->known = (struct refill_known){0};
 	f->restore = (struct restore){0};
+	store_parents_free(&f->acls.prefix);
 }

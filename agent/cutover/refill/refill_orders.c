@@ -33,15 +33,14 @@ static void free_refill(struct refill *f)
 {
 	struct refill_status *st = &f->st;
 	struct cutover_keys *lists[] = {
-	    &st->created, &st->overwritten, &st->revived,  &st->deleted,
-	    &st->kept,	  &st->left_out,    &st->changed,  &st->failed,
-	    &st->leased,  &st->foreign,	    &st->kept_acls};
+	    &st->created, &st->overwritten, &st->revived, &st->deleted,
+	    &st->kept,	  &st->left_out,    &st->changed, &st->failed,
+	    &st->leased,  &st->foreign};
 
 	PRE(f->source == NULL && f->cancel == NULL);
 	for (size_t i = 0; i < KV_COUNT(lists); i++) {
 		cutover_clear_keys(lists[i]);
 	}
-	kv_free(st->prefix_warning);
 	list_remove(&f->link);
 	sched_unpost(&f->step);
 	kv_free(st->labels[AGENT_SOURCE]);

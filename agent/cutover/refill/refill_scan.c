@@ -7,11 +7,17 @@
 /* If the source refuses so many keys, it will hardly take the others. */
 #define FAILED_MAX 100
 
-static bool is_equal(const struct merge_item *item)
+static bool is_equal(const struct refill *f, const struct merge_item *item)
 {
-	return item->source != NULL && item->target != NULL &&
-	       content_eq(content_of_pair(item->source),
-			  content_of_pair(item->target));
+	struct refill_key k = {.source = item->source, .target = item->target};
+
+	if (item->row != NULL) {
+		k.row = *item->row;
+	}
+	return k.source != NULL && k.target != NULL &&
+	       content_eq(content_of_pair(k.source),
+			  content_of_pair(k.target)) &&
+	       !refill_restores_acl(f, &k);
 }
 
 static bool is_for_this_step(const struct refill *f,
@@ -63,10 +69,7 @@ static bool item_cb(void *ctx, const struct merge_item *item)
 	if (store_name_number(item->source_key, &next, &sure)) {
 		scan->has_numbered_key = true;
 	}
-	if (item->target != NULL) {
-		refill_note_acl(f, item->target->attrs);
-	}
-	if (is_equal(item)) {
+	if (is_equal(f, item)) {
 		f->st.equal++;
 		return true;
 	}
@@ -124,7 +127,6 @@ static void reset_findings(struct refill *f)
 	cutover_clear_keys(&st->left_out);
 	cutover_clear_keys(&st->changed);
 	cutover_clear_keys(&st->failed);
-	cutover_clear_keys(&st->kept_acls);
 	if (st->order.dry_run) {
 		cutover_clear_keys(&st->created);
 		cutover_clear_keys(&st->overwritten);
@@ -137,23 +139,27 @@ static void reset_findings(struct refill *f)
 
 static void open_merge(struct refill *f)
 {
+	bool with_acls =
+	    store_copies_acls(f->source) && f->st.step == REFILL_STEP_WRITE;
 	/* With `source_now`, the guards are as recent as they can be. */
-	struct merge_params p = {.sched = agent_sched(f->agent),
-				 .source = f->source,
-				 .target = f->target,
-				 .conf = &f->conf,
-				 .mapping = f->mapping,
-				 .worker = f->agent->worker,
-				 .state = f->agent->state,
-				 .route = f->ledger,
-				 .user = MERGE_FOR_REFILL,
-				 .source_epoch = &f->origin.epoch,
-				 .source_now = true,
-				 .ends_with_source =
-				     f->st.step == REFILL_STEP_DELETE,
-				 .item = item_cb,
-				 .end = end_cb,
-				 .ctx = f};
+	struct merge_params p = {
+	    .sched = agent_sched(f->agent),
+	    .source = f->source,
+	    .target = f->target,
+	    .conf = &f->conf,
+	    .mapping = f->mapping,
+	    .worker = f->agent->worker,
+	    .state = f->agent->state,
+	    .route = f->ledger,
+	    .user = MERGE_FOR_REFILL,
+	    .source_epoch = &f->origin.epoch,
+	    .source_now = true,
+	    .with_source_acls = with_acls && !f->policy.only_held,
+	    .with_target_acls = with_acls,
+	    .ends_with_source = f->st.step == REFILL_STEP_DELETE,
+	    .item = item_cb,
+	    .end = end_cb,
+	    .ctx = f};
 
 	f->scan.merge = merge_open(&p);
 	scope_begin(&f->scope, &f->scan.merging, close_merge, &f->scan);

@@ -74,7 +74,7 @@ static void parents_done(void *ctx, const struct kv_err *err)
 
 static void begin_parents(struct refill *f)
 {
-	bool keeps_counters = f->conf.counters == CONF_COUNTERS_KEEP;
+	bool keeps_counters = refill_keeps_counters(f);
 	struct restore_job job = {.conf = &f->conf,
 				  .store = f->source,
 				  .original =
@@ -87,6 +87,7 @@ static void begin_parents(struct refill *f)
 
 	POINT("refill.complete");
 	if (has_work && store_has_counters(f->source, f->source)) {
+		f->restore.raisers = &f->agent->raisers;
 		restore_begin_parents(&f->restore, &job);
 	}
 }
@@ -117,9 +118,8 @@ static const struct {
     {REFILL_STEP_LOOK,    refill_load,          is_idle},
     {REFILL_STEP_LOOK,    begin_journal,        await_journal},
     {REFILL_STEP_DELETE,  refill_begin_deletes, refill_step_deletes},
-    {REFILL_STEP_WRITE,   refill_read_prefix,   is_idle},
     {REFILL_STEP_WRITE,   refill_begin_writes,  refill_step_scan},
-    {REFILL_STEP_WRITE,   refill_judge_prefix,  is_idle},
+    {REFILL_STEP_PARENTS, refill_read_prefix,   is_idle},
     {REFILL_STEP_PARENTS, begin_parents,        is_idle},
     {REFILL_STEP_PARENTS, refill_ask_source,    is_idle},
     {REFILL_STEP_FOLLOW,  refill_release,       refill_await_route},

@@ -49,7 +49,8 @@ void refill_begin_save(struct refill_batch *b)
 		if (e->step == KEY_SAVE) {
 			s->pairs[s->n++] = (struct saved_pair){
 			    .key = e->source_key,
-			    .value = e->facts.source->value};
+			    .value = e->facts.source->value,
+			    .attrs = e->facts.source->attrs};
 		}
 	}
 	f->writer.is_saving = true;
@@ -171,6 +172,7 @@ static struct store_op op_of(const struct refill_entry *e)
 		op.kind = STORE_OP_PUT;
 		op.value = e->facts.target->value;
 		op.attrs = e->attrs;
+		op.keeps_acl = e->facts.source != NULL && !e->facts.lacks_acl;
 	}
 	return op;
 }

@@ -59,6 +59,7 @@ void backlog_put_change(struct backlog_put *put, const struct store_change *c)
 	    .is_delete = change_is_delete(env->conf, c),
 	    .unreadable = content.unreadable,
 	    .leased = c->leased,
+	    .lacks_acl = content.lacks_acl,
 	    .inferred = c->action == STORE_DELETE && c->inferred};
 	struct env_key mapped;
 
@@ -124,6 +125,7 @@ static void fill_item(struct backlog *log, struct batch *b,
 	PRE(!found);
 	content.unreadable = row->unreadable;
 	content.leased = row->leased && !row->is_delete;
+	content.lacks_acl = row->lacks_acl;
 	it->why =
 	    delete_why_of(log->env, row->is_delete, row->inferred, row->leased);
 	it->may_be_lost = delete_is_inferred(it->why);

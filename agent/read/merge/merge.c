@@ -189,6 +189,8 @@ static bool report_next_key(struct merge *m)
 	if (row != NULL && slice_eq(row->key, item.key)) {
 		item.row = row;
 	}
+	acl_convert_row(item.row != NULL ? row : NULL, item.source,
+			item.target);
 	if (is_stand_in(m, &item)) {
 		null = content_as_null(m->p.target, item.target,
 				       &m->target.page->arena);
@@ -201,7 +203,8 @@ static bool report_next_key(struct merge *m)
 	if (item.outside) {
 		stranded_check(&m->p, &item, &m->inverse);
 	}
-	if (!merge_admits(m, &item)) {
+	merge_decide_acl(m, &item);
+	if (merge_wait_for_acls(m, &item) || !merge_admits(m, &item)) {
 		return true;
 	}
 	if (!item.outside || item.row != NULL || item.refused != NULL) {
@@ -252,10 +255,17 @@ static const struct kv_err *first_error(const struct merge *m)
 								: NULL;
 }
 
+/* Must the heads stay as they are, because keys are being read by name? */
+static bool reads_by_name(const struct merge *m)
+{
+	return named_is_busy(&m->reread) || named_is_busy(&m->source.acls) ||
+	       named_is_busy(&m->target.acls);
+}
+
 static bool is_busy(const struct merge *m)
 {
 	return m->source.busy || m->target.busy || m->ledger.busy ||
-	       named_is_busy(&m->reread) || named_is_busy(&m->source.prefix) ||
+	       reads_by_name(m) || named_is_busy(&m->source.prefix) ||
 	       named_is_busy(&m->target.prefix);
 }
 
@@ -314,7 +324,7 @@ void merge_step(struct merge *m)
 		}
 		return;
 	}
-	while (m->running && !named_is_busy(&m->reread) && !stop_on_error(m)) {
+	while (m->running && !reads_by_name(m) && !stop_on_error(m)) {
 		bool source = merge_side_ready(&m->source);
 		bool target = merge_side_ready(&m->target);
 		bool ledger = merge_ledger_ready(m);
@@ -425,6 +435,8 @@ void merge_close(struct merge *m, void (*closed)(void *ctx), void *ctx)
 		paced_cancel(&m->target.scan);
 	}
 	named_cancel(&m->reread);
+	named_cancel(&m->source.acls);
+	named_cancel(&m->target.acls);
 	named_cancel(&m->source.prefix);
 	named_cancel(&m->target.prefix);
 	sched_post(m->p.sched, &m->task);

@@ -15,6 +15,7 @@
 #define KV_MERGE_H
 
 #include "agent/read/paced.h"
+#include "agent/rules/acl.h"
 #include "agent/rules/mapping.h"
 #include "conf/conf.h"
 #include "state/ledger/ledger.h"
@@ -59,6 +60,9 @@ struct merge_item {
 	 * target, `key` is the source's key. */
 	const char *refused;
 	enum state_cause cause; /* of `refused` */
+	/* See merge_params.acls. It is ACL_READ only if a znode has just
+	 * changed. */
+	struct acl_decision acl;
 };
 
 /* Has the key a row of this kind, or of a special case of it? */
@@ -123,7 +127,11 @@ struct merge_params {
 	bool has_witnesses;
 	/* NULL, or called with each page as the source has sent it. */
 	void (*source_page)(void *ctx, const struct store_page *page);
-	enum store_acls acls; /* which ACLs of the source are read for that */
+	/* Unless this is zero, each item has a decision about its ACL. The ACLs
+	 * that it needs are read. */
+	struct acl_policy acls;
+	/* These ACLs are needed in any case, so the scans read them. */
+	bool with_source_acls, with_target_acls;
 	/* Called for each key. Return false to pause after this key until
 	 * merge_resume. */
 	bool (*item)(void *ctx, const struct merge_item *item);

@@ -41,6 +41,9 @@ struct side {
 	struct key_buf last_head; /* last head, to check the order */
 	struct store_origin origin;
 	struct named prefix; /* see merge_prefix.c */
+	struct named acls;   /* see merge_acls.c */
+	/* The ACLs of the pairs before this position have been read. */
+	size_t acls_to;
 	/* The next key of the stream. */
 	bool has_head;
 	struct env_key head; /* valid with has_head */
@@ -132,6 +135,13 @@ void merge_side_advance(struct side *s);
 struct sorter *merge_open_sorter(struct merge *m);
 /* Sets m->source.head: its name at the target, and whether it fits there. */
 void merge_map_source_head(struct merge *m);
+
+/* merge_acls.c */
+
+/* Must ACLs be read before the item is reported? Then this starts that. */
+bool merge_wait_for_acls(struct merge *m, const struct merge_item *item);
+/* Sets item->acl, and refuses the item if that says so. */
+void merge_decide_acl(const struct merge *m, struct merge_item *item);
 
 /* merge_limits.c */
 /* Must the target's limits be known before the source's head is reported? */

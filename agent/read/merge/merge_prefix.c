@@ -47,6 +47,7 @@ static void start_read(struct side *s, const char *name)
 	s->prefix = (struct named){.store = s->store,
 				   .epoch = s->epoch,
 				   .side = name,
+				   .with_acls = s->m->p.acls.target != NULL,
 				   .cb = read_cb,
 				   .data = s};
 	named_add(&s->prefix, slice_str(STORE_PREFIX_KEY));
@@ -136,7 +137,7 @@ bool merge_report_prefix(struct merge *m)
 {
 	struct slice key = slice_str(STORE_PREFIX_KEY);
 	const struct store_pair *source = pair_of(&m->source);
-	const struct state_row *row = merge_ledger_head(m);
+	struct state_row *row = merge_ledger_head(m);
 	struct merge_item item = {.key = key,
 				  .item_key = key,
 				  .source_key = key,
@@ -159,11 +160,9 @@ bool merge_report_prefix(struct merge *m)
 		item.target = pair_of(&m->target);
 		merge_check_target(m, &item);
 	}
-	if (item.refused == NULL && is_read(&m->target)) {
-		item.refused = env_why_acl_refuses(m->p.conf, item.source,
-						   &m->target.prefix, item.row);
-		item.cause = STATE_CAUSE_TARGET_HIDDEN;
-	}
+	acl_convert_row(item.row != NULL ? row : NULL, item.source,
+			item.target);
+	merge_decide_acl(m, &item);
 	if (!merge_admits(m, &item)) {
 		return true;
 	}

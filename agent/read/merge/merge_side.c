@@ -12,6 +12,7 @@
 
 #include "agent/rules/filter.h"
 #include "store/base/point.h"
+#include "store/internal/acls.h"
 #include "store/internal/paging.h"
 
 #define MERGE_PAGE_BYTES (2 * 1024 * 1024)
@@ -149,7 +150,8 @@ static void fetch_page(struct side *s)
 	s->ahead_is_bare = s->scan.req.names_only;
 	s->scan.req.at = is_source ? s->read_at : 0;
 	s->scan.req.count = is_source && s->m->p.count;
-	s->scan.req.acls = is_source ? s->m->p.acls : STORE_ACLS_NONE;
+	s->scan.req.with_acls =
+	    is_source ? s->m->p.with_source_acls : s->m->p.with_target_acls;
 	s->scan.req.cb = scan_cb;
 	s->scan.req.data = s;
 	s->busy = true;
@@ -193,7 +195,12 @@ static bool next_page(struct side *s)
 	s->page = s->ahead;
 	s->page_is_bare = s->ahead_is_bare;
 	s->ahead = NULL;
-	s->pos = 0;
+	s->pos = s->acls_to = 0;
+	if (s->page_is_bare && store_copies_acls(s->store)) {
+		for (size_t i = 0; i < s->page->n; i++) {
+			s->page->pairs[i].lacks_acl = true;
+		}
+	}
 	s->at = s->page->at;
 	s->gap_at = s->gap_at == 0 ? s->at : KV_MIN(s->gap_at, s->at);
 	if (s == &s->m->source) {
@@ -280,7 +287,7 @@ struct sorter *merge_open_sorter(struct merge *m)
 				  .count = m->p.count,
 				  .reads = m->p.reads,
 				  .source_page = show_source_page,
-				  .acls = m->p.acls,
+				  .with_acls = m->p.with_source_acls,
 				  .page = sorter_cb,
 				  .ctx = &m->source};
 

@@ -258,7 +258,7 @@ static void scan_next(struct sorter *s)
 	s->scan.req.max_bytes = s->p.page_bytes;
 	s->scan.req.at = s->read_at;
 	s->scan.req.count = s->p.count;
-	s->scan.req.acls = s->p.acls;
+	s->scan.req.with_acls = s->p.with_acls;
 	s->scan.req.cb = scan_cb;
 	s->scan.req.data = s;
 	s->scanning = true;

@@ -33,7 +33,7 @@ struct sorter_params {
 	struct budget *reads; /* limits the source's pages; NULL: no limit */
 	/* These two: see merge_params. */
 	void (*source_page)(void *ctx, const struct store_page *page);
-	enum store_acls acls;
+	bool with_acls;
 	/* The answer to sorter_next: an error, or a page, which the receiver
 	 * frees. The pairs have the source's keys, sorted by the target's
 	 * names. Keys that have no name at the target come first. After an

@@ -42,14 +42,10 @@ struct adopt_keys {
 /* What the route replaces if it makes its target equal to its source. */
 struct adopt_replaced {
 	struct adopt_keys overwritten, deleted, created;
-	/* Between ZooKeepers: znodes on which everybody gains a right. */
-	struct adopt_keys opened;
-	struct adopt_keys other_logins; /* the others whose ACL loses a login */
 	/* Like `created`, these count no directories, which a wiped store may
 	 * have again. */
 	uint64_t at_source; /* keys */
 	uint64_t at_both;
-	bool has_protected_znode; /* at the source */
 };
 
 /* A key that the pass's source may have removed by itself. */
@@ -80,10 +76,9 @@ struct adopt {
 	/* Keys that only the source has: rows of kind LEFT without a version.
 	 */
 	uint64_t left;
-	uint64_t missing;    /* only at the target: listed as foreign */
-	uint64_t changed;    /* they differ: rows of kind LEFT with a version */
-	uint64_t other_acls; /* znodes that differ only in their ACL */
-	uint64_t later;	     /* keys to be copied after the switch */
+	uint64_t missing; /* only at the target: listed as foreign */
+	uint64_t changed; /* they differ: rows of kind LEFT with a version */
+	uint64_t later;	  /* keys to be copied after the switch */
 	/* At the target these are on leases or sessions of clients, which the
 	 * route of the other direction copies as plain keys. */
 	struct adopt_keys clients;
@@ -96,8 +91,6 @@ struct adopt {
 	/* A struct adopt_vanished for each key that the source lacks, if its
 	 * value is empty or it has returned. */
 	struct key_table vanished;
-	/* The keys of replaced.deleted that have an ACL. */
-	struct key_table protected_deletes;
 };
 
 void adopt_init(struct adopt *a);
@@ -109,5 +102,10 @@ void adopt_clear(struct adopt *a);
 void adopt_judge(struct adopt *a, const struct conf_route *conf,
 		 const struct merge_item *item, struct reconcile_in *in,
 		 struct reconcile_out *out);
+
+/* For the key's row. */
+struct state_acl adopt_acl_record(const struct adopt *a,
+				  const struct merge_item *item,
+				  bool copies_acls);
 
 #endif /* KV_ADOPT_H */

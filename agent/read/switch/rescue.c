@@ -145,13 +145,12 @@ char *rescue_path(const char *state, const char *route, uint64_t seconds)
 	return path;
 }
 
-int rescue_open(const struct store_registry *registry, struct sched *sched,
-		const char *uri, void (*moved)(void *ctx), void *ctx,
+int rescue_open(const struct store_registry *registry, const struct store *from,
+		const char *path, void (*moved)(void *ctx), void *ctx,
 		struct rescue **out, struct kv_err *err)
 {
 	struct rescue *r = kv_calloc(1, sizeof *r);
-	int status =
-	    store_open(registry, sched, uri, STORE_CREATE, &r->file, err);
+	int status = saving_open(registry, from, path, &r->file, err);
 
 	*out = NULL;
 	if (status != KV_OK) {
@@ -182,7 +181,8 @@ void rescue_close(struct rescue *r)
 	}
 }
 
-void rescue_add(struct rescue *r, struct slice key, struct slice value)
+void rescue_add(struct rescue *r, struct slice key,
+		const struct store_pair *old)
 {
 	struct pairs *b = r->filling;
 
@@ -192,8 +192,9 @@ void rescue_add(struct rescue *r, struct slice key, struct slice value)
 	PRE(b->n < BATCH_KEYS);
 	b->pairs[b->n++] =
 	    (struct saved_pair){.key = slice_dup(&b->arena, key),
-				.value = slice_dup(&b->arena, value)};
-	b->bytes += key.n + value.n;
+				.value = slice_dup(&b->arena, old->value),
+				.attrs = slice_dup(&b->arena, old->attrs)};
+	b->bytes += key.n + old->value.n + old->attrs.n;
 	step(r);
 }
 

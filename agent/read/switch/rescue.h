@@ -30,15 +30,16 @@ char *rescue_path(const char *state, const char *route,
 /* Opens or creates the file that `uri` names. `moved` is called on the loop
  * when there is room again, or the result has changed. Errors as for
  * store_open. */
-int rescue_open(const struct store_registry *registry, struct sched *sched,
-		const char *uri, void (*moved)(void *ctx), void *ctx,
+int rescue_open(const struct store_registry *registry, const struct store *from,
+		const char *path, void (*moved)(void *ctx), void *ctx,
 		struct rescue **out, struct kv_err *err) KV_MUSTCHECK;
 /* `moved` is not called any more. NULL is allowed. */
 void rescue_close(struct rescue *r);
 
 /* Copies a pair. Keys come in ascending order; a key that does not means that
  * the pass has started over. The rescue must not be full. */
-void rescue_add(struct rescue *r, struct slice key, struct slice value);
+void rescue_add(struct rescue *r, struct slice key,
+		const struct store_pair *old);
 /* Must the pass wait for `moved`? False for NULL. */
 bool rescue_is_full(const struct rescue *r);
 /* No more pairs come. */

@@ -28,7 +28,6 @@ enum advice_fact {
 	FACT_FOLLOWS = 1 << 8, /* it is not a single `sync` */
 	FACT_DROPS_LEASES = 1 << 9,
 	FACT_DROPS_ATTRS = 1 << 10,
-	FACT_INHERITS_ACLS = 1 << 11, /* the refill does */
 	/* During the hold, the route has replaced values that the source had
 	 * lost. Some are saved on this machine, or at another agent. */
 	FACT_HAS_REPLACED = 1 << 12,
@@ -37,10 +36,9 @@ enum advice_fact {
 	FACT_HAS_DELETED = 1 << 15,	/* absent keys, in the last hour */
 	FACT_SIBLING_RESUMED = 1 << 16, /* another route from the source */
 	FACT_CANNOT_REJOIN = 1 << 17,
-	FACT_IS_REFILLED = 1 << 18,	  /* for certain, by another route */
-	FACT_REJOINS_ZOOKEEPER = 1 << 19, /* the old store is one */
-	FACT_HAS_NEW_TARGET = 1 << 20,	  /* since its switch */
-	FACT_IS_FIRST_COPY = 1 << 21,	  /* that is in doubt */
+	FACT_IS_REFILLED = 1 << 18,    /* for certain, by another route */
+	FACT_HAS_NEW_TARGET = 1 << 20, /* since its switch */
+	FACT_IS_FIRST_COPY = 1 << 21,  /* that is in doubt */
 	/* The source, by a switch: see fill.h. The second is certain. */
 	FACT_MAY_BE_FILLED = 1 << 22,
 	FACT_IS_FILLED = 1 << 23,
@@ -66,8 +64,6 @@ struct situation {
 	/* For way_step_is_for_each_file(): what follows `kvmirror` to bring
 	 * back the values of one file. */
 	const char *saved_to_source, *saved_to_target;
-	/* NULL, or a further sentence about those commands, after a space. */
-	const char *acls_at_source, *acls_at_target;
 	/* NULL: suggest_switch_options() */
 	const char *switch_options;
 };

@@ -45,8 +45,6 @@ char *way_expand(const char *text, const struct situation *s)
 	    {"{unowned}", or_else(s->unowned, "")},
 	    {"{saved_to_source}", s->saved_to_source},
 	    {"{saved_to_target}", s->saved_to_target},
-	    {"{acls_at_source}", or_else(s->acls_at_source, "")},
-	    {"{acls_at_target}", or_else(s->acls_at_target, "")},
 	    {"{obstacle}", s->obstacle},
 	    {"{lacks}", lacks},
 	    {"{hold}", s->hold},

@@ -90,7 +90,7 @@ void backup_note_counters(struct backup *b, const struct store_parents *saved)
 {
 	for (size_t i = 0; i < saved->n && b->list.state != LIST_SAVED; i++) {
 		if (saved->items[i].index > b->list.index) {
-			(void)parent_set_add(&b->list.newer, &saved->items[i]);
+			parent_set_add(&b->list.newer, &saved->items[i]);
 		}
 	}
 }

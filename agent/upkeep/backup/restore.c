@@ -6,6 +6,7 @@
 
 #include "agent/rules/filter.h"
 #include "agent/upkeep/backup/restore_dirs.h"
+#include "state/saved_files.h"
 #include "store/history.h"
 
 /* A running backup is confirmed at least this often. */
@@ -163,7 +164,6 @@ static void describe_file(struct restore *r, const struct store *target)
 			      file->undoes_after == 0,
 	    .undoes_after = file->undoes_after};
 	if (store_has_counters(target, target)) {
-		r->result.lacks_acls = store_leaves_attrs(target);
 		r->result.lacks_counters =
 		    store_kept(target) == STORE_KEPT_NONE;
 		r->result.has_counters = !r->result.lacks_counters;
@@ -206,6 +206,9 @@ int restore_open(struct restore *r, const struct conf_route *conf,
 	}
 	r->file.with_parents = store_kept_has_parents(store_kept(source));
 	rv = store_peek(source, &r->file, err);
+	if (u->path != NULL && saved_file_has_name(u->path)) {
+		r->file.n_manifests = 0; /* it only names the kind of attrs */
+	}
 	drop_replaced_manifests(&r->file);
 	r->coverage =
 	    (struct coverage){.prefix = slice_of(u->prefix, u->prefix_n),
@@ -292,36 +295,11 @@ static void change_parents(struct restore *r, enum store_backup_action action,
 	}
 }
 
-static void note_other_logins(struct restore *r)
-{
-	struct restore_paths *paths = &r->result.other_logins;
-	char key[SLICE_PRINT_MAX];
-
-	*paths = (struct restore_paths){0};
-	for (size_t i = 0; i < r->file.parents.n; i++) {
-		const struct store_parent *parent = &r->file.parents.items[i];
-		size_t used = strlen(paths->example);
-		size_t room = sizeof paths->example - used;
-
-		if (parent->fit != STORE_ACL_DIFFERS) {
-			continue;
-		}
-		(void)slice_print(parent->key, key, sizeof key);
-		if (paths->n++ == 0) {
-			memcpy(paths->example, key, sizeof key);
-		} else if (strlen(key) + sizeof ", " <= room) {
-			memcpy(paths->example + used, ", ", 2);
-			memcpy(paths->example + used + 2, key, strlen(key) + 1);
-		}
-	}
-}
-
 static void protected_cb(struct store_backup *req)
 {
 	struct restore *r = req->data;
 
 	r->result.closed += req->changed;
-	note_other_logins(r);
 	note_unfinished(r, req->refused, &req->refusal);
 	if (end_request(r, &req->err)) {
 		end_job(r, &req->err);
@@ -331,17 +309,15 @@ static void protected_cb(struct store_backup *req)
 static void note_behind(struct restore *r, const struct store_counters *req)
 {
 	const struct store_behind *first = req->behind;
+	char *text =
+	    raising_explain(first->wanted - first->next, first->refused);
 	char key[SLICE_PRINT_MAX];
 	struct kv_err why = {0};
 
-	(void)kv_fail(
-	    &why, KV_DENIED,
-	    "the counter of %s is at %" PRIu64 " instead of %" PRIu64
-	    " (%s), so new sequential names there may repeat old ones",
-	    slice_print(first->key, key, sizeof key), first->next,
-	    first->wanted,
-	    first->refused != NULL ? first->refused : "too many steps");
+	(void)kv_fail(&why, KV_DENIED, "%s: %s",
+		      slice_print(first->key, key, sizeof key), text);
 	note_unfinished(r, req->n_behind, &why);
+	kv_free(text);
 }
 
 static void raised_cb(struct store_counters *req)
@@ -349,7 +325,7 @@ static void raised_cb(struct store_counters *req)
 	struct restore *r = req->data;
 
 	r->result.raised += req->raised;
-	if (req->n_behind > 0) {
+	if (req->n_behind > 0 && r->job.conf->counters != CONF_COUNTERS_DROP) {
 		note_behind(r, req);
 	}
 	if (end_request(r, &req->err)) {
@@ -380,7 +356,8 @@ static void raise_counters(struct restore *r)
 {
 	r->counters = (struct store_counters){
 	    .from = r->job.original,
-	    .most = ROUTE_COUNTER_STEPS,
+	    .raising = raising_for_gaps(&r->raising, r->raisers, r->job.conf,
+					r->job.store, NULL),
 	    .names = true,
 	    .since = r->result.lacks_counters ? 0 : UINT64_MAX,
 	    .carries = carries,

@@ -3,13 +3,13 @@
  *
  *   create missing directories --> raise counters --> set the parents' ACLs
  *
- * The ACLs come last, as they may forbid the other two. Until then, the parents
- * of keys also have an entry for our login: see store_take_acls_from(). */
+ * The last step is for parents that existed, and were open. */
 #ifndef KV_UPKEEP_RESTORE_H
 #define KV_UPKEEP_RESTORE_H
 
 #include "agent/read/seed.h"
 #include "agent/rules/coverage.h"
+#include "agent/upkeep/parents/raisers.h"
 #include "agent/upkeep/upkeep.h"
 
 /* Where the parents are restored, and for whom. */
@@ -26,6 +26,8 @@ struct restore_job {
 struct restore {
 	struct upkeep *u;
 	const struct seed *seed;
+	struct raisers *raisers;
+	struct raising raising;
 	struct store_peek file;
 	struct coverage coverage;
 	struct restore_result result;
@@ -46,7 +48,7 @@ int restore_open(struct restore *r, const struct conf_route *conf,
 /* After the scan: has the stage RESTORE anything to do? */
 bool restore_has_parents(const struct restore *r);
 void restore_parents(struct restore *r);
-/* The same for a refill, which is no route, and leaves `u` and `seed` NULL. */
+/* The same for a refill, which is no route, and sets only `raisers`. */
 void restore_begin_parents(struct restore *r, const struct restore_job *job);
 struct restore_result restore_result(const struct restore *r);
 void restore_clear(struct restore *r);

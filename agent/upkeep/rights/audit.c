@@ -162,10 +162,11 @@ static void begin_pass(struct auditor *a)
 	if (a->pass.stage == AUDIT_INTERRUPTED) {
 		audit_pass_continue(&a->pass);
 	} else if (a->dirs_left > 0) {
-		audit_pass_begin(&a->pass, next_dir(a));
+		audit_pass_begin(&a->pass, next_dir(a), false);
 	} else {
 		a->began_ms = now_ms(a);
-		audit_pass_begin(&a->pass, slice_of(NULL, 0));
+		a->repeats = false;
+		audit_pass_begin(&a->pass, slice_of(NULL, 0), a->with_target);
 	}
 }
 
@@ -178,8 +179,11 @@ static void end_audit(struct auditor *a)
 	if (!p->has_unlisted) {
 		filter_log_clear_unlisted(a->filters);
 	}
-	a->need = AUDIT_REGULAR;
-	a->due_ms = a->began_ms + interval_ms(a);
+	if (!a->repeats) {
+		a->need = AUDIT_REGULAR;
+		a->due_ms = a->began_ms + interval_ms(a);
+		a->with_target = false;
+	}
 	hidden_check_unfit(a->hidden);
 	LOG_DEBUG("audited the source", LOG_S("route", name),
 		  LOG_U("keys", p->size.keys),
@@ -312,11 +316,11 @@ static uint64_t next_pass_ms(const struct auditor *a)
 	return KV_MAX(a->retry_ms, has_work ? 0 : a->due_ms);
 }
 
-/* Does the route first have to deal with an error, or to renew its watch? */
+/* Does the route first have to deal with an error, or to open its watch? */
 static bool must_wait_for_route(const struct upkeep *u)
 {
 	return u->trouble || u->wants.error.status != KV_OK ||
-	       u->wants.renew_watch;
+	       u->wants.renew_watch || u->stream->is_opening;
 }
 
 void auditor_step(struct auditor *a)
@@ -356,6 +360,14 @@ enum audit_need auditor_need(const struct auditor *a)
 		return KV_MAX(a->need, AUDIT_REQUIRED);
 	}
 	return a->need;
+}
+
+void auditor_require(struct auditor *a, bool with_target)
+{
+	a->repeats = true;
+	a->with_target = a->with_target || with_target;
+	audit_now(a, AUDIT_REQUIRED);
+	scope_wake(a->u->run);
 }
 
 void auditor_note_listing(struct auditor *a)

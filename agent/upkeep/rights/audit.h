@@ -8,6 +8,8 @@
  *                       succeeds only afterwards
  *                       regularly, as often as the tree's size allows
  *                       when a `verify` has found differences
+ *                       for counters and ACLs: after a new watch, and in a
+ *                       cutover
  *   below one znode     when that has become readable (context/keys/revealed.h)
  *
  * A reconcile counts as an audit. So does the stage AUDIT (route_audit.c), or a
@@ -41,6 +43,8 @@ struct auditor {
 	struct audit_pass pass;
 
 	enum audit_need need;
+	bool repeats;	   /* the audit that is under way has begun too early */
+	bool with_target;  /* the next one; see audit_pass */
 	uint64_t due_ms;   /* of the next audit of the whole tree */
 	uint64_t began_ms; /* of the last one */
 	uint64_t retry_ms; /* no pass begins or continues before */
@@ -65,6 +69,8 @@ void auditor_note_listing(struct auditor *a);
 /* Call this when the route begins to follow. `read`: what it has read, if it
  * has just compared the whole source with the ledger; else NULL. */
 void auditor_follow(struct auditor *a, const struct merge_progress *read);
+/* Requires an audit that begins after this call. */
+void auditor_require(struct auditor *a, bool with_target);
 /* Starts whatever is due. Call it at every step of the route. */
 void auditor_step(struct auditor *a);
 enum audit_need auditor_need(const struct auditor *a);

@@ -45,9 +45,13 @@ static void add_suspect(struct audit_pass *p, const struct merge_item *item)
 static bool item_cb(void *ctx, const struct merge_item *item)
 {
 	struct audit_pass *p = ctx;
+	struct route_env *env = p->u->env;
 
-	if (missed_in_listing(p->u->env, item)) {
+	if (missed_in_listing(env, item)) {
 		add_suspect(p, item);
+	} else if (missed_acl(env, item)) {
+		p->new_acls = reread_make_room(env, p->new_acls);
+		reread_add(p->new_acls, item->key, item->source_key, 0);
 	}
 	if (++p->n_listed < PART_KEYS && p->n < PART_SUSPECTS) {
 		return true;
@@ -65,6 +69,9 @@ static void page_cb(void *ctx, const struct store_page *page)
 {
 	struct audit_pass *p = ctx;
 
+	if (p->dir.n == 0) {
+		env_note_parents(p->u->env, page);
+	}
 	if (filter_log_find_unlisted(p->filters, p->u->env->conf, page)) {
 		p->has_unlisted = true;
 	}
@@ -76,6 +83,9 @@ static void end_cb(void *ctx, const struct kv_err *err)
 
 	if (err->status == KV_OK) {
 		p->is_listed = true;
+		if (p->dir.n == 0) {
+			env_listing_ends(p->u->env);
+		}
 		p->is_complete = true;
 	} else {
 		fail(p, err);
@@ -118,26 +128,28 @@ static void begin_part(struct audit_pass *p)
 static void open_merge(struct audit_pass *p)
 {
 	struct route_env *env = p->u->env;
-	struct merge_params params = {.sched = env->sched,
-				      .source = env->source,
-				      .conf = env->conf,
-				      .mapping = env->mapping,
-				      .worker = env->worker,
-				      .state = env->state,
-				      .route = env->route,
-				      .user = MERGE_FOR_AUDIT,
-				      .source_epoch =
-					  &env->history.source_epoch,
-				      .source_now = true,
-				      .after = p->place,
-				      .dir = p->dir,
-				      .reads = &env->pace.bytes_in,
-				      .skip_values = true,
-				      .has_witnesses = env_has_witnesses(env),
-				      .source_page = page_cb,
-				      .item = item_cb,
-				      .end = end_cb,
-				      .ctx = p};
+	struct merge_params params = {
+	    .sched = env->sched,
+	    .source = env->source,
+	    .target = p->with_target ? env->target : NULL,
+	    .target_epoch = &env->history.target_epoch,
+	    .conf = env->conf,
+	    .mapping = env->mapping,
+	    .worker = env->worker,
+	    .state = env->state,
+	    .route = env->route,
+	    .user = MERGE_FOR_AUDIT,
+	    .source_epoch = &env->history.source_epoch,
+	    .source_now = true,
+	    .after = p->place,
+	    .dir = p->dir,
+	    .reads = &env->pace.bytes_in,
+	    .skip_values = true,
+	    .has_witnesses = env_has_witnesses(env),
+	    .source_page = page_cb,
+	    .item = item_cb,
+	    .end = end_cb,
+	    .ctx = p};
 
 	kv_err_clear(&p->err);
 	p->is_listed = false;
@@ -396,6 +408,10 @@ static bool advance(struct audit_pass *p)
 		if (!p->is_complete) {
 			return false;
 		}
+		if (p->new_acls != NULL) {
+			p->handed = reread_hand_over(p->u->env, p->new_acls);
+			p->new_acls = NULL;
+		}
 		/* A page's own index is that of its earliest read. */
 		p->read_at = merge_source_end(p->merge);
 		if (p->n > 0) {
@@ -447,10 +463,14 @@ void audit_pass_step(struct audit_pass *p)
 	}
 }
 
-void audit_pass_begin(struct audit_pass *p, struct slice dir)
+void audit_pass_begin(struct audit_pass *p, struct slice dir, bool with_target)
 {
 	audit_pass_clear(p);
 	p->dir = dir;
+	p->with_target = with_target;
+	if (dir.n == 0) {
+		env_listing_begins(p->u->env);
+	}
 	open_merge(p);
 }
 
@@ -482,6 +502,9 @@ void audit_pass_clear(struct audit_pass *p)
 	struct audit_pass empty = {.u = p->u, .filters = p->filters};
 
 	PRE(!audit_pass_is_busy(p));
+	if (p->new_acls != NULL) {
+		batch_free(p->new_acls);
+	}
 	arena_free(&p->place_arena);
 	arena_free(&p->arena);
 	arena_free(&p->state_arena);

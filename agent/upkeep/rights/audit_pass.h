@@ -8,6 +8,8 @@
  *                                  `--> the same: missed
  *   COPIES    the stream reads both stores, and decides as usual (reread.h)
  *
+ * A key whose ACL may have changed goes to the stream at once.
+ *
  * A missed key was the same before and after the stream has passed it, so its
  * change is not on its way. The missed deletes are handed over together at the
  * end, because the fuse needs their number.
@@ -56,6 +58,7 @@ struct audit_pass {
 	struct filter_log *filters;
 	enum audit_stage stage;
 	struct slice dir; /* empty: the whole tree */
+	bool with_target; /* it also finds copies whose ACL was changed */
 	struct arena place_arena;
 	struct slice place; /* the keys up to this one are done */
 	bool has_advanced;  /* `place` has; the owner clears it */
@@ -79,7 +82,8 @@ struct audit_pass {
 	struct kv_err job_err;
 	struct named read;
 	struct scope_work reading;
-	uint64_t handed; /* see upkeep_is_reread() */
+	struct batch *new_acls; /* keys whose ACL may have changed; or NULL */
+	uint64_t handed;	/* see upkeep_is_reread() */
 
 	/* Source keys whose deletes were missed. */
 	struct arena deletes_arena;
@@ -96,7 +100,7 @@ struct audit_pass {
 
 /* Starts a pass, and forgets the last one, which must not be busy. `dir` stays
  * the caller's. */
-void audit_pass_begin(struct audit_pass *p, struct slice dir);
+void audit_pass_begin(struct audit_pass *p, struct slice dir, bool with_target);
 /* Goes on as far as it can. The pass is over when its stage is AUDIT_IDLE. */
 void audit_pass_step(struct audit_pass *p);
 /* Frees what the listing holds, and gives up the part that is being checked. */

@@ -87,6 +87,12 @@ bool missed_in_listing(const struct route_env *env,
 	    item->row != NULL ? item->row : &no_row);
 }
 
+bool missed_acl(const struct route_env *env, const struct merge_item *item)
+{
+	return store_copies_acls(env->target) && !item->outside &&
+	       acl_may_have_changed(item->row, item->source, item->target);
+}
+
 /* A key that waits for rights or for room is retried in any case. One that does
  * not fit the target waits for its next change. */
 static bool is_explained(const struct state_quarantined *entry,

@@ -21,6 +21,9 @@ struct sighting sighting_of(const struct conf_route *conf,
 bool missed_in_listing(const struct route_env *env,
 		       const struct merge_item *item);
 
+/* Likewise: may the key need another ACL? No watch reports that. */
+bool missed_acl(const struct route_env *env, const struct merge_item *item);
+
 /* What the state has of the key. */
 struct missed_state {
 	struct state_row row;

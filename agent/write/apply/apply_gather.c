@@ -10,6 +10,7 @@
 #include "store/base/log.h"
 #include "store/internal/refused.h"
 #include "store/internal/rights.h"
+#include "store/internal/znode_acl.h"
 
 /* Room for the lists of the commit while they are filled. The commit has their
  * lengths. */
@@ -54,6 +55,12 @@ static void make_room(struct apply *a, struct gather *g, struct state_commit *c)
 static enum state_class class_of(const struct route_env *env,
 				 const struct batch_item *it)
 {
+	if (it->cause == STATE_CAUSE_ACL) {
+		return STATE_CLASS_ACL;
+	}
+	if (it->cause == STATE_CAUSE_SAME_NUMBER) {
+		return STATE_CLASS_NAME;
+	}
 	if (it->cause == STATE_CAUSE_NO_RIGHT) {
 		return STATE_CLASS_DENIED;
 	}
@@ -110,7 +117,9 @@ static void fill_quarantined(struct route_env *env, const struct batch_item *it,
 	q->source_index = it->source_index;
 	q->wall_ms = sched_wall(env->sched);
 	q->stale = it->has_row && state_row_is_stale(&it->row);
-	if (q->cause == STATE_CAUSE_TARGET_HIDDEN) {
+	if (q->cause == STATE_CAUSE_TARGET_HIDDEN ||
+	    q->cause == STATE_CAUSE_ACL ||
+	    q->cause == STATE_CAUSE_SAME_NUMBER) {
 		env->counts.no_room++;
 	}
 	if (env->logged.not_copied != NULL) {
@@ -269,6 +278,17 @@ static bool is_left_to_scan(const struct apply *a, const struct batch_item *it)
 	return precedes_scan && state_is_unfit(it->cause);
 }
 
+/* A file gets such a key, but a restore could not give it its ACL. */
+static void list_hidden_acl(struct batch_item *it)
+{
+	if (it->has_row && it->row.kind == STATE_ROW_OWNED &&
+	    acl_is_hidden(it->row.acl) && it->listed == LISTED_NOT) {
+		it->listed = LISTED_QUARANTINED;
+		it->refused = "the file has the value, but " ZNODE_ACL_HIDDEN;
+		it->cause = STATE_CAUSE_ACL;
+	}
+}
+
 /* Adds to the commit all that an item which is done has to save. */
 static void gather_item(struct apply *a, struct batch_item *it,
 			struct gather *g, struct state_commit *c)
@@ -276,6 +296,7 @@ static void gather_item(struct apply *a, struct batch_item *it,
 	struct route_env *env = a->env;
 
 	note_unnamed(a, it);
+	list_hidden_acl(it);
 	if (it->has_row) {
 		g->rows[c->n_rows++] = saved_row(a, it);
 		c->rows_are_noted = c->rows_are_noted && it->is_noted;

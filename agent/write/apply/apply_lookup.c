@@ -46,7 +46,7 @@ static bool is_same_row(const struct state_row *a, const struct state_row *b)
 	return a->source_index == b->source_index &&
 	       a->version_a == b->version_a && a->version_b == b->version_b &&
 	       a->revived_index == b->revived_index &&
-	       kv_hash_eq(&a->hash, &b->hash);
+	       state_acl_eq(a->acl, b->acl) && kv_hash_eq(&a->hash, &b->hash);
 }
 
 /* The item was decided by the row `decided_by`. `row` is the ledger's row as it

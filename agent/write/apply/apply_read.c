@@ -138,12 +138,14 @@ static void read_prepare(struct apply *a)
 	arena_reset(&a->scratch);
 	*source = (struct named){.store = a->env->source,
 				 .each = each,
+				 .with_acls = true,
 				 .epoch = &a->env->history.source_epoch,
 				 .side = "source",
 				 .cb = read_cb,
 				 .data = a};
 	*target = (struct named){.store = a->env->target,
 				 .each = each,
+				 .with_acls = true,
 				 .epoch = &a->env->history.target_epoch,
 				 .side = "target",
 				 .cb = read_cb,

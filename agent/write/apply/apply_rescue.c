@@ -86,8 +86,9 @@ static void rescued_cb(struct replaced_request *q)
 /* How much of a request's SAVING_BYTES the item takes. */
 static size_t weight_of(const struct batch_item *it)
 {
-	return it->key.n > LONG_KEY ? SAVING_BYTES + 1
-				    : it->key.n + it->replaced.n;
+	return it->key.n > LONG_KEY
+		   ? SAVING_BYTES + 1
+		   : it->key.n + it->replaced.n + it->replaced_attrs.n;
 }
 
 void apply_rescue_start(struct apply *a)
@@ -121,7 +122,9 @@ void apply_rescue_start(struct apply *a)
 		}
 		a->op_items[q->n] = i;
 		pairs[q->n++] =
-		    (struct saved_pair){.key = it->key, .value = it->replaced};
+		    (struct saved_pair){.key = it->key,
+					.value = it->replaced,
+					.attrs = it->replaced_attrs};
 	}
 	a->request = REQUEST_RESCUE;
 	replaced_save(a->env->disk.replaced, q);

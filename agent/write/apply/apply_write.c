@@ -62,6 +62,15 @@ static void count_leased(struct route_env *env, const struct batch_item *it)
 	}
 }
 
+/* The record of an ACL that is left to the reverse route stays as it was. */
+static void note_acl(struct batch_item *it, const struct store_op *op)
+{
+	it->row.acl = it->acl.record;
+	if (it->acl.record.hash != 0 && it->acl.verdict != ACL_LEAVE) {
+		it->row.acl.target = op->acl_stamp;
+	}
+}
+
 /* The target has carried out the operation: sets the row to be saved. */
 static void op_done(struct apply *a, struct batch_item *it,
 		    const struct store_op *op)
@@ -89,8 +98,10 @@ static void op_done(struct apply *a, struct batch_item *it,
 		    &(struct reconcile_side){.version = op->version,
 					     .hash = it->hash,
 					     .leased = it->content.leased});
+		note_acl(it, op);
 	}
-	it->is_noted = a->note_is_conclusive && note_tells_version(op);
+	it->is_noted = a->note_is_conclusive && note_tells_version(op) &&
+		       state_acl_eq(it->row.acl, it->decided_by.acl);
 	batch_item_done(it);
 }
 
@@ -193,6 +204,8 @@ static bool may_hide_copy(const struct batch_item *it)
 static bool op_result(struct apply *a, struct batch_item *it,
 		      const struct store_op *op)
 {
+	/* The ACL may have been set although the data was not. */
+	it->acl.target_stamp = op->acl_stamp;
 	switch (op->status) {
 	case KV_OK:
 		op_done(a, it, op);
@@ -480,6 +493,12 @@ static void op_fill(const struct route_env *env, struct store_op *op,
 	op->value = it->content.value;
 	op->attrs = it->content.attrs;
 	op->leased = it->content.leased;
+	if (!it->is_delete && it->guard == STORE_GUARD_VERSION &&
+	    store_copies_acls(env->target)) {
+		op->keeps_acl = it->acl.verdict != ACL_WRITE;
+		op->acl_stamp = it->acl.target_stamp;
+	}
+	ERGO(it->content.lacks_acl, op->keeps_acl);
 	op->unbind = it->unbind;
 	op->purge_from = unmirrored_parents(env, it);
 	/* The backend sets the status of each operation that it tries. */

@@ -174,9 +174,14 @@ void batch_item_set_row(struct batch_item *it, enum state_row_kind kind,
 			uint64_t source_index,
 			const struct reconcile_side *target)
 {
+	struct state_row before = it->row;
+
 	it->has_row = true;
 	it->is_noted = false;
 	it->row = (struct state_row){.key = it->key, .kind = kind};
+	if (state_row_is_ours(&before) && state_row_is_ours(&it->row)) {
+		it->row.acl = before.acl;
+	}
 	if (target != NULL) {
 		it->row.version_a = target->version.a;
 		it->row.version_b = target->version.b;

@@ -155,6 +155,23 @@ static bool may_be_directory(const struct route_env *env,
 	       store_capabilities(env->source)->hierarchical;
 }
 
+static struct acl_decision decide_acl(const struct route_env *env,
+				      const struct batch_item *it)
+{
+	struct acl_policy policy = env_acl_policy(env);
+
+	return acl_decide_by_row(&policy, it->content, &it->row);
+}
+
+static bool has_unclear_acl(const struct route_env *env,
+			    const struct batch_item *it)
+{
+	enum acl_verdict verdict =
+	    it->is_delete ? ACL_KEEP : decide_acl(env, it).verdict;
+
+	return verdict != ACL_KEEP && verdict != ACL_WRITE;
+}
+
 /* Must the target's value be read, in order to save it? */
 static bool needs_old_value(const struct route_env *env,
 			    const struct batch_item *it)
@@ -369,6 +386,9 @@ static void write_guarded(struct route_env *env, struct batch_item *it)
 	}
 	it->step = ITEM_WRITE;
 	it->rescue = SAVE_NOT;
+	if (!it->is_delete) {
+		it->acl = decide_acl(env, it);
+	}
 	if (state_row_is_ours(&it->row)) {
 		it->guard = STORE_GUARD_VERSION;
 		it->expect.a = it->row.version_a;
@@ -441,6 +461,8 @@ static const struct rule exceptions[] = {
      may_be_at_target,             read_target},
     {"two-way: the key may be an emptied directory",
      may_be_directory,             read_both},
+    {"the key may need another ACL",
+     has_unclear_acl,              read_both},
 };
 
 static const struct rule delete_exceptions[] = {

@@ -25,7 +25,17 @@ struct decide_read {
 	const struct store_pair *target; /* NULL: the target lacks it */
 	uint64_t target_at;
 	const struct state_row *row; /* the ledger's, or NULL */
+	struct acl_decision acl;
 };
+
+/* Have both ZooKeepers of a pair given this sequential name to a znode of their
+ * own? Neither may replace the other. */
+bool decide_has_same_number(const struct route_env *env,
+			    const struct decide_read *read);
+#define DECIDE_SAME_NUMBER                                                 \
+	"both stores have given this sequential name to a znode of their " \
+	"own; "                                                            \
+	"delete one of them, and create such znodes at one side only"
 
 /* pair == NULL: the store lacks the key as of the index `at`. */
 struct reconcile_side decide_side_of(const struct store_pair *pair,

@@ -76,6 +76,21 @@ static const char *store_to_write(const struct bring_back *b,
 	return way == BRING_BACK_TO_SOURCE ? b->source : b->target;
 }
 
+/* At a source, acls=open is meant for the route's copies, and must not open the
+ * originals. */
+static char *uri_to_write(const char *store, enum bring_back_way way)
+{
+	char *whole = command_uri(store), *shorter;
+
+	if (way != BRING_BACK_TO_SOURCE ||
+	    !command_uri_says(whole, "acls", "open")) {
+		return whole;
+	}
+	shorter = command_without_option(whole, "acls");
+	kv_free(whole);
+	return shorter;
+}
+
 char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 			 const char *file)
 {
@@ -84,7 +99,7 @@ char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 					 scheme_is_zookeeper(b->target);
 	char *escaped = escape_bytes(slice_str(file));
 	char *uris[] = {kv_asprintf("sqlite:%s", escaped),
-			command_uri_to_write(store)};
+			uri_to_write(store, way)};
 	char *words[] = {command_word(uris[0]), command_word(uris[1])};
 	char *command = kv_asprintf("kvmirror sync %s %s%s%s", words[0],
 				    words[1], state_option(b, way),
@@ -96,13 +111,6 @@ char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 	}
 	kv_free(escaped);
 	return command;
-}
-
-const char *bring_back_warning(const struct bring_back *b,
-			       enum bring_back_way way)
-{
-	return command_loses_acls(store_to_write(b, way)) ? COMMAND_ACL_WARNING
-							  : NULL;
 }
 
 char *bring_back_show_earlier(const char *file)

@@ -40,9 +40,6 @@ const char *bring_back_overwrites(enum bring_back_way way);
 /* The `kvmirror sync` command, for kv_free. */
 char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 			 const char *file) KV_MUSTCHECK;
-/* The warning to print beside such a command, or NULL. */
-const char *bring_back_warning(const struct bring_back *b,
-			       enum bring_back_way way);
 /* The command that shows the file's earlier values, which `sync` leaves out.
  * For kv_free; NULL if it has none. It reads the file. */
 char *bring_back_show_earlier(const char *file) KV_MUSTCHECK;

@@ -143,7 +143,6 @@ static void log_file(const struct replaced *r)
 	const struct conf_route *conf = r->env->conf;
 	struct bring_back stores = bring_back_of_open(r->env->source, conf);
 	enum bring_back_way way = bring_back_way(&stores);
-	const char *warning;
 	char *command;
 	enum log_level level = r->open.name.kind == SAVED_ROUTINE
 				   ? LOG_LEVEL_INFO
@@ -156,13 +155,11 @@ static void log_file(const struct replaced *r)
 		return;
 	}
 	command = bring_back_command(&stores, way, r->path);
-	warning = bring_back_warning(&stores, way);
 	LOG_TOPIC(TOPIC_OUTCOME, level, "replaced values are saved",
 		  LOG_S("route", conf->name), LOG_U("values", r->open.values),
 		  LOG_S("file", r->path),
 		  LOG_S("overwrites", bring_back_overwrites(way)),
-		  LOG_S("restore", command),
-		  LOG_S(warning == NULL ? NULL : "warning", warning));
+		  LOG_S("restore", command));
 	kv_free(command);
 }
 
@@ -300,8 +297,8 @@ static int open_file(struct replaced *r, struct kv_err *err)
 	if (r->store != NULL) {
 		return KV_OK;
 	}
-	return saving_open(r->place.registry, r->env->sched, r->path, &r->store,
-			   err);
+	return saving_open(r->place.registry, r->env->target, r->path,
+			   &r->store, err);
 }
 
 /* ---- a group of requests ---- */

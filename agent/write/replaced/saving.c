@@ -16,12 +16,26 @@
 /* A pair takes about this much more than its value and four times its key. */
 #define PAIR_OVERHEAD 64
 
-int saving_open(const struct store_registry *registry, struct sched *sched,
+static enum store_kept kept_of(const struct store *from)
+{
+	if (store_has_counters(from, from)) {
+		return STORE_KEPT_ACLS;
+	}
+	if (strcmp(store_backend(from), "consul") == 0 &&
+	    store_carries_attrs(from)) {
+		return STORE_KEPT_FLAGS;
+	}
+	return store_kept(from);
+}
+
+int saving_open(const struct store_registry *registry, const struct store *from,
 		const char *path, struct store **file, struct kv_err *err)
 {
 	char *escaped = escape_bytes(slice_str(path));
 	char *uri = kv_asprintf("sqlite:%s", escaped);
-	int status = store_open(registry, sched, uri, STORE_CREATE, file, err);
+	int status = store_open(
+	    registry, store_sched(from), uri,
+	    STORE_CREATE | store_flags_to_keep(kept_of(from)), file, err);
 
 	kv_free(escaped);
 	kv_free(uri);
@@ -33,7 +47,8 @@ uint64_t saving_bytes(const struct saved_pair *pairs, size_t n)
 	uint64_t bytes = 0;
 
 	for (size_t i = 0; i < n; i++) {
-		bytes += pairs[i].value.n + 4 * pairs[i].key.n + PAIR_OVERHEAD;
+		bytes += pairs[i].value.n + pairs[i].attrs.n +
+			 4 * pairs[i].key.n + PAIR_OVERHEAD;
 	}
 	return bytes;
 }
@@ -67,7 +82,8 @@ static void write_next(struct saving *s)
 		return;
 	}
 	for (; n < s->n_ops && n < SAVING_KEYS && bytes <= SAVING_BYTES; n++) {
-		bytes += s->ops[n].key.n + s->ops[n].value.n;
+		bytes +=
+		    s->ops[n].key.n + s->ops[n].value.n + s->ops[n].attrs.n;
 	}
 	s->write = (struct store_write){
 	    .ops = s->ops, .n_ops = n, .cb = written_cb, .data = s};
@@ -108,21 +124,29 @@ static bool has_value(const struct saved_pair *pairs, size_t n,
 	return false;
 }
 
-static void put_copy(struct saving *s, struct slice key, struct slice value)
+static struct saved_pair pair_in_file(struct saving *s,
+				      const struct store_pair *has)
 {
-	s->ops[s->n_ops++] =
-	    (struct store_op){.kind = STORE_OP_PUT,
-			      .guard = STORE_GUARD_NONE,
-			      .key = key,
-			      .value = slice_dup(&s->arena, value)};
+	return (struct saved_pair){.key = slice_dup(&s->arena, has->key),
+				   .value = slice_dup(&s->arena, has->value),
+				   .attrs = slice_dup(&s->arena, has->attrs)};
 }
 
-static void put_aside(struct saving *s, struct slice key, struct slice value)
+static void put_copy(struct saving *s, struct slice key, struct saved_pair pair)
+{
+	s->ops[s->n_ops++] = (struct store_op){.kind = STORE_OP_PUT,
+					       .guard = STORE_GUARD_NONE,
+					       .key = key,
+					       .value = pair.value,
+					       .attrs = pair.attrs};
+}
+
+static void put_aside(struct saving *s, struct saved_pair pair)
 {
 	uint64_t hash;
 
-	memcpy(&hash, kv_hash(value).b, sizeof hash);
-	put_copy(s, aside_key(s, key, hash), value);
+	memcpy(&hash, kv_hash(pair.value).b, sizeof hash);
+	put_copy(s, aside_key(s, pair.key, hash), pair);
 }
 
 static bool take_room(struct saving *s, uint64_t bytes)
@@ -167,13 +191,14 @@ static void plan_newest(struct saving *s, const struct saved_pair *pairs,
 		s->dropped++;
 	} else {
 		s->written++;
-		put_copy(s, slot, has->value);
+		put_copy(s, slot, pair_in_file(s, has));
 	}
 	s->ops[s->n_ops++] = (struct store_op){.kind = STORE_OP_PUT,
 					       .guard = STORE_GUARD_VERSION,
 					       .expect = has->version,
 					       .key = newest->key,
-					       .value = newest->value};
+					       .value = newest->value,
+					       .attrs = newest->attrs};
 }
 
 /* Plans the writes for the `n` values of one key. `has` is the key in the file,
@@ -185,10 +210,12 @@ static void plan_key(struct saving *s, const struct saved_pair *pairs, size_t n,
 			       .guard = STORE_GUARD_ABSENT,
 			       .key = pairs[0].key,
 			       .value =
-				   has != NULL ? has->value : pairs[0].value};
+				   has != NULL ? has->value : pairs[0].value,
+			       .attrs = pairs[0].attrs};
 
 	if (s->newest_wins) {
 		put.value = pairs[n - 1].value;
+		put.attrs = pairs[n - 1].attrs;
 	}
 	for (size_t i = 0; i < n; i++) {
 		struct slice value = pairs[i].value;
@@ -199,7 +226,7 @@ static void plan_key(struct saving *s, const struct saved_pair *pairs, size_t n,
 		}
 		s->written++;
 		if (!slice_eq(value, put.value)) {
-			put_aside(s, put.key, value);
+			put_aside(s, pairs[i]);
 		}
 	}
 	if (has != NULL) {
@@ -211,7 +238,7 @@ static void plan_key(struct saving *s, const struct saved_pair *pairs, size_t n,
 		if (slice_eq(has->value, put.value)) {
 			s->rewritten++;
 		} else {
-			put_aside(s, put.key, has->value);
+			put_aside(s, pair_in_file(s, has));
 		}
 		put.guard = STORE_GUARD_VERSION;
 		put.expect = has->version;
@@ -248,17 +275,42 @@ static void plan_writes(struct saving *s, const struct store_page *page)
 	}
 }
 
+static void manifest_cb(struct store_backup *req)
+{
+	if (req->err.status == KV_OK) {
+		write_next(req->data);
+	} else {
+		finish(req->data, &req->err);
+	}
+}
+
 static void read_cb(struct store_scan *scan)
 {
 	struct saving *s = scan->data;
+	bool may_be_empty;
 
 	if (scan->page == NULL) {
 		finish(s, &scan->err);
 		return;
 	}
 	plan_writes(s, scan->page);
+	s->manifest =
+	    (struct store_backup){.action = STORE_SAVE_MANIFEST,
+				  .manifest = {.route = slice_str(""),
+					       .settings = slice_str(""),
+					       .kept = store_kept(s->file)},
+				  .only_if_first = true,
+				  .epoch = scan->page->origin.epoch,
+				  .cb = manifest_cb,
+				  .data = s};
+	may_be_empty =
+	    scan->page->n == 0 && store_kept(s->file) != STORE_KEPT_NONE;
 	store_page_free(scan->page);
-	write_next(s);
+	if (!may_be_empty) {
+		write_next(s);
+	} else if (store_backup(s->file, &s->manifest) != KV_OK) {
+		finish(s, &s->manifest.err);
+	}
 }
 
 static int by_key(const void *x, const void *y)

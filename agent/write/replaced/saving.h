@@ -4,6 +4,10 @@
  *
  *   read the keys in the file --> write the values --> cb
  *
+ * A value is saved with its ACL or Flags. A manifest (store/internal/backup.h)
+ * says so, because a key without attrs could also be from a release that saved
+ * none. Only an empty file gets that manifest.
+ *
  * If the file has a key with another value, one of the two is put at ASIDE
  * KEY~HASH. When `cb` reports success, the values are on the disk.
  *
@@ -16,6 +20,7 @@
 #define KV_SAVING_H
 
 #include "conf/conf.h"
+#include "store/internal/backup.h"
 #include "store/store.h"
 
 /* The limits of one request. A single pair may have more bytes. */
@@ -23,7 +28,7 @@
 #define SAVING_BYTES ((size_t)512 * 1024)
 
 struct saved_pair {
-	struct slice key, value;
+	struct slice key, value, attrs;
 	size_t order; /* private */
 };
 
@@ -51,10 +56,12 @@ struct saving {
 	struct store_op *ops; /* those that are not sent yet */
 	size_t n_ops;
 	struct store_write write;
+	struct store_backup manifest;
 };
 
-/* Opens the store file at `path`, which the first write creates. */
-int saving_open(const struct store_registry *registry, struct sched *sched,
+/* Opens the store file at `path`, which the first write creates, for values
+ * that are read from the store `from`. */
+int saving_open(const struct store_registry *registry, const struct store *from,
 		const char *path, struct store **file,
 		struct kv_err *err) KV_MUSTCHECK;
 

@@ -59,6 +59,52 @@ bool zk_acl_has(const struct zk_attrs *acl, const struct zk_acl *entry)
 	return false;
 }
 
+static bool is_same_login(const struct zk_acl *a, const struct zk_acl *b)
+{
+	return slice_eq(a->scheme, b->scheme) && slice_eq(a->id, b->id);
+}
+
+bool zk_acl_names(const struct zk_attrs *acl, const struct zk_acl *entry)
+{
+	for (size_t i = 0; i < acl->n; i++) {
+		if (is_same_login(&acl->acls[i], entry)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+int32_t zk_acl_of(const struct zk_attrs *acl, const struct zk_acl *entry)
+{
+	int32_t perms = acl->n == 0 ? ZK_PERM_ALL : 0;
+
+	for (size_t i = 0; i < acl->n; i++) {
+		const struct zk_acl *e = &acl->acls[i];
+
+		if (is_same_login(e, entry) ||
+		    slice_eq(e->scheme, slice_str("world"))) {
+			perms |= e->perms;
+		}
+	}
+	return perms;
+}
+
+int32_t zk_acl_of_everybody(const struct zk_attrs *acl)
+{
+	return zk_acl_of(acl, &(struct zk_acl){.scheme = slice_str("world"),
+					       .id = slice_str("anyone")});
+}
+
+bool zk_acl_is_hidden(const struct zk_attrs *acl)
+{
+	for (size_t i = 0; i < acl->n; i++) {
+		if (zk_acl_is_masked(&acl->acls[i])) {
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Sorts the entries and removes duplicates. The open ACL becomes an empty one.
  */
 static void make_canonical(struct zk_attrs *attrs)

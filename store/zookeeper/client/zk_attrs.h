@@ -25,6 +25,32 @@ bool zk_acl_is_custom(const struct zk_acl *acls, size_t n);
 bool zk_acl_bytes_are_custom(struct slice acl);
 /* Has the ACL exactly this entry? */
 bool zk_acl_has(const struct zk_attrs *acl, const struct zk_acl *entry);
+/* Has it an entry for the same login, with any permissions? */
+bool zk_acl_names(const struct zk_attrs *acl, const struct zk_acl *entry);
+/* The permissions that the ACL gives everybody. */
+int32_t zk_acl_of_everybody(const struct zk_attrs *acl);
+/* The permissions that it gives to whom the entry names, and to everybody. */
+int32_t zk_acl_of(const struct zk_attrs *acl, const struct zk_acl *entry);
+/* The permissions that `next` gives everybody, and `now` does not. */
+static inline int32_t zk_acl_opened(const struct zk_attrs *now,
+				    const struct zk_attrs *next)
+{
+	return zk_acl_of_everybody(next) & ~zk_acl_of_everybody(now);
+}
+/* Has the server hidden the digest of any entry? */
+bool zk_acl_is_hidden(const struct zk_attrs *acl);
+
+static inline bool zk_acl_is_address_with_all(const struct zk_acl *entry)
+{
+	return entry->perms == ZK_PERM_ALL &&
+	       slice_eq(entry->scheme, slice_str("ip"));
+}
+
+/* The server replaces this entry by one for each login of the session. */
+static inline struct zk_acl zk_acl_login(void)
+{
+	return (struct zk_acl){ZK_PERM_ALL, slice_str("auth"), slice_str("")};
+}
 
 /* Encodes attrs into the arena; out->n == 0 when all of them are the default.
  * Sorts attrs->acls in place. Returns KV_OK or KV_NO_MEMORY. */

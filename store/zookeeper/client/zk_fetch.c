@@ -5,8 +5,6 @@
  * answers. */
 #include "store/zookeeper/client/zk_fetch.h"
 
-#include "store/zookeeper/client/zk_attrs.h"
-
 /* Requests in flight: multiReads, or single reads. */
 #define MULTI_IN_FLIGHT ((size_t)4)
 #define SINGLE_IN_FLIGHT ((size_t)256)
@@ -32,6 +30,7 @@ static void call_free(struct fetch_call *c)
 {
 	list_remove(&c->link);
 	c->f->in_flight--;
+	c->f->multis -= c->multi ? 1 : 0;
 	kv_free(c);
 }
 
@@ -60,41 +59,6 @@ static void note_size(struct zk_fetcher *f, size_t bytes, size_t n)
 	    each > f->bytes_each ? each : (f->bytes_each * 7 + each) / 8;
 }
 
-/* Notes the ACL that was read for null data. False: it may not be read, and
- * that is the answer for the whole znode. */
-static bool take_acl(struct zk_fetch *one, const struct zk_reply *r)
-{
-	one->reads_acl = false;
-	one->op = ZK_OP_GET_DATA;
-	one->has_acl = r->error == ZK_OK;
-	one->custom_acl = zk_acl_bytes_are_custom(r->raw);
-	return r->error != ZK_NO_AUTH;
-}
-
-/* Must something else be read before done()? For null data whose ACL matters,
- * the ACL is read, and then the data a second time. The result is then as
- * recent as the last reply, and never older than results that were returned
- * before. (When the znode was deleted and created again between the two reads,
- * an event reports it, and the caller reads the znode again.) */
-static bool needs_more(const struct zk_fetcher *f, struct zk_fetch *one,
-		       struct zk_reply *r)
-{
-	if (one->reads_acl) {
-		return take_acl(one, r);
-	}
-	if (!f->acls || one->op != ZK_OP_GET_DATA || r->error != ZK_OK ||
-	    !r->data.null) {
-		return false;
-	}
-	if (one->has_acl) {
-		r->data.custom_acl = one->custom_acl;
-		return false;
-	}
-	one->reads_acl = true;
-	one->op = ZK_OP_GET_ACL;
-	return true;
-}
-
 static void answered_cb(struct zk_call *call)
 {
 	struct fetch_call *c = kv_container_of(call, struct fetch_call, call);
@@ -112,7 +76,9 @@ static void answered_cb(struct zk_call *call)
 		fail_text(f, KV_BROKEN, "a server refused a multiRead");
 		return;
 	}
-	note_size(f, in.n, c->n);
+	if (call->op != ZK_OP_GET_ACL) {
+		note_size(f, in.n, c->n);
+	}
 	while (f->open && (l = list_pop_front(&c->reads)) != NULL) {
 		struct zk_fetch *one =
 		    kv_container_of(l, struct zk_fetch, link);
@@ -124,11 +90,7 @@ static void answered_cb(struct zk_call *call)
 			fail_text(f, KV_BROKEN, "an answer is damaged");
 			return;
 		}
-		if (needs_more(f, one, &r)) {
-			list_push_back(&f->queue, &one->link);
-		} else {
-			one->done(one, &r);
-		}
+		one->done(one, &r);
 	}
 	if (!f->open) {
 		return; /* c is freed */
@@ -216,6 +178,7 @@ static bool send_next(struct zk_fetcher *f)
 	list_init(&c->link);
 	list_push_back(&f->calls, &c->link);
 	f->in_flight++;
+	f->multis += c->multi ? 1 : 0;
 	if (c->multi) {
 		put_multi(f, c);
 	} else {
@@ -231,8 +194,8 @@ static bool has_room(const struct zk_fetcher *f)
 	const struct zk_fetch *one =
 	    kv_container_of(f->queue.next, const struct zk_fetch, link);
 
-	return f->in_flight <
-	       (is_for_multi(f, one) ? MULTI_IN_FLIGHT : SINGLE_IN_FLIGHT);
+	return is_for_multi(f, one) ? f->multis < MULTI_IN_FLIGHT
+				    : f->in_flight < SINGLE_IN_FLIGHT;
 }
 
 static void maybe_send(struct zk_fetcher *f)
@@ -252,7 +215,7 @@ void zk_fetcher_open(struct zk_fetcher *f)
 	PRE(!f->open);
 	list_init(&f->queue);
 	list_init(&f->calls);
-	f->in_flight = f->bytes_each = 0;
+	f->in_flight = f->multis = f->bytes_each = 0;
 	f->open = true;
 }
 
@@ -285,7 +248,6 @@ void zk_fetch_add(struct zk_fetcher *f, struct zk_fetch *one)
 {
 	PRE(f->open && one->done != NULL && one->path.n > 0);
 	list_init(&one->link);
-	one->reads_acl = one->has_acl = false;
 	list_push_back(&f->queue, &one->link);
 }
 

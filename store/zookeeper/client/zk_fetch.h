@@ -18,10 +18,6 @@ struct zk_fetch {
 	struct list link;
 	enum zk_op op; /* GET_DATA, GET_CHILDREN, EXISTS, GET_ACL */
 	bool watch;    /* leave a watch; such a read is a request of its own */
-	/* private: the ACL that is read for null data, see zk_fetcher.acls */
-	bool reads_acl;
-	bool has_acl;
-	bool custom_acl;
 	struct slice path;
 	/* What `r` points to is valid during the call. */
 	void (*done)(struct zk_fetch *f, const struct zk_reply *r);
@@ -32,8 +28,6 @@ struct zk_fetcher {
 	struct zk_conn *conn;
 	bool multi;    /* the server knows multiRead */
 	size_t values; /* most values to ask for in one multiRead */
-	bool acls;     /* for GET_DATA of null data, also read the ACL and set
-			  data.custom_acl */
 	/* Called once, when the connection is lost, memory is out, or an answer
 	 * cannot be understood. The fetcher is closed then: no done() comes any
 	 * more. */
@@ -43,6 +37,7 @@ struct zk_fetcher {
 	struct list queue;
 	struct list calls; /* struct fetch_call */
 	size_t in_flight;  /* requests */
+	size_t multis;	   /* of them, multiReads */
 	size_t bytes_each; /* size of an answer, from recent ones */
 	bool open;
 };

@@ -20,10 +20,14 @@ static bool needs_no_login(const struct zk_acl *entry)
 	       !slice_eq(entry->scheme, slice_str("sasl"));
 }
 
-void zk_acl_add_login(struct zk_attrs *acl)
+bool zk_acl_may_lock_creator_out(const struct zk_attrs *acl)
 {
-	acl->acls[acl->n++] =
-	    (struct zk_acl){ZK_PERM_ALL, slice_str("auth"), slice_str("")};
+	for (size_t i = 0; i < acl->n; i++) {
+		if (may_lock_out(&acl->acls[i])) {
+			return true;
+		}
+	}
+	return false;
 }
 
 int zk_acl_inherit(struct arena *a, const struct zk_attrs *parent,
@@ -59,7 +63,7 @@ int zk_acl_inherit(struct arena *a, const struct zk_attrs *parent,
 		out->acls[out->n++] = entry;
 	}
 	if (heir.has_login && (needs_access || !*is_whole)) {
-		zk_acl_add_login(out);
+		out->acls[out->n++] = zk_acl_login();
 	}
 	return KV_OK;
 }
@@ -84,8 +88,9 @@ void zk_acl_refuse_hidden(struct slice parent, struct kv_err *err)
 	char path[SLICE_PRINT_MAX];
 
 	(void)kv_fail(err, KV_DENIED,
-		      "zookeeper: a part of the ACL of %s is hidden, so new "
-		      "znodes below it would lock other users out; grant "
-		      "kvmirror cdrwa there",
+		      "zookeeper: a new znode cannot inherit the ACL of %s, "
+		      "because the server hides its digests; grant kvmirror "
+		      "the permission `a` (admin) there, for cdrwa in all, or "
+		      "accept open znodes with acls=open",
 		      slice_print(parent, path, sizeof path));
 }

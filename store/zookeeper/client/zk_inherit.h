@@ -6,11 +6,15 @@
 #include "store/zookeeper/client/zk_attrs.h"
 
 struct zk_heir {
-	bool has_login; /* the session has a digest or a SASL user */
-	/* The znode is kvmirror's own, so kvmirror must be able to read, write
-	 * and delete it, even if the parent lets it only create children. */
+	bool has_login; /* see zk_has_login() */
+	/* kvmirror must be able to read, write and delete the znode, even if
+	 * the parent lets it only create children. Without a login, that widens
+	 * the entries that may apply to it. */
 	bool keeps_access;
 };
+
+/* Might a client that creates a child with this ACL lose its access to it? */
+bool zk_acl_may_lock_creator_out(const struct zk_attrs *acl);
 
 /* Makes the ACL in the arena. `parent` is NULL if its ACL may not be read.
  *
@@ -21,12 +25,10 @@ struct zk_heir {
 int zk_acl_inherit(struct arena *a, const struct zk_attrs *parent,
 		   struct zk_heir heir, struct zk_attrs *out,
 		   bool *is_whole) KV_MUSTCHECK;
-/* Grants our login all permissions. An ACL that was made for an heir without
- * `has_login` has room for this entry. */
-void zk_acl_add_login(struct zk_attrs *acl);
-/* Logs that a part of this znode's ACL is hidden, unless *told is set. */
+/* For a lock: logs that a part of this znode's ACL is hidden, unless *told is
+ * set. */
 void zk_acl_warn_hidden(struct slice parent, bool *told);
-/* The error for STORE_INHERITS_WHOLE_ACLS. */
+/* The error for any other znode below it. */
 void zk_acl_refuse_hidden(struct slice parent, struct kv_err *err);
 
 #endif /* KV_ZK_INHERIT_H */

@@ -5,6 +5,12 @@
 
 #include "store/base/text/base64.h"
 
+bool zk_has_login(const struct zk_session *s)
+{
+	return s->digest.text != NULL || s->sasl.mech != ZK_SASL_NONE ||
+	       s->servers.tls.cert != NULL;
+}
+
 static bool is_for_everybody(const struct zk_acl *entry)
 {
 	return slice_eq(entry->scheme, slice_str("world"));
@@ -32,6 +38,9 @@ static bool is_digest_of(struct slice id, const char *login)
 /* False if only the server can tell, as for Kerberos or an address. */
 static bool is_for_login(const struct zk_session *s, const struct zk_acl *entry)
 {
+	if (slice_eq(entry->scheme, zk_acl_login().scheme)) {
+		return true;
+	}
 	if (slice_eq(entry->scheme, slice_str("digest"))) {
 		return s->digest.text != NULL &&
 		       is_digest_of(entry->id, s->digest.text);
@@ -55,7 +64,40 @@ bool zk_acl_surely_grants_all(const struct zk_session *s,
 	return acl->n == 0 || perms == ZK_PERM_ALL;
 }
 
-/* May the server have made this entry of zk_acl_add_login()? It has one for
+bool zk_acl_locks_out(const struct zk_session *s, const struct zk_attrs *acl)
+{
+	if (zk_has_login(s) || zk_acl_surely_grants_all(s, acl)) {
+		return false;
+	}
+	for (size_t i = 0; i < acl->n; i++) {
+		if (zk_acl_is_address_with_all(&acl->acls[i])) {
+			return false;
+		}
+	}
+	return true;
+}
+
+int zk_acl_admit(const struct zk_session *s, struct arena *a,
+		 const struct zk_attrs *acl, struct zk_attrs *out)
+{
+	struct zk_acl *entries;
+
+	if (!zk_has_login(s) || zk_acl_surely_grants_all(s, acl)) {
+		*out = *acl;
+		return KV_OK;
+	}
+	entries = arena_alloc(a, (acl->n + 1) * sizeof *entries);
+	if (entries == NULL) {
+		return KV_NO_MEMORY;
+	}
+	memcpy(entries, acl->acls, acl->n * sizeof *entries);
+	entries[acl->n] = zk_acl_login();
+	*out = (struct zk_attrs){
+	    .null = acl->null, .acls = entries, .n = acl->n + 1};
+	return KV_OK;
+}
+
+/* May the server have made this entry of zk_acl_login()? It has one for
  * each way in which the session has logged in, and may use another hash
  * function. */
 static bool may_be_added_login(const struct zk_session *s,
@@ -74,7 +116,8 @@ static bool may_be_added_login(const struct zk_session *s,
 	if (slice_eq(entry->scheme, slice_str("sasl"))) {
 		return s->sasl.mech == ZK_SASL_GSSAPI || is_for_login(s, entry);
 	}
-	return slice_eq(entry->scheme, slice_str("x509"));
+	return slice_eq(entry->scheme, slice_str("x509")) &&
+	       s->servers.tls.cert != NULL;
 }
 
 bool zk_acl_is_copy(const struct zk_session *s, const struct zk_attrs *acl,
@@ -92,36 +135,4 @@ bool zk_acl_is_copy(const struct zk_session *s, const struct zk_attrs *acl,
 		}
 	}
 	return true;
-}
-
-static bool names(const struct zk_attrs *acl, const struct zk_acl *entry)
-{
-	for (size_t i = 0; i < acl->n; i++) {
-		if (slice_eq(acl->acls[i].scheme, entry->scheme) &&
-		    slice_eq(acl->acls[i].id, entry->id)) {
-			return true;
-		}
-	}
-	return false;
-}
-
-static bool has_extra_login(const struct zk_session *s,
-			    const struct zk_attrs *acl,
-			    const struct zk_attrs *other)
-{
-	for (size_t i = 0; i < acl->n; i++) {
-		const struct zk_acl *entry = &acl->acls[i];
-
-		if (!is_for_everybody(entry) && !is_for_login(s, entry) &&
-		    !names(other, entry)) {
-			return true;
-		}
-	}
-	return false;
-}
-
-bool zk_acl_has_other_logins(const struct zk_session *s,
-			     const struct zk_attrs *a, const struct zk_attrs *b)
-{
-	return has_extra_login(s, a, b) && has_extra_login(s, b, a);
 }

@@ -6,16 +6,20 @@
 #include "store/zookeeper/client/zk_attrs.h"
 #include "store/zookeeper/client/zk_session.h"
 
+/* Does the session have a digest, a SASL user or a client certificate? */
+bool zk_has_login(const struct zk_session *s);
 /* Is it certain that the session has all permissions under this ACL? */
 bool zk_acl_surely_grants_all(const struct zk_session *s,
 			      const struct zk_attrs *acl);
+/* Could the session lose its access under this ACL, and has it no login to add?
+ * An address with all permissions is taken for its own. */
+bool zk_acl_locks_out(const struct zk_session *s, const struct zk_attrs *acl);
+/* Sets *out to the ACL, with the session's login if it might otherwise lose its
+ * access. Returns KV_OK or KV_NO_MEMORY. */
+int zk_acl_admit(const struct zk_session *s, struct arena *a,
+		 const struct zk_attrs *acl, struct zk_attrs *out) KV_MUSTCHECK;
 /* Are both ACLs equal, except that `acl` may also have the session's login? */
 bool zk_acl_is_copy(const struct zk_session *s, const struct zk_attrs *acl,
 		    const struct zk_attrs *original);
-/* Does each ACL name somebody whom the other does not? The session's own login
- * does not count, and neither do permissions. */
-bool zk_acl_has_other_logins(const struct zk_session *s,
-			     const struct zk_attrs *a,
-			     const struct zk_attrs *b);
 
 #endif /* KV_ZK_LOGIN_H */

@@ -183,9 +183,6 @@ static void get_acls(struct jute_in *in, struct zk_reply *r)
 	r->raw = slice_of(in->p, in->n);
 	for (size_t n = jute_get_count(in, ZK_ACL_LEAST); n > 0; n--) {
 		zk_get_acl(in, &acl);
-		if (!in->failed && zk_acl_is_masked(&acl)) {
-			r->error = ZK_NO_AUTH;
-		}
 	}
 	r->raw.n -= in->n;
 }

@@ -105,16 +105,20 @@ static inline bool zk_is_made_here(const struct zk_stat *s)
 /* For null data: it has a tag, and no client has set its ACL since. */
 static inline bool zk_is_own_parent(const struct zk_stat *s)
 {
-	if (zk_is_left_for_children(s)) {
-		return s->aversion % ZK_TAG_MOD == 0;
-	}
-	return zk_is_made_here(s) && s->aversion == 0;
+	return (zk_is_left_for_children(s) || zk_is_made_here(s)) &&
+	       s->aversion % ZK_TAG_MOD == 0;
+}
+
+/* See store_pair.acl_stamp. Each change of an ACL uses a zxid, so a znode that
+ * is created later begins above all stamps of an earlier one. */
+static inline uint64_t zk_acl_stamp(const struct zk_stat *s)
+{
+	return (uint64_t)s->czxid + (uint32_t)s->aversion + 1;
 }
 
 struct zk_data {
 	struct slice data; /* points into the reply */
 	bool null;	   /* the znode has null instead of data */
-	bool custom_acl;   /* the ACL was read, and is not the open one */
 	struct zk_stat stat;
 };
 
@@ -149,8 +153,7 @@ struct zk_reply {
 
 /* Decodes the answer to a read into `out`, which is zero-filled except for the
  * `error` and `zxid` of the reply's header. With `multi`, decodes the next part
- * of a multiRead. Answers to other operations are not looked at. An ACL without
- * its hashes (zk_acl_is_masked) is decoded, but gets the error ZK_NO_AUTH.
+ * of a multiRead. Answers to other operations are not looked at.
  * False: the bytes are no answer to `op`. */
 bool zk_get_reply(struct jute_in *in, enum zk_op op, bool multi,
 		  struct zk_reply *out) KV_MUSTCHECK;

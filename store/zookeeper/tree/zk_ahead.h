@@ -27,7 +27,6 @@ struct zk_folder {
 	size_t answered;  /* since the folder was listed */
 	size_t largest;	  /* the largest value so far, in bytes */
 	size_t children;  /* the greatest number of children so far */
-	size_t probed;	  /* how many ACLs were sampled (zk_walk_read.c) */
 };
 
 /* Zero-fill it, set first and limit. */

@@ -3,10 +3,14 @@
 #ifndef KV_ZK_IMPL_H
 #define KV_ZK_IMPL_H
 
+#include "store/internal/acls.h"
 #include "store/internal/backup.h"
+#include "store/internal/page_nodes.h"
 #include "store/internal/source.h"
 #include "store/store_ops.h"
 #include "store/zookeeper/client/zk_attrs.h"
+#include "store/zookeeper/client/zk_inherit.h"
+#include "store/zookeeper/client/zk_login.h"
 #include "store/zookeeper/client/zk_session.h"
 #include "store/zookeeper/tree/zk_client.h"
 #include "store/zookeeper/tree/zk_walk.h"
@@ -45,17 +49,16 @@ struct zk {
 	 * defaults, and these only tell which keys are `hidden`. */
 	enum zk_data_mode uri_data;
 	bool uri_skips_ephemerals;
-	bool all_dirs;	    /* opened with STORE_DIRECTORIES */
-	bool attrs;	    /* opened with STORE_ATTRS */
-	bool copy_acls;	    /* ... and attrs hold ACLs (acls=copy) */
-	bool dir_keys;	    /* ... and data=all: a directory with an ACL of
-			       its own is a key */
-	bool keeps_dirs;    /* STORE_WAY_BACK: a directory is a key unless
-			       it has one of our tags (zk_plan.h) */
-	bool inherits_acls; /* new znodes of writes get the parent's */
-	/* inherit_acls=yes: those of locks too, and kvmirror keeps access */
+	bool all_dirs;	     /* opened with STORE_DIRECTORIES */
+	bool attrs;	     /* opened with STORE_ATTRS */
+	bool copy_acls;	     /* ... and attrs may have ACLs */
+	bool reads_all_acls; /* ... whether or not the caller asks for them */
+	bool keeps_dirs;     /* STORE_WAY_BACK: a directory is a key unless
+				it has one of our tags (zk_plan.h) */
+	bool inherits_acls;  /* new znodes of writes get the parent's */
+	/* inherit_acls=yes: those of locks too, and kvmirror keeps access even
+	 * without a login */
 	bool always_inherits;
-	bool needs_whole_acls;	/* STORE_INHERITS_WHOLE_ACLS */
 	bool told_hidden_acl;	/* see zk_acl_warn_hidden() */
 	bool leases;		/* opened with STORE_LEASES */
 	struct zk_lease *lease; /* the store's lease; NULL: it has none */
@@ -73,10 +76,19 @@ struct zk {
 	size_t node_size; /* bytes per znode in recent replies; 0: none yet */
 };
 
-static inline bool zk_has_login(const struct zk *zk)
+/* How a new znode inherits this ACL, which is NULL if it may not be read.
+ * `is_own`: it is one of kvmirror's records. */
+static inline struct zk_heir zk_heir_of(const struct zk *zk,
+					const struct zk_attrs *acl, bool is_own)
 {
-	return zk->session->digest.text != NULL ||
-	       zk->session->sasl.mech != ZK_SASL_NONE;
+	bool has_login = zk_has_login(zk->session);
+	bool is_at_risk =
+	    acl == NULL || !zk_acl_surely_grants_all(zk->session, acl);
+
+	return (struct zk_heir){
+	    .has_login = has_login,
+	    .keeps_access =
+		is_at_risk && (has_login || is_own || zk->always_inherits)};
 }
 
 static inline struct zk *zk_of(const struct store *st)
@@ -99,8 +111,7 @@ void zk_name_key(const struct store *st, struct kv_err *err);
 /* The server denies access to the prefix, or to a znode above it. Adds advice
  * to the error if a route with another login may have created that znode. */
 void zk_advise_on_prefix(const struct zk *zk, struct kv_err *err);
-/* Is the znode a key, by the options data and ephemerals? With zk->dir_keys,
- * d->custom_acl must be valid for null data. */
+/* Is the znode a key, by the options data and ephemerals? */
 bool zk_is_key(const struct zk *zk, const struct zk_data *d);
 /* Does only STORE_HIDDEN or STORE_WAY_BACK make it one? PRE: it is a key. */
 bool zk_is_hidden(const struct zk *zk, const struct zk_data *d);
@@ -109,17 +120,21 @@ bool zk_is_hidden(const struct zk *zk, const struct zk_data *d);
 bool zk_is_key_at(const struct zk *zk, struct slice path,
 		  const struct zk_data *d);
 /* Does the znode become a key, or stop being one, when it loses its last child
- * or gets its first? True for data=leaves, and for null data with the open ACL.
+ * or gets its first? True for data=leaves, and for null data.
  */
 bool zk_is_key_by_children(const struct zk *zk, const struct zk_data *d);
 /* The index of the key: the znode's mzxid, or its pzxid when that is greater
  * and children decide whether the znode is a key. */
 uint64_t zk_index(const struct zk *zk, const struct zk_data *d);
 /* The index that an unreadable key would have. */
-uint64_t zk_unreadable_index(const struct zk *zk, const struct zk_stat *s);
+uint64_t zk_unreadable_index(const struct zk_stat *s);
 struct store_version zk_version(const struct zk_stat *s);
-/* The number in the next sequential name of a child; see zk_counters.c. */
-uint64_t zk_counter(const struct zk_stat *s);
+/* The number in the next sequential name of a child; see zk_counters.c. Where
+ * the Stat does not show it exactly, it is between these two. */
+uint64_t zk_counter(const struct zk *zk, const struct zk_stat *s);
+uint64_t zk_least_counter(const struct zk_stat *s);
+struct store_node zk_node_from(const struct zk *zk, struct slice key,
+			       const struct zk_stat *s);
 /* The path or key above this one, which may be "/". */
 struct slice zk_parent_of(struct slice path);
 int zk_check_key(const struct store *st, struct slice key, struct kv_err *err);
@@ -133,6 +148,12 @@ bool zk_is_system(struct slice path);
  * KV_OK, KV_NO_MEMORY, or KV_BROKEN when the ACL cannot be understood. */
 int zk_attrs_of(struct arena *a, bool null, struct slice acl, struct slice *out,
 		struct kv_err *err) KV_MUSTCHECK;
+
+/* ---- zk_write_acl.c ---- */
+
+/* See store_why_acl_is_unfit(). */
+const char *zk_why_acl_is_unfit(const struct zk_session *s,
+				const struct zk_attrs *acl);
 
 /* ---- zk_run.c ---- */
 

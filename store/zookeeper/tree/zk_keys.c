@@ -1,8 +1,7 @@
 /* zk_keys.c: which znodes are keys, and how paths and keys correspond.
  *
  *   key /x/y, prefix /app <--> znode /app/x/y
- *   znode with data, or a leaf --> key      null data and children --> none,
- *                                           but for an ACL to be copied
+ *   znode with data, or a leaf --> key      null data and children --> none
  */
 #include "store/base/text/utf8.h"
 #include "store/internal/znode_name.h"
@@ -61,8 +60,8 @@ void zk_name_key(const struct store *st, struct kv_err *err)
 void zk_advise_on_prefix(const struct zk *zk, struct kv_err *err)
 {
 	if (zk->original.store != NULL) {
-		kv_append(err, "; grant this URI's login cdrwa there. With "
-			       "acls=copy, a new prefix gets the source's ACL, "
+		kv_append(err, "; grant this URI's login cdrwa there. A new "
+			       "prefix gets the source's ACL, "
 			       "so create shared prefixes first, with an ACL "
 			       "for all their logins");
 		err->tags |= KV_TAG_REMEDY;
@@ -71,7 +70,7 @@ void zk_advise_on_prefix(const struct zk *zk, struct kv_err *err)
 
 static bool is_key_with_children(const struct zk *zk, const struct zk_data *d)
 {
-	return !d->null || zk->all_dirs || (zk->dir_keys && d->custom_acl);
+	return !d->null || zk->all_dirs;
 }
 
 static bool is_key(const struct zk *zk, enum zk_data_mode data,
@@ -130,11 +129,10 @@ uint64_t zk_index(const struct zk *zk, const struct zk_data *d)
 
 /* The server does not say whether the data of an unreadable znode is null. An
  * empty znode without children may be a key only because of that, so its pzxid
- * counts. With dir_keys it is a key in any case, as it has an ACL of its own.
- */
-uint64_t zk_unreadable_index(const struct zk *zk, const struct zk_stat *s)
+ * counts. */
+uint64_t zk_unreadable_index(const struct zk_stat *s)
 {
-	if (!zk->dir_keys && s->data_length == 0 && s->num_children == 0) {
+	if (s->data_length == 0 && s->num_children == 0) {
 		return (uint64_t)KV_MAX(s->mzxid, s->pzxid);
 	}
 	return (uint64_t)s->mzxid;
@@ -148,10 +146,32 @@ struct store_version zk_version(const struct zk_stat *s)
 	return v;
 }
 
-uint64_t zk_counter(const struct zk_stat *s)
+uint64_t zk_least_counter(const struct zk_stat *s)
 {
 	/* The server's numbers wrap round at 32 bits. */
 	return ((uint32_t)s->cversion + (uint32_t)s->num_children) / 2;
+}
+
+/* The cversion of a znode that was converted from ZooKeeper for ClickHouse
+ * Keeper lacks the deletes from before. Nothing shows which znodes those are.
+ */
+uint64_t zk_counter(const struct zk *zk, const struct zk_stat *s)
+{
+	if (zk->session->is_clickhouse && s->cversion > 0) {
+		return (uint64_t)s->cversion;
+	}
+	return zk_least_counter(s);
+}
+
+struct store_node zk_node_from(const struct zk *zk, struct slice key,
+			       const struct zk_stat *s)
+{
+	return (struct store_node){.key = key,
+				   .counter = zk_counter(zk, s),
+				   .children = (uint64_t)s->num_children,
+				   .created = (uint64_t)s->czxid,
+				   .index = (uint64_t)s->pzxid,
+				   .acl_stamp = zk_acl_stamp(s)};
 }
 
 /* ---- names --------------------------------------------------------------- */

@@ -51,7 +51,7 @@ static struct slice key_of(const struct zk *zk, struct slice path)
 struct store_parent zk_parent_from(const struct zk *zk, struct slice path,
 				   const struct zk_data *d)
 {
-	uint64_t counter = zk_counter(&d->stat);
+	uint64_t counter = zk_counter(zk, &d->stat);
 	bool has_lost_child = counter > (uint64_t)d->stat.num_children;
 
 	return (struct store_parent){.key = key_of(zk, path),
@@ -147,7 +147,7 @@ static int take_znode(struct listing *l, const struct zk_walk_node *n)
 	} else {
 		add_to_acl_sum(l, n);
 	}
-	if (!is_readable || zk_counter(stat) == 0) {
+	if (!is_readable || zk_least_counter(stat) == 0) {
 		return KV_OK;
 	}
 	return add_parent(l, n, is_carried);

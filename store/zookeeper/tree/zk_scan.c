@@ -10,7 +10,6 @@
  *
  * A walk uses one connection. When that is lost, the page is begun again, once.
  */
-#include "store/internal/page_dropped.h"
 #include "store/internal/page_nodes.h"
 #include "store/zookeeper/tree/zk_impl.h"
 #include "store/zookeeper/tree/zk_run.h"
@@ -21,7 +20,7 @@
 #define FEW ((uint32_t)16)
 /* A scan that counts its keys is a long one. Its first page has this many keys,
  * and each later one twice as many, up to scan_page. A copy can then start to
- * write while the walk is still listing directories and sampling ACLs. */
+ * write while the walk is still listing directories. */
 #define FIRST_PAGE ((uint32_t)256)
 /* How many walks are kept for next pages, how long, and how much memory each
  * may take. */
@@ -39,10 +38,10 @@ struct cursor {
 	struct slice dir;   /* as in the request; in names */
 	struct slice after; /* where the next page begins; in names */
 	struct arena names;
-	bool spare_values;    /* as in the request */
-	enum store_acls acls; /* likewise */
-	uint64_t idle_ms;     /* since when */
-	uint32_t page_keys;   /* of the next page, if it has no limit */
+	bool spare_values;  /* as in the request */
+	bool with_acls;	    /* likewise */
+	uint64_t idle_ms;   /* since when */
+	uint32_t page_keys; /* of the next page, if it has no limit */
 	/* For store_page.left: */
 	uint64_t znodes; /* below the directory; 0: not known */
 	uint64_t passed; /* how many of them the pages so far have passed */
@@ -175,7 +174,8 @@ static struct cursor *unpark(struct zk *zk, const struct store_scan *req)
 		struct cursor *c = kv_container_of(l, struct cursor, link);
 
 		if (c->spare_values == req->spare_values &&
-		    c->acls == req->acls && slice_eq(c->dir, req->dir) &&
+		    c->with_acls == req->with_acls &&
+		    slice_eq(c->dir, req->dir) &&
 		    slice_eq(c->after, req->after)) {
 			if (!zk->session->up ||
 			    zk->session->epoch != c->epoch ||
@@ -303,6 +303,11 @@ static bool is_full(const struct scan *s)
 	       (s->page->n >= limit || s->bytes >= max);
 }
 
+static bool shows_acls(const struct zk *zk)
+{
+	return zk->copy_acls || (zk->st->flags & STORE_SHOWS_ACLS) != 0;
+}
+
 static int add_pair(struct scan *s, const struct zk_walk_node *n,
 		    struct kv_err *err)
 {
@@ -321,8 +326,9 @@ static int add_pair(struct scan *s, const struct zk_walk_node *n,
 	pair->is_empty_parent = !n->data.null &&
 				n->data.stat.data_length == 0 &&
 				n->data.stat.num_children > 0;
-	pair->has_copied_acl = n->data.null && n->data.custom_acl &&
-			       zk_is_own_parent(&n->data.stat);
+	pair->acl_stamp = zk_acl_stamp(&n->data.stat);
+	pair->counter = (uint32_t)zk_least_counter(&n->data.stat);
+	pair->lacks_acl = shows_acls(zk) && n->acl.n == 0;
 	pair->hidden =
 	    !store_is_prefix_key(pair->key) && zk_is_hidden(zk, &n->data);
 	pair->index = zk_index(zk, &n->data);
@@ -333,9 +339,11 @@ static int add_pair(struct scan *s, const struct zk_walk_node *n,
 	pair->other_lease = n->data.stat.ephemeral_owner != 0 &&
 			    n->data.stat.ephemeral_owner != zk->lease_session;
 	s->bytes += pair->key.n + pair->value.n;
-	return names || !zk->attrs ? KV_OK
-				   : zk_attrs_of(&s->page->arena, n->data.null,
-						 n->acl, &pair->attrs, err);
+	if (names || (!zk->attrs && n->acl.n == 0)) {
+		return KV_OK;
+	}
+	return zk_attrs_of(&s->page->arena, zk->attrs && n->data.null, n->acl,
+			   &pair->attrs, err);
 }
 
 static int add_unreadable(struct scan *s, const struct zk_walk_node *n,
@@ -359,7 +367,7 @@ static int add_unreadable(struct scan *s, const struct zk_walk_node *n,
 	/* Without an index, the prefix is not known to have a value. */
 	if (!store_is_prefix_key(pair->key) || n->data.stat.data_length > 0 ||
 	    store_carries_prefix_value(s->zk->st)) {
-		pair->index = zk_unreadable_index(s->zk, &n->data.stat);
+		pair->index = zk_unreadable_index(&n->data.stat);
 	}
 	pair->unreadable = true;
 	s->bytes += pair->key.n;
@@ -371,27 +379,17 @@ static bool add_node(struct scan *s, const struct zk_walk_node *n)
 {
 	bool is_directory = n->data.null && n->data.stat.num_children > 0;
 	bool is_prefix = slice_eq(n->path, slice_str(s->zk->root));
-	struct store_node node;
+	struct store_node node =
+	    zk_node_from(s->zk, zk_key(s->zk->st, n->path), &n->data.stat);
 
-	if (!is_prefix && s->req->acls != STORE_ACLS_ALL &&
-	    s->req->keys == NULL) {
-		return true;
-	}
-	node =
-	    (struct store_node){.key = zk_key(s->zk->st, n->path),
-				.counter = zk_counter(&n->data.stat),
-				.children = (uint64_t)n->data.stat.num_children,
-				.is_hidden = !is_prefix && !is_directory &&
-					     !zk_is_key(s->zk, &n->data)};
+	node.is_hidden =
+	    !is_prefix && !is_directory && !zk_is_key(s->zk, &n->data);
+	node.is_protected = n->acl.n > 0 && zk_acl_bytes_are_custom(n->acl) &&
+			    !zk_is_key_at(s->zk, n->path, &n->data);
 	if (n->data.null || node.children == 0) {
 		node.other_index = (uint64_t)n->data.stat.pzxid;
 	}
-	if (is_prefix && n->data.null && s->zk->attrs &&
-	    zk_attrs_of(&s->page->arena, false, n->acl, &node.attrs, NULL) !=
-		KV_OK) {
-		return false;
-	}
-	return (node.counter == 0 && !node.is_hidden && node.attrs.n == 0) ||
+	return (node.counter == 0 && !node.is_hidden) ||
 	       store_page_add_node(s->page, node);
 }
 
@@ -424,17 +422,6 @@ static int add_znode(struct scan *s, const struct zk_walk_node *n,
 	}
 	if (n->error == ZK_NO_AUTH) {
 		return add_unreadable(s, n, err);
-	}
-	s->page->acls_unread |=
-	    s->req->acls != STORE_ACLS_NONE && !s->zk->copy_acls && !n->probed;
-	if (n->restricted && !(ephemeral && s->zk->skip_ephemerals) &&
-	    !store_page_drop(
-		s->page,
-		(struct store_dropped){.key = zk_key(s->zk->st, n->path),
-				       .attr = STORE_ATTR_ACL,
-				       .leased = ephemeral && s->zk->leases})) {
-		return kv_fail(err, KV_NO_MEMORY,
-			       "zookeeper: no memory for a page");
 	}
 	if (!add_node(s, n)) {
 		return kv_fail(err, KV_NO_MEMORY,
@@ -550,12 +537,11 @@ static bool name_paths(struct scan *s, struct zk_walk_params *p)
 static bool open_walk(struct scan *s)
 {
 	bool begins_long_scan = s->req->count && s->req->after.n == 0;
-	bool reads_acls =
-	    s->zk->dir_keys || (s->zk->copy_acls && !s->req->names_only);
+	bool wants_acls = s->req->with_acls || s->zk->reads_all_acls;
 	struct zk_walk_params p = {
 	    .sched = s->zk->st->sched,
-	    .acls = reads_acls,
-	    .probe = s->zk->copy_acls ? STORE_ACLS_NONE : s->req->acls,
+	    .acls = wants_acls && shows_acls(s->zk) && !s->req->names_only,
+	    .spare_values = s->req->spare_values && s->req->keys == NULL,
 	    .careful = s->again,
 	    .few = s->req->keys == NULL && s->req->limit > 0 &&
 		   s->req->limit <= FEW,
@@ -567,12 +553,9 @@ static bool open_walk(struct scan *s)
 		return false;
 	}
 	s->cursor->spare_values = s->req->spare_values;
-	s->cursor->acls = s->req->acls;
+	s->cursor->with_acls = s->req->with_acls;
 	s->cursor->page_keys =
 	    begins_long_scan ? FIRST_PAGE : s->zk->st->caps.scan_page;
-	/* The change of an ACL does not show in a key's version. */
-	p.spare_values =
-	    s->req->spare_values && s->req->keys == NULL && !p.acls;
 	p.reader = &s->cursor->reader;
 	s->cursor->walk = zk_walk_open(&p);
 	return s->cursor->walk != NULL;

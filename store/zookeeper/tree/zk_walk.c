@@ -237,10 +237,7 @@ const struct zk_walk_node *zk_walk_front(struct zk_walk *w)
 	w->front.error = e->error;
 	w->front.data = e->data;
 	w->front.bare = e->bare;
-	w->front.data.custom_acl = zk_acl_bytes_are_custom(e->acl);
 	w->front.acl = e->acl;
-	w->front.probed = e->probed;
-	w->front.restricted = e->restricted;
 	return &w->front;
 }
 
@@ -338,7 +335,7 @@ struct zk_walk *zk_walk_open(const struct zk_walk_params *p)
 	}
 	w->p = *p;
 	/* A multiRead cannot read ACLs, so each of them is a request. */
-	if (!p->reader->fast || p->acls || p->probe == STORE_ACLS_ALL) {
+	if (!p->reader->fast || p->acls) {
 		w->ahead.first = ZK_AHEAD_SINGLE_FIRST;
 		w->ahead.limit = ZK_AHEAD_SINGLE_MOST;
 	} else {

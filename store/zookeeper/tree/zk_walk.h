@@ -51,14 +51,11 @@ struct zk_walk_params {
 	const struct slice *paths;
 	size_t n_paths;
 	bool acls; /* also read the ACLs */
-	/* Without `acls`: for which znodes to find out whether their ACL is
-	 * open. A failure of that read does not make a znode unreadable. */
-	enum store_acls probe;
 	/* Only read names: the nodes have nothing but their path. A directory
 	 * that may not be listed looks like a znode without children. */
 	bool names_only;
 	/* Where values are large, read the Stat of a znode in place of its
-	 * data. Not with `acls`. */
+	 * data. */
 	bool spare_values;
 	/* List a directory only when its Stat shows how many children it has.
 	 * Otherwise some are listed together with reading them. */
@@ -81,8 +78,6 @@ struct zk_walk_node {
 	struct zk_data data;
 	bool bare;	  /* it has data, which was not read */
 	struct slice acl; /* the vector of GET_ACL, with params.acls */
-	bool probed;	  /* params.probe has read its ACL */
-	bool restricted;  /* ... which is not the open one */
 };
 
 /* Prepares a walk; zk_walk_go begins it. NULL: no memory. */

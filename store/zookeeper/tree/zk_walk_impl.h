@@ -34,12 +34,8 @@ struct path_entry {
 	bool empty;	 /* ... and has shown no bytes: are they null? */
 	bool guessed;	 /* TO_LIST: requested together with its NODE */
 	bool closed;	 /* ... and the NODE may not be read: ignore the list */
-	bool probe_due;	 /* NODE: its Stat shows that its ACL was changed */
-	bool probed;	 /* NODE: see zk_walk_node */
-	bool restricted;
 	/* LISTED: its folder. NODE: the folder that it is in. */
 	struct zk_folder *folder;
-	uint32_t answers_due;
 	int64_t zxid; /* the entry shows the state at this zxid or later */
 	size_t bytes; /* NODE: of its data. TO_LIST: expected. LISTED: of its
 			 names. */
@@ -47,6 +43,7 @@ struct path_entry {
 	int error;
 	struct zk_data data;
 	struct slice acl;
+	uint64_t acl_stamp; /* that `acl` belongs to; 0: it was not read */
 	/* TO_LIST */
 	size_t children; /* how many there may be */
 	/* LISTED */
@@ -68,7 +65,7 @@ struct zk_walk_batch {
 	struct zk_walk *w;
 	uint64_t sent_ms;
 	size_t bytes;		     /* expected */
-	size_t probes;		     /* so many items at its start are probes */
+	size_t acls;		     /* so many items at its start read ACLs */
 	struct path_entry **entries; /* allocated behind the struct */
 };
 
@@ -90,8 +87,6 @@ struct zk_walk {
 	size_t guesses;	   /* TO_LISTs under way whose size is unknown */
 	size_t value_size; /* average of the latest znodes */
 	size_t n_sizes;	   /* ... about so many */
-	size_t candidates; /* NODEs that could have been probed */
-	size_t probes;	   /* ... and that were */
 	struct zk_ahead ahead;
 	bool again;    /* there may be more to request than the last pass found
 			*/
@@ -130,18 +125,17 @@ const struct path_entry *zk_walk_first(const struct zk_walk *w);
 
 /* ---- zk_walk_take.c ---- */
 
-/* Take an answer for a NODE (its ACL, or else its data) or for a TO_LIST. An
- * error also fails the walk. */
+/* Take an answer for a NODE (first its ACL, if that is read) or for a TO_LIST.
+ * An error also fails the walk. */
+int zk_walk_take_acl(struct zk_walk *w, struct path_entry *e,
+		     const struct zk_reply *res);
 int zk_walk_take_node(struct zk_walk *w, struct path_entry *e,
-		      const struct zk_reply *res, bool acl);
+		      const struct zk_reply *res);
 int zk_walk_take_list(struct zk_walk *w, struct path_entry *e,
 		      const struct zk_reply *res);
 
 /* ---- zk_walk_read.c ---- */
 
-/* May the sample of ACLs take another likely znode, within so many thousands?
- * The allowance grows with the tree. */
-bool zk_walk_may_probe(const struct zk_walk *w, size_t thousands);
 /* The function of zk_walk.task: sends requests, and calls moved(). */
 void zk_walk_turn(struct sched_task *task);
 

@@ -16,8 +16,6 @@
  */
 #include "store/zookeeper/tree/zk_walk_impl.h"
 
-#include "store/zookeeper/client/zk_attrs.h"
-
 /* ---- limits: how far the walk reads ahead -------------------------------- */
 
 /* The list may have at least this many NODEs besides those in flight, so that
@@ -77,25 +75,6 @@
  * multiRead only 3 us. */
 #define LARGE_VALUE_BYTES ((size_t)2048)
 
-/* A "probe" reads a znode's ACL, so that the user can be warned if the copy
- * drops it. Each probe is a request of its own, and probing every znode makes a
- * copy four times slower. So a walk takes a sample: all znodes of a small tree,
- * the first few of each folder, and one in 256 of the rest. The manual states
- * the first and the last figure in what-is-copied.md. */
-#define ACL_SAMPLE_FIRST ((size_t)1000)
-#define ACL_SAMPLE_PER_FOLDER ((size_t)4)
-#define ACL_SAMPLE_EVERY ((size_t)256)
-
-/* The regular sample uses the first thousand probes, and one in 256. The first
- * znodes of folders may use a second thousand, and znodes with a changed ACL a
- * third, so that many folders cannot crowd those out. Together, they also get
- * another one in 256. */
-bool zk_walk_may_probe(const struct zk_walk *w, size_t thousands)
-{
-	return w->probes < thousands * ACL_SAMPLE_FIRST +
-			       2 * w->candidates / ACL_SAMPLE_EVERY;
-}
-
 /* Are the values so large that only the Stats of znodes are read? */
 static bool skips_values(const struct zk_walk *w)
 {
@@ -119,24 +98,17 @@ static void item_cb(struct zk_read *read, size_t i, const struct zk_reply *res)
 	    kv_container_of(read, struct zk_walk_batch, read);
 	struct zk_walk *w = b->w;
 	struct path_entry *e = b->entries[i];
-	/* A znode's second item in a row asks for its ACL. */
-	bool is_acl = i > b->probes && b->entries[i] == b->entries[i - 1];
 
-	if (i < b->probes) {
-		/* If we may not read the ACL, it is not the open one. */
-		e->restricted =
-		    res->error == ZK_NO_AUTH ||
-		    (res->error == ZK_OK && zk_acl_bytes_are_custom(res->raw));
-		return;
-	}
-	w->in_flight--;
+	w->in_flight -= i < b->acls ? 0 : 1;
 	if (w->err.status != KV_OK) {
 		return;
 	}
-	if (e->kind == TO_LIST) {
+	if (i < b->acls) {
+		(void)zk_walk_take_acl(w, e, res);
+	} else if (e->kind == TO_LIST) {
 		(void)zk_walk_take_list(w, e, res);
 	} else {
-		(void)zk_walk_take_node(w, e, res, is_acl);
+		(void)zk_walk_take_node(w, e, res);
 	}
 }
 
@@ -151,7 +123,7 @@ static void done_cb(struct zk_read *read)
 	struct zk_walk_batch *b =
 	    kv_container_of(read, struct zk_walk_batch, read);
 	struct zk_walk *w = b->w;
-	size_t n = read->n - b->probes;
+	size_t n = read->n - b->acls;
 
 	if (read->err.status != KV_OK) {
 		if (w->err.status == KV_OK) {
@@ -246,29 +218,6 @@ static enum zk_op op_for(const struct path_entry *e)
 	return e->bare ? ZK_OP_GET_CHILDREN2 : ZK_OP_GET_DATA;
 }
 
-/* Decides whether to probe the entry's ACL, and counts it. The sample has the
- * first znodes of each folder because neighbours tend to have the same ACL. It
- * also has those whose Stat shows that their ACL was changed (probe_due). */
-static bool choose_for_acl_sample(struct zk_walk *w, struct path_entry *e)
-{
-	if (w->p.probe == STORE_ACLS_NONE || e->kind != NODE || e->probed ||
-	    e->unreadable) {
-		return false;
-	}
-	w->candidates++;
-	e->probed = w->p.probe == STORE_ACLS_ALL || e->probe_due ||
-		    e->folder == NULL || w->candidates <= ACL_SAMPLE_FIRST ||
-		    w->candidates % ACL_SAMPLE_EVERY == 0;
-	if (!e->probed) {
-		bool early_in_folder =
-		    e->folder->probed++ < ACL_SAMPLE_PER_FOLDER;
-
-		e->probed = early_in_folder && zk_walk_may_probe(w, 2);
-	}
-	w->probes += e->probed && !e->probe_due;
-	return e->probed;
-}
-
 static void fill_items(struct zk_walk *w, struct zk_walk_batch *b,
 		       struct zk_read_item *items,
 		       const struct next_batch *next)
@@ -276,16 +225,18 @@ static void fill_items(struct zk_walk *w, struct zk_walk_batch *b,
 	struct path_entry *list;
 	size_t i, n = 0;
 
-	/* Probes come first: they do not split the multiRead, and are answered
-	 * before their entries can be freed. */
-	for (i = 0; i < next->n; i++) {
-		if (choose_for_acl_sample(w, next->entries[i])) {
-			b->entries[n] = next->entries[i];
+	/* A multiRead cannot read ACLs. They come first, so that they do not
+	 * split it. */
+	for (i = 0; w->p.acls && i < next->n; i++) {
+		struct path_entry *e = next->entries[i];
+
+		if (e->kind == NODE && !e->unreadable) {
+			b->entries[n] = e;
 			items[n].op = ZK_OP_GET_ACL;
-			items[n++].path = zk_entry_path(next->entries[i]);
+			items[n++].path = zk_entry_path(e);
 		}
 	}
-	b->probes = n;
+	b->acls = n;
 	for (i = 0; i < next->n; i++) {
 		struct path_entry *e = next->entries[i];
 		bool node = e->kind == NODE;
@@ -296,13 +247,6 @@ static void fill_items(struct zk_walk *w, struct zk_walk_batch *b,
 		items[n].op = op_for(e);
 		items[n++].path = zk_entry_path(e);
 		e->requested = true;
-		e->answers_due = 1;
-		if (node && w->p.acls && !e->unreadable) {
-			b->entries[n] = e;
-			items[n].op = ZK_OP_GET_ACL;
-			items[n++].path = zk_entry_path(e);
-			e->answers_due = 2;
-		}
 		list = node ? e->partner : NULL;
 		if (list != NULL && list->guessed && !list->requested &&
 		    list->kind == TO_LIST) {
@@ -318,8 +262,7 @@ static void fill_items(struct zk_walk *w, struct zk_walk_batch *b,
 /* Sends the batch. False: no memory, and the walk has failed. */
 static bool send_batch(struct zk_walk *w, struct next_batch *next)
 {
-	bool acls = w->p.acls || w->p.probe != STORE_ACLS_NONE;
-	size_t most = next->n * (acls ? 2 : 1) + next->lists;
+	size_t most = next->n * (w->p.acls ? 2 : 1) + next->lists;
 	struct zk_read_item *items;
 	struct zk_walk_batch *b;
 
@@ -346,7 +289,7 @@ static bool send_batch(struct zk_walk *w, struct next_batch *next)
 	list_init(&b->link);
 	list_push_back(&w->batches, &b->link);
 	w->n_batches++;
-	w->in_flight += b->read.n - b->probes;
+	w->in_flight += b->read.n - b->acls;
 	w->p.reader->start(w->p.reader, &b->read);
 	kv_free(items);
 	next->n = next->bytes = next->lists = next->unknown_sizes = 0;

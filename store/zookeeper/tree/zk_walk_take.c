@@ -56,6 +56,7 @@ static void forget_data(struct zk_walk *w, struct path_entry *e)
 	kv_free((void *)(uintptr_t)e->acl.p);
 	e->data = (struct zk_data){0};
 	e->acl = slice_of(NULL, 0);
+	e->acl_stamp = 0;
 	e->requested = false;
 	w->again = true;
 }
@@ -77,11 +78,33 @@ static int take_data(struct zk_walk *w, struct path_entry *e,
 	return KV_OK;
 }
 
-int zk_walk_take_node(struct zk_walk *w, struct path_entry *e,
-		      const struct zk_reply *res, bool acl)
+/* If the znode is missing or may not be read, the answer for its data says so.
+ */
+int zk_walk_take_acl(struct zk_walk *w, struct path_entry *e,
+		     const struct zk_reply *res)
 {
-	int rv = KV_OK;
+	if (res->error == ZK_NO_NODE || res->error == ZK_NO_AUTH) {
+		return KV_OK;
+	}
+	if (res->error != ZK_OK) {
+		return zk_fail(&w->err, res->error, zk_entry_path(e));
+	}
+	e->acl_stamp = zk_acl_stamp(&res->data.stat);
+	return copy_bytes(&e->acl, res->raw) ? KV_OK : zk_walk_no_memory(w);
+}
 
+/* Has the znode got another ACL between the two reads? A value must not travel
+ * with an ACL that it never had. */
+static bool has_outdated_acl(const struct zk_walk *w,
+			     const struct path_entry *e)
+{
+	return w->p.acls && e->error == ZK_OK &&
+	       e->acl_stamp != zk_acl_stamp(&e->data.stat);
+}
+
+int zk_walk_take_node(struct zk_walk *w, struct path_entry *e,
+		      const struct zk_reply *res)
+{
 	e->zxid = e->zxid == 0 ? (int64_t)res->zxid
 			       : KV_MIN(e->zxid, (int64_t)res->zxid);
 	if (res->error == ZK_NO_NODE || res->error == ZK_NO_AUTH) {
@@ -93,13 +116,8 @@ int zk_walk_take_node(struct zk_walk *w, struct path_entry *e,
 		e->data.stat = res->data.stat;
 	} else if (res->error != ZK_OK) {
 		return zk_fail(&w->err, res->error, zk_entry_path(e));
-	} else if (!acl) {
-		rv = take_data(w, e, res);
-	} else if (!copy_bytes(&e->acl, res->raw)) {
-		rv = zk_walk_no_memory(w);
-	}
-	if (rv != KV_OK || --e->answers_due > 0) {
-		return rv;
+	} else if (take_data(w, e, res) != KV_OK) {
+		return w->err.status;
 	}
 	if (!e->unreadable) {
 		zk_ahead_answered(&w->ahead, e->folder, e->bytes,
@@ -115,10 +133,7 @@ int zk_walk_take_node(struct zk_walk *w, struct path_entry *e,
 		forget_data(w, e);
 		return KV_OK;
 	}
-	if (w->p.probe != STORE_ACLS_NONE && e->error == ZK_OK && !e->probed &&
-	    e->data.stat.aversion > 0 && zk_walk_may_probe(w, 3)) {
-		e->probe_due = true;
-		w->probes++;
+	if (has_outdated_acl(w, e)) {
 		forget_data(w, e);
 		return KV_OK;
 	}

@@ -56,19 +56,14 @@ static void first_cb(struct zk_fetch *f, const struct zk_reply *r)
 	zk_watch_armed(zw, r->zxid, is_key ? &r->data : NULL);
 }
 
-static struct zk_todo *send_next(struct zk_watch *zw,
-				 void (*done)(struct zk_fetch *f,
-					      const struct zk_reply *r))
+static void read_data(struct zk_watch *zw, struct zk_todo *todo,
+		      void (*done)(struct zk_fetch *f,
+				   const struct zk_reply *r))
 {
-	struct zk_todo *todo = zk_todos_send(&zw->todos);
-
-	if (todo != NULL) {
-		todo->owner = zw;
-		todo->fetch.op = ZK_OP_GET_DATA;
-		todo->fetch.done = done;
-		zk_fetch_add(&zw->fetcher, &todo->fetch);
-	}
-	return todo;
+	todo->owner = zw;
+	todo->fetch.op = ZK_OP_GET_DATA;
+	todo->fetch.done = done;
+	zk_fetch_add(&zw->fetcher, &todo->fetch);
 }
 
 /* The server's recursive watch is of no use. True: the session has switched to
@@ -121,7 +116,7 @@ static void watching(struct zk_watch *zw, uint64_t zxid)
 		zk_watch_no_memory(zw);
 		return;
 	}
-	(void)send_next(zw, first_cb);
+	read_data(zw, zk_todos_send(&zw->todos), first_cb);
 	zk_fetcher_pump(&zw->fetcher);
 }
 
@@ -393,7 +388,7 @@ static void report_present(struct zk_watch *zw, struct zk_todo *todo,
 
 	todo->reported_gone = false;
 	if (index > zw->base && index != todo->reported &&
-	    zk_watch_put(zw, key, d, index)) {
+	    zk_watch_put(zw, key, d, zk_early_acl(zw, todo, &d->stat), index)) {
 		todo->reported = index;
 	}
 }
@@ -425,6 +420,7 @@ static void finish_todo(struct zk_watch *zw, struct zk_todo *todo)
 	if (zw->phase == ZK_WATCH_ENDED) {
 		return; /* the todos are freed */
 	}
+	zk_early_acl_drop(zw, todo);
 	later = zk_todos_next(&zw->todos, todo);
 	if (later != NULL) {
 		later->reported = todo->reported;
@@ -442,7 +438,7 @@ static void report_unreadable(struct zk_watch *zw, struct zk_todo *todo,
 			      struct slice key, const struct zk_stat *s,
 			      uint64_t now)
 {
-	uint64_t index = s == NULL ? now : zk_unreadable_index(zw->zk, s);
+	uint64_t index = s == NULL ? now : zk_unreadable_index(s);
 	bool left_out =
 	    s != NULL && zw->zk->skip_ephemerals && s->ephemeral_owner != 0;
 
@@ -504,6 +500,7 @@ static void read_cb(struct zk_fetch *f, const struct zk_reply *r)
 	} else if (r->error == ZK_NO_NODE) {
 		report_gone(zw, todo, key, r->zxid);
 	} else if (r->error == ZK_NO_AUTH) {
+		zk_early_acl_drop(zw, todo);
 		f->op = ZK_OP_EXISTS;
 		f->done = unreadable_cb;
 		zk_fetch_add(&zw->fetcher, f);
@@ -517,9 +514,21 @@ static void read_cb(struct zk_fetch *f, const struct zk_reply *r)
 	finish_todo(zw, todo);
 }
 
+/* All ACLs go first, so that they do not split the multiReads. */
 static void pump(struct zk_watch *zw)
 {
-	while (zw->todos.n_sent < SENT_MOST && send_next(zw, read_cb) != NULL) {
+	struct zk_todo *due[SENT_MOST];
+	size_t n = 0;
+
+	while (zw->todos.n_sent < SENT_MOST &&
+	       (due[n] = zk_todos_send(&zw->todos)) != NULL) {
+		if (zw->zk->copy_acls && due[n]->created) {
+			zk_early_acl_read(zw, due[n]);
+		}
+		n++;
+	}
+	for (size_t i = 0; i < n; i++) {
+		read_data(zw, due[i], read_cb);
 	}
 	zk_fetcher_pump(&zw->fetcher);
 }
@@ -537,6 +546,7 @@ static void free_fast(struct zk_watch *zw)
 {
 	zk_call_forget(&zw->check.call);
 	zk_resume_free(zw);
+	zk_early_acls_free(zw);
 	disarm(zw);
 }
 

@@ -277,17 +277,6 @@ bool zk_gather_set_attrs(struct zk_gather *g, struct zk_change *change,
 	return true;
 }
 
-void zk_gather_make_unreadable(struct zk_gather *g, struct zk_change *change)
-{
-	PRE(change->kind == ZK_CHANGE_PUT);
-	drop_value(g, change);
-	change->kind = ZK_CHANGE_UNREADABLE;
-	change->value_n = change->attrs_n = 0;
-	change->version = (struct store_version){0};
-	change->leased = false;
-	change->is_ephemeral = false;
-}
-
 static int add_to_batch(struct store_batch *b, size_t *cap,
 			const struct zk_change *change)
 {
@@ -313,6 +302,8 @@ static int add_to_batch(struct store_batch *b, size_t *cap,
 	c->any_lease = change->is_ephemeral;
 	c->index = change->index;
 	c->version = change->version;
+	c->acl_stamp = change->acl_stamp;
+	c->lacks_acl = change->lacks_acl;
 	return KV_OK;
 }
 
@@ -334,7 +325,7 @@ static int fill_batch(const struct zk_gather *g, struct store_batch *b,
 	for (i = g->staged_pos; i < g->n_staged; i++) {
 		const struct zk_change *change = g->staged[i];
 
-		PRE(change->skip || (!change->dropped && !change->lacks_acl));
+		PRE(change->skip || (!change->dropped && !change->wants_acl));
 		if (must_announce(g, change)) {
 			b->relisted = true;
 			b->inferred_deletes = g->inferred;

@@ -31,9 +31,11 @@ struct zk_change {
 	uint64_t index;
 	uint64_t order; /* in which changes with the same index were found */
 	struct store_version version;
+	uint64_t acl_stamp;
 	enum zk_change_kind kind;
 	bool dropped;	/* the value was freed and must be read again */
-	bool lacks_acl; /* the ACL is wanted and must be read */
+	bool wants_acl; /* the ACL must be read before it is returned */
+	bool lacks_acl; /* see store_change */
 	bool is_null;	/* the data is null */
 	bool leased;
 	bool is_ephemeral;
@@ -91,7 +93,7 @@ void zk_gather_confirm_deletes(struct zk_gather *g, bool unwitnessed);
 bool zk_gather_is_full(const struct zk_gather *g);
 
 /* Moves the next changes up to `limit` to `staged`, when that is empty. The
- * caller must then complete those with `dropped` or `lacks_acl`, or set their
+ * caller must then complete those with `dropped` or `wants_acl`, or set their
  * `skip`, before it calls zk_gather_take. False: no memory. */
 bool zk_gather_stage(struct zk_gather *g, uint64_t limit) KV_MUSTCHECK;
 /* The size of the staged values, including dropped ones. */
@@ -104,9 +106,6 @@ bool zk_gather_fill(struct zk_gather *g, struct zk_change *change,
 /* Replaces the attrs of a put. False: no memory. */
 bool zk_gather_set_attrs(struct zk_gather *g, struct zk_change *change,
 			 struct slice attrs) KV_MUSTCHECK;
-/* Turns a put into one of an unreadable key, when its ACL may not be read. */
-void zk_gather_make_unreadable(struct zk_gather *g, struct zk_change *change);
-
 /* All changes up to the index `end` have been added, and form a unit. Call this
  * before the first of them is staged. `known`: how many keys were looked up to
  * infer deletes. */

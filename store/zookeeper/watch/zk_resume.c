@@ -53,7 +53,7 @@ static void handle_data(struct zk_resume *r, struct slice key, unsigned kinds,
 		if ((kinds & ZK_FOUND_KNOWN) != 0) {
 			zk_watch_note_known(r->zw, d);
 		}
-		(void)zk_watch_put(r->zw, key, d, index);
+		(void)zk_watch_put(r->zw, key, d, slice_of(NULL, 0), index);
 	}
 }
 
@@ -63,7 +63,7 @@ static void report_unreadable(struct zk_resume *r, struct slice key,
 			      const struct zk_stat *s)
 {
 	const struct zk_watch *zw = r->zw;
-	uint64_t index = s == NULL ? zw->base : zk_unreadable_index(zw->zk, s);
+	uint64_t index = s == NULL ? zw->base : zk_unreadable_index(s);
 
 	if (is_due(r, index) && !(s != NULL && zw->zk->skip_ephemerals &&
 				  s->ephemeral_owner != 0)) {

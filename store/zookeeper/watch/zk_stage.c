@@ -47,6 +47,15 @@ static void value_cb(struct zk_fetch *f, const struct zk_reply *r)
 	part_read(s);
 }
 
+/* Is it the ACL that the znode had with the change's value? A caller that
+ * cannot ask for ACLs gets the newer one. */
+static bool fits(const struct zk_watch *zw, const struct zk_change *change,
+		 const struct zk_stat *stat)
+{
+	return zk_acl_stamp(stat) == change->acl_stamp ||
+	       zw->zk->reads_all_acls;
+}
+
 static void acl_cb(struct zk_fetch *f, const struct zk_reply *r)
 {
 	struct staging *s = kv_container_of(f, struct staging, fetch);
@@ -56,13 +65,15 @@ static void acl_cb(struct zk_fetch *f, const struct zk_reply *r)
 	struct slice attrs;
 
 	arena_reset(&zw->scratch);
-	change->lacks_acl = false;
+	change->wants_acl = false;
 	if (r->error == ZK_NO_NODE) {
 		change->skip = true;
-	} else if (r->error == ZK_NO_AUTH) {
-		zk_gather_make_unreadable(&zw->gather, change);
-	} else if (!zk_watch_attrs(zw, &d, r->raw, &attrs) ||
-		   !zk_gather_set_attrs(&zw->gather, change, attrs)) {
+	} else if (r->error != ZK_OK || !fits(zw, change, &r->data.stat)) {
+		/* The change is returned without its ACL. */
+	} else if (zk_watch_attrs(zw, &d, r->raw, &attrs) &&
+		   zk_gather_set_attrs(&zw->gather, change, attrs)) {
+		change->lacks_acl = false;
+	} else {
 		zk_watch_no_memory(zw);
 		return;
 	}
@@ -117,7 +128,7 @@ bool zk_stage_is_complete(struct zk_watch *zw)
 		}
 		if (change->dropped) {
 			ok = start_read(zw, change, ZK_OP_GET_DATA, value_cb);
-		} else if (change->lacks_acl) {
+		} else if (change->wants_acl) {
 			ok = start_read(zw, change, ZK_OP_GET_ACL, acl_cb);
 		}
 	}

@@ -379,6 +379,7 @@ static struct zk_watch *watch_new(struct store_watch *w)
 	zw->fetcher.failed = fetcher_failed_cb;
 	zw->fetcher.ctx = zw;
 	list_init(&zw->staging);
+	list_init(&zw->early_acls);
 	zk_watch_open_init(zw);
 	zk_todos_init(&zw->todos);
 	return zw;

@@ -3,6 +3,7 @@
  *   zk_watch.c       returns batches; the end of a watch
  *   zk_watch_open.c  everything until the first batch; adds changes
  *   zk_stage.c       reads what a change still lacks: ACL, dropped value
+ *   zk_early_acl.c   reads the ACL of a new znode together with its data
  *   zk_fast.c        finds changes with one recursive watch
  *   zk_general.c     finds changes with a watch on each znode
  *   zk_resume.c      finds what changed since the index to resume after:
@@ -134,7 +135,8 @@ struct zk_watch {
 	struct store_batch *init; /* the first batch, until it is returned */
 	struct zk_gather gather;
 	struct zk_last_reported last[ZK_LAST_REPORTED];
-	struct list staging; /* the reads of zk_stage.c */
+	struct list staging;	/* the reads of zk_stage.c */
+	struct list early_acls; /* those of zk_early_acl.c */
 	struct arena scratch;
 
 	/* A page of known keys was requested from the caller. Until it comes,
@@ -207,9 +209,9 @@ static inline bool zk_watch_born_dir(const struct zk_stat *s)
 
 /* These add a change to `gather`, unless it was returned before: a key with its
  * data, a key that may not be read, and a key that is gone. False: no memory,
- * and the watch has ended. */
+ * and the watch has ended. `acl` is empty if it was not read. */
 bool zk_watch_put(struct zk_watch *zw, struct slice key,
-		  const struct zk_data *d, uint64_t index);
+		  const struct zk_data *d, struct slice acl, uint64_t index);
 bool zk_watch_unreadable(struct zk_watch *zw, struct slice key, uint64_t index);
 bool zk_watch_delete(struct zk_watch *zw, struct slice key, uint64_t index,
 		     enum zk_change_kind kind);
@@ -226,5 +228,16 @@ extern const struct zk_way_ops zk_general_ops;
 struct zk_resume *zk_resume_new(struct zk_watch *zw) KV_MUSTCHECK;
 void zk_resume_step(struct zk_watch *zw);
 void zk_resume_free(struct zk_watch *zw);
+
+/* ---- zk_early_acl.c ---- */
+
+/* Queues the read of the todo's ACL. That of its data must follow. */
+void zk_early_acl_read(struct zk_watch *zw, const struct zk_todo *todo);
+/* While the todo's data is handled: the ACL that belongs to it, or nothing. */
+struct slice zk_early_acl(const struct zk_watch *zw, const struct zk_todo *todo,
+			  const struct zk_stat *stat);
+/* Call this when the todo's data has been handled. */
+void zk_early_acl_drop(struct zk_watch *zw, const struct zk_todo *todo);
+void zk_early_acls_free(struct zk_watch *zw);
 
 #endif /* KV_ZK_WATCH_H */

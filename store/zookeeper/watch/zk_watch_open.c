@@ -58,7 +58,8 @@ void zk_watch_report_counter(const struct zk_watch *zw, struct slice path,
 {
 	struct store_parent parent;
 
-	if (zk_watch_wants_counter(zw, path) && zk_counter(&d->stat) > 0) {
+	if (zk_watch_wants_counter(zw, path) &&
+	    zk_counter(zw->zk, &d->stat) > 0) {
 		parent = zk_parent_from(zw->zk, path, d);
 		parent.hides_acl = zw->zk->copy_acls;
 		report_parent(zw, &parent);
@@ -147,8 +148,15 @@ void zk_watch_note_known(struct zk_watch *zw, const struct zk_data *d)
 	}
 }
 
+/* The caller has the ACL of a znode that it knows, unless the stamp differs. */
+static bool wants_acl(const struct zk_watch *zw, const struct zk_data *d)
+{
+	return zw->zk->reads_all_acls ||
+	       (uint64_t)d->stat.czxid > zw->gather.position;
+}
+
 bool zk_watch_put(struct zk_watch *zw, struct slice key,
-		  const struct zk_data *d, uint64_t index)
+		  const struct zk_data *d, struct slice acl, uint64_t index)
 {
 	struct zk_change *change = NULL;
 	struct slice attrs;
@@ -159,7 +167,7 @@ bool zk_watch_put(struct zk_watch *zw, struct slice key,
 	zw->arrivals.has_data |= shows_data(zw->zk, d);
 	zw->arrivals.has_parent |= d->data.n == 0 && d->stat.num_children > 0;
 	arena_reset(&zw->scratch);
-	if (zk_watch_attrs(zw, d, slice_of(NULL, 0), &attrs)) {
+	if (zk_watch_attrs(zw, d, acl, &attrs)) {
 		change = zk_gather_put(&zw->gather, key, d->data, attrs, index,
 				       zk_version(&d->stat));
 	}
@@ -168,7 +176,10 @@ bool zk_watch_put(struct zk_watch *zw, struct slice key,
 	}
 	if (change != NULL) {
 		change->is_null = d->null;
-		change->lacks_acl = zw->zk->copy_acls;
+		change->acl_stamp = zk_acl_stamp(&d->stat);
+		change->lacks_acl =
+		    zw->zk->copy_acls && (acl.n == 0 || change->dropped);
+		change->wants_acl = change->lacks_acl && wants_acl(zw, d);
 		change->is_ephemeral = d->stat.ephemeral_owner != 0;
 		change->leased = zw->zk->leases && change->is_ephemeral;
 	}
@@ -216,6 +227,8 @@ static bool add_present(struct zk_watch *zw, struct store_batch *b,
 	c->tx_end = true;
 	c->index = zk_index(zw->zk, d);
 	c->version = zk_version(&d->stat);
+	c->acl_stamp = zk_acl_stamp(&d->stat);
+	c->lacks_acl = zw->zk->copy_acls;
 	c->any_lease = d->stat.ephemeral_owner != 0;
 	c->leased = zw->zk->leases && c->any_lease;
 	return true;
@@ -232,7 +245,7 @@ static bool resume_single(struct zk_watch *zw, const struct zk_data *d)
 			return false;
 		}
 	} else if (index > zw->w->after &&
-		   !zk_watch_put(zw, zw->w->key, d, index)) {
+		   !zk_watch_put(zw, zw->w->key, d, slice_of(NULL, 0), index)) {
 		return false;
 	}
 	zk_gather_end_unit(&zw->gather, zw->base, 1);
@@ -352,7 +365,6 @@ static void maybe_arm(struct zk_watch *zw)
 	zw->fetcher.conn = s->conn;
 	zw->fetcher.multi = s->fast;
 	zw->fetcher.values = zk_session_values(s);
-	zw->fetcher.acls = zw->zk->dir_keys;
 	zk_fetcher_open(&zw->fetcher);
 	zw->way = s->fast ? &zk_fast_ops : &zk_general_ops;
 	zw->base = (uint64_t)zk_conn_zxid(s->conn);

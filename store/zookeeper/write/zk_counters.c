@@ -23,12 +23,15 @@
  * The Stats are read again before each multi, because another request may be
  * raising the same counters.
  *
+ * Limits and turns are those of store/internal/raising.h.
+ *
  * With store_fence(), each multi begins with a check of the lock.
  *
  * The requests go over the connections that the two stores read with. If one is
  * lost, the request ends with that error. What was raised stays so.
  */
 #include "store/internal/packing.h"
+#include "store/internal/raising.h"
 #include "store/zookeeper/tree/zk_contender.h"
 #include "store/zookeeper/tree/zk_impl.h"
 
@@ -51,6 +54,7 @@ struct dir {
 	uint64_t wanted; /* the counter of the source, and of the target */
 	uint64_t next;
 	uint64_t own; /* `wanted`, before names have raised it */
+	bool is_paid; /* the budget has been charged for its steps */
 	size_t sent;  /* its steps in the multi under way */
 };
 
@@ -67,6 +71,10 @@ struct counters {
 	struct list ready; /* all their children were seen */
 	size_t n_ready;
 	struct list batch; /* those that are being raised */
+	struct list large; /* their gaps wait until all others are known */
+	uint64_t large_steps;
+	uint64_t unspent; /* steps that the budget was charged for */
+	struct raising_turn turn;
 	struct zk_read read;
 	bool reading;
 	struct zk_query multi;
@@ -187,6 +195,7 @@ static void close_dirs(struct counters *c, struct slice path)
 static void note_name(const struct store_counters *req, struct dir *d,
 		      struct slice path, const struct zk_stat *stat)
 {
+	uint64_t reach = req->raising != NULL ? STORE_NAME_REACH : req->most;
 	uint64_t next;
 	bool sure, newly_numbered;
 
@@ -195,7 +204,7 @@ static void note_name(const struct store_counters *req, struct dir *d,
 	}
 	newly_numbered =
 	    sure && stat != NULL && (uint64_t)stat->czxid > req->since;
-	if (next - d->own <= req->most || newly_numbered) {
+	if (next - d->own <= reach || newly_numbered) {
 		d->wanted = next;
 	}
 }
@@ -230,10 +239,10 @@ static bool add_znode(struct counters *c, struct slice path,
 			note_name(req, d, path, stat);
 		}
 	}
-	if (stat == NULL || (zk_counter(stat) == 0 && least == 0)) {
+	if (stat == NULL || (zk_counter(c->from, stat) == 0 && least == 0)) {
 		return true;
 	}
-	d = dir_new(c, path, zk_counter(stat));
+	d = dir_new(c, path, zk_counter(c->from, stat));
 	if (d == NULL) {
 		return false;
 	}
@@ -249,14 +258,19 @@ static void end_counters(struct counters *c, const struct kv_err *err)
 {
 	struct store_req *req =
 	    c->given != NULL ? &c->given->req : &c->req->req;
-	struct list *lists[] = {&c->open, &c->ready, &c->batch};
+	struct list *lists[] = {&c->open, &c->ready, &c->batch, &c->large};
 
 	if (err != NULL) {
 		c->req->err = *err;
 	}
 	if (c->given != NULL) {
 		c->given->err = c->req->err;
+		c->given->changed = c->req->raised;
 	}
+	if (c->unspent > 0) {
+		c->req->raising->raiser->steps_left += c->unspent;
+	}
+	raising_turn_end(&c->turn);
 	if (c->reading) {
 		zk_read_cancel(&c->read);
 	}
@@ -283,18 +297,6 @@ static void end_no_memory(struct counters *c)
 	end_counters(c, &err);
 }
 
-static void note_refusal(struct store_backup *req, struct slice key,
-			 const char *refused)
-{
-	char name[SLICE_PRINT_MAX];
-
-	if (req->refused++ == 0) {
-		(void)kv_fail(&req->refusal, KV_REFUSED, "%s: %s",
-			      slice_print(key, name, sizeof name),
-			      refused != NULL ? refused : "too many steps");
-	}
-}
-
 /* Lists a directory that stays behind. False: no memory. */
 static bool give_up(struct counters *c, struct dir *d, const char *refused)
 {
@@ -303,9 +305,15 @@ static bool give_up(struct counters *c, struct dir *d, const char *refused)
 	struct store_behind b = {.next = d->next, .wanted = d->wanted};
 
 	if (c->given != NULL) {
-		note_refusal(c->given, key, refused);
+		struct store_parent *parent = d->given;
+
 		drop_dir(d);
-		return true;
+		if (refused != NULL) {
+			parent->refusal =
+			    arena_memdup(&c->given->parents->arena, refused,
+					 strlen(refused) + 1);
+		}
+		return refused == NULL || parent->refusal != NULL;
 	}
 	if (req->behind == NULL) {
 		req->behind = kv_calloc(STORE_BEHIND_MAX, sizeof b);
@@ -328,7 +336,82 @@ static bool give_up(struct counters *c, struct dir *d, const char *refused)
 	return true;
 }
 
+/* ---- limits -------------------------------------------------------------- */
+
+static enum store_raise_limit limit_of(const struct counters *c)
+{
+	const struct store_raising *raising = c->req->raising;
+
+	return raising != NULL ? raising->limit : STORE_RAISE_UP_TO_MOST;
+}
+
+/* False: the budget lacks these steps. */
+static bool charge(struct counters *c, uint64_t steps)
+{
+	struct store_raiser *raiser = c->req->raising->raiser;
+
+	if (steps > raiser->steps_left) {
+		return false;
+	}
+	raiser->steps_left -= steps;
+	c->unspent += steps;
+	return true;
+}
+
+/* Leaves the directory in the batch, postpones it, or gives it up. False: no
+ * memory. */
+static bool apply_limit(struct counters *c, struct dir *d)
+{
+	uint64_t gap = d->wanted - d->next;
+
+	if (limit_of(c) == STORE_RAISE_UP_TO_MOST) {
+		/* A transient parent begins at 0 whenever a child brings it
+		 * back, so raising it each time would flood the server. */
+		bool is_transient = d->given != NULL && d->is_transient;
+		uint64_t most = is_transient ? STORE_SMALL_GAP : c->req->most;
+
+		return gap <= most || give_up(c, d, NULL);
+	}
+	if (limit_of(c) == STORE_RAISE_ALL || d->is_paid) {
+		return true;
+	}
+	if (gap <= STORE_SMALL_GAP) {
+		d->is_paid = charge(c, gap);
+		return d->is_paid || give_up(c, d, NULL);
+	}
+	list_remove(&d->link);
+	list_push_back(&c->large, &d->link);
+	c->large_steps += gap;
+	return true;
+}
+
+/* Makes all postponed directories ready, or gives up all. False: no memory. */
+static bool judge_large_gaps(struct counters *c)
+{
+	bool is_paid = charge(c, c->large_steps);
+
+	while (!list_empty(&c->large)) {
+		struct dir *d = dir_of(c->large.next);
+
+		d->is_paid = is_paid;
+		if (is_paid) {
+			list_push_back(&c->ready, list_pop_front(&c->large));
+			c->n_ready++;
+		} else if (!give_up(c, d, NULL)) {
+			return false;
+		}
+	}
+	return true;
+}
+
 /* ---- raising ------------------------------------------------------------- */
+
+static void note_gap(const struct dir *d)
+{
+	if (d->given != NULL) {
+		d->given->steps_behind = d->wanted - KV_MIN(d->next, d->wanted);
+	}
+}
 
 /* The multi was done. */
 static void count_steps(struct counters *c)
@@ -347,6 +430,11 @@ static void count_steps(struct counters *c)
 		}
 		d->next += d->sent;
 		c->req->steps += d->sent;
+		if (c->given != NULL) {
+			c->given->read += d->sent;
+		}
+		c->unspent -= KV_MIN(c->unspent, d->sent);
+		note_gap(d);
 		if (d->next >= d->wanted) {
 			c->req->raised++;
 			drop_dir(d);
@@ -367,7 +455,9 @@ static bool refuse(struct counters *c, size_t part, int error)
 		l = l->next;
 	}
 	if (error == ZK_NO_NODE) {
-		drop_dir(dir_of(l)); /* deleted since its Stat was read */
+		dir_of(l)->wanted = 0; /* deleted since its Stat was read */
+		note_gap(dir_of(l));
+		drop_dir(dir_of(l));
 		return true;
 	}
 	return give_up(c, dir_of(l), zk_error_text(error, text, sizeof text));
@@ -381,6 +471,7 @@ static void sent_cb(struct zk_query *q)
 	int error;
 
 	c->sending = false;
+	raising_turn_end(&c->turn);
 	for (struct list *l = c->batch.next; l != &c->batch; l = l->next) {
 		n += 2 * dir_of(l)->sent;
 	}
@@ -420,8 +511,9 @@ static void sent_cb(struct zk_query *q)
 
 /* Sends as many steps as fit into one multi, of one directory after the other.
  */
-static void send_multi(struct counters *c)
+static void send_multi(struct raising_turn *turn)
 {
+	struct counters *c = kv_container_of(turn, struct counters, turn);
 	struct jute_out *o = &c->multi.call.frame;
 	/* The entry in the server's log is larger than the request, and has the
 	 * same limit. */
@@ -443,7 +535,7 @@ static void send_multi(struct counters *c)
 		size_t size = STEP_BYTES + 2 * d->child.n;
 		uint64_t steps = c->req->dry_run ? 1 : d->wanted - d->next;
 
-		for (d->sent = 0; n < STEPS_MAX && d->sent < steps &&
+		for (d->sent = 0; n < turn->steps && d->sent < steps &&
 				  (n == 0 || o->n + size <= max);
 		     d->sent++) {
 			zk_put_multi_op(o, ZK_OP_CREATE);
@@ -469,6 +561,18 @@ static void send_multi(struct counters *c)
 	zk_query_start(c->to->session, &c->multi);
 }
 
+static void ask_for_turn(struct counters *c)
+{
+	uint64_t steps = 0;
+
+	for (struct list *l = c->batch.next; l != &c->batch; l = l->next) {
+		steps +=
+		    c->req->dry_run ? 1 : dir_of(l)->wanted - dir_of(l)->next;
+	}
+	c->turn.raising = c->req->raising;
+	raising_turn_take(&c->turn, (size_t)KV_MIN(steps, STEPS_MAX));
+}
+
 /* ---- the target's counters ----------------------------------------------- */
 
 static void stat_cb(struct zk_read *r, size_t i, const struct zk_reply *res)
@@ -487,15 +591,16 @@ static void stat_cb(struct zk_read *r, size_t i, const struct zk_reply *res)
 	    res->error == ZK_OK && !c->to->all_dirs &&
 	    zk_is_own_parent(&res->data.stat) &&
 	    !slice_eq(dir_of(l)->path, slice_str(c->from->root));
-	dir_of(l)->next = res->error == ZK_OK ? zk_counter(&res->data.stat) : 0;
+	dir_of(l)->next =
+	    res->error == ZK_OK ? zk_least_counter(&res->data.stat) : 0;
 }
 
-/* Such a parent begins at 0 whenever a child brings it back. To raise it all
- * the way each time would flood the server. */
-static bool is_too_costly(const struct dir *d)
+/* Each step makes zk_counter() of a ClickHouse Keeper grow by two, so the
+ * routes of a pair would outbid each other for ever. */
+static bool would_echo(const struct counters *c)
 {
-	return d->given != NULL && d->is_transient &&
-	       d->wanted - d->next > STEPS_MAX;
+	return c->req->raising != NULL && c->req->raising->is_in_pair &&
+	       c->to->session->is_clickhouse;
 }
 
 static void stats_cb(struct zk_read *r)
@@ -517,15 +622,17 @@ static void stats_cb(struct zk_read *r)
 			: zk_error_text(d->error, text, sizeof text);
 
 		next = l->next;
+		if (d->error == ZK_NO_NODE || would_echo(c)) {
+			d->wanted = 0;
+		}
 		if (d->given != NULL) {
 			d->given->is_gone = d->error == ZK_NO_NODE;
 		}
-		if (d->error == ZK_NO_NODE || d->next >= d->wanted ||
-		    is_too_costly(d)) {
+		note_gap(d);
+		if (d->next >= d->wanted) {
 			drop_dir(d);
-		} else if ((refused != NULL ||
-			    d->wanted - d->next > c->req->most) &&
-			   !give_up(c, d, refused)) {
+		} else if (!(refused != NULL ? give_up(c, d, refused)
+					     : apply_limit(c, d))) {
 			end_no_memory(c);
 			return;
 		}
@@ -600,7 +707,7 @@ static void go_on(struct counters *c)
 	bool has_all;
 
 	if (!list_empty(&c->batch)) {
-		send_multi(c);
+		ask_for_turn(c);
 		return;
 	}
 	if (c->given == NULL && !take_znodes(c)) {
@@ -609,6 +716,11 @@ static void go_on(struct counters *c)
 	has_all = c->given != NULL || zk_walk_is_done(c->walk);
 	if (has_all) {
 		close_dirs(c, slice_of(NULL, 0));
+	}
+	if (has_all && c->n_ready == 0 && !list_empty(&c->large) &&
+	    !judge_large_gaps(c)) {
+		end_no_memory(c);
+		return;
 	}
 	if (c->n_ready >= DIRS_MAX || (has_all && c->n_ready > 0)) {
 		begin_batch(c);
@@ -624,7 +736,7 @@ static void moved_cb(struct zk_walk *w)
 	struct counters *c = zk_walk_data(w);
 
 	/* While the target is at work, the walk reads ahead. */
-	if (!c->reading && !c->sending) {
+	if (!c->reading && list_empty(&c->batch)) {
 		go_on(c);
 	}
 }
@@ -741,6 +853,8 @@ static struct counters *counters_new(struct store *st, struct kv_err *err)
 	list_init(&c->open);
 	list_init(&c->ready);
 	list_init(&c->batch);
+	list_init(&c->large);
+	c->turn = (struct raising_turn){.sched = st->sched, .go = send_multi};
 	return c;
 }
 
@@ -791,6 +905,7 @@ int zk_counters_of_parents(struct store *st, struct store_backup *req)
 	req->req.impl = c;
 	c->given = req;
 	c->stand_in.most = req->most_steps;
+	c->stand_in.raising = req->raising;
 	c->req = &c->stand_in;
 	c->from = c->to;
 	for (size_t i = 0; i < req->parents->n; i++) {

@@ -196,6 +196,7 @@ int zk_plan_build(struct zk_plan *p, struct store_op *ops,
 			if (rv != KV_OK) {
 				return rv;
 			}
+			p->nodes[at].put_acl = p->nodes[at].attrs;
 		}
 	}
 	return KV_OK;
@@ -208,6 +209,7 @@ static void forget_node(struct zk_plan_node *node)
 	node->known = ZK_UNREAD;
 	node->data_known = false;
 	node->acl_known = node->custom_acl = false;
+	node->acl_progress = ZK_ACL_UNSEEN;
 	node->assumed = false;
 }
 
@@ -295,6 +297,24 @@ void zk_plan_note_sent(const struct zk_plan *p)
 		}
 		if (up != NULL && up->fate == ZK_CREATED) {
 			zk_seen_add(p->seen, parent_prefix(s->node->path));
+		}
+	}
+}
+
+void zk_plan_fail_puts_from(struct zk_plan *p, const struct zk_plan_node *top,
+			    int status)
+{
+	for (size_t i = 0; i < p->n_nodes; i++) {
+		struct store_op *op = p->nodes[i].op;
+
+		if (op == NULL || op == p->note || op->kind != STORE_OP_PUT) {
+			continue;
+		}
+		for (size_t up = i; up != ZK_NO_NODE;
+		     up = p->nodes[up].parent) {
+			if (&p->nodes[up] == top) {
+				op->status = status;
+			}
 		}
 	}
 }

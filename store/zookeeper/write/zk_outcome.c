@@ -1,6 +1,6 @@
 /* zk_outcome.c: how a write ends: done, refused, failed, or unknown.
  *
- *   done --> set ACLs of znodes that existed before (acls=copy) --> end
+ *   done --> zk_set_acl.c --> end
  *   no answer: LOST --up--> CHECKING: sync, reads --> done, or unknown
  *
  * Without an answer, the multi may or may not have been done. When there is a
@@ -12,9 +12,6 @@
 #include "store/zookeeper/write/zk_write.h"
 
 #include <zookeeper/zookeeper.h>
-
-#include "store/base/log.h"
-#include "store/zookeeper/client/zk_inherit.h"
 
 /* The installed library may be older than ZooKeeper's quotas. */
 #define ERR_QUOTA_EXCEEDED (-125)
@@ -37,10 +34,10 @@ static int status_of(int rc)
 	switch (rc) {
 	case ZNOAUTH:
 	case ZAUTHFAILED:
+	case ZINVALIDACL:
 		return KV_DENIED;
 	case ZNOCHILDRENFOREPHEMERALS:
 	case ZBADARGUMENTS:
-	case ZINVALIDACL:
 	case ZK_LOCAL_SESSION:
 		return KV_INVALID_KEY;
 	case ERR_QUOTA_EXCEEDED:
@@ -184,25 +181,6 @@ static bool is_of_store(const struct zk_writing *x, const struct zk_step *s)
 		!x->plan.nodes[s->node->parent].below);
 }
 
-/* Fails the puts that need a znode which is not created. */
-static void fail_puts_from(struct zk_plan *p, const struct zk_plan_node *top,
-			   int status)
-{
-	for (size_t i = 0; i < p->n_nodes; i++) {
-		struct store_op *op = p->nodes[i].op;
-
-		if (op == NULL || op == p->note || op->kind != STORE_OP_PUT) {
-			continue;
-		}
-		for (size_t up = i; up != ZK_NO_NODE;
-		     up = p->nodes[up].parent) {
-			if (&p->nodes[up] == top) {
-				op->status = status;
-			}
-		}
-	}
-}
-
 void zk_writing_end_outdated(struct zk_writing *x)
 {
 	struct zk_plan *p = &x->plan;
@@ -210,7 +188,8 @@ void zk_writing_end_outdated(struct zk_writing *x)
 	store_set_statuses(x->req, KV_CANCELED);
 	for (size_t i = 0; i < p->n_nodes; i++) {
 		if (p->nodes[i].is_gone_at_original) {
-			fail_puts_from(p, &p->nodes[i], KV_KEY_MODIFIED);
+			zk_plan_fail_puts_from(p, &p->nodes[i],
+					       KV_KEY_MODIFIED);
 		}
 	}
 	zk_origin(x->w->zk, &x->req->origin);
@@ -236,7 +215,7 @@ static void deny_siblings(struct zk_writing *x)
 			continue;
 		}
 		if (s->kind == ZK_STEP_CREATE) {
-			fail_puts_from(p, s->node, KV_DENIED);
+			zk_plan_fail_puts_from(p, s->node, KV_DENIED);
 		} else {
 			struct store_op *op = op_of_step(x, i);
 
@@ -251,25 +230,27 @@ static void deny_siblings(struct zk_writing *x)
 	}
 }
 
-/* Does the server refuse the ACL that a new parent has taken from its original?
- */
-static bool refuses_copied_acl(const struct zk_writing *x)
-{
-	return x->rc == ZINVALIDACL && x->failed != ZK_NO_NODE &&
-	       x->plan.steps[x->failed].node->copied_acl != NULL;
-}
-
-/* The keys count as denied, so that they are retried soon. */
-static void deny_parent(struct zk_writing *x, const struct zk_plan_node *parent)
+/* The keys count as denied, so that they are retried. */
+void zk_writing_end_bad_acl(struct zk_writing *x,
+			    const struct zk_plan_node *node, int rc)
 {
 	char path[SLICE_PRINT_MAX];
 
-	fail_puts_from(&x->plan, parent, KV_DENIED);
-	(void)kv_fail(&x->req->err, KV_DENIED,
-		      "zookeeper: the server refuses the source's ACL for the "
-		      "parent %s, perhaps for an unknown scheme; create that "
-		      "znode at the target first",
-		      slice_print(parent->path, path, sizeof path));
+	store_set_statuses(x->req, KV_CANCELED);
+	if (zk_plan_creates(node)) {
+		zk_plan_fail_puts_from(&x->plan, node, KV_DENIED);
+	} else {
+		node->op->status = KV_DENIED;
+	}
+	(void)kv_fail(
+	    &x->req->err, KV_DENIED,
+	    "zookeeper: the server refuses to give %s the original's ACL; %s",
+	    slice_print(node->path, path, sizeof path),
+	    rc == ZNOAUTH
+		? "grant kvmirror the permission `a` (admin) on that znode"
+		: "enable the schemes of its entries at the server, or accept "
+		  "other ACLs with inherit_acls=yes or acls=open");
+	zk_writing_end(x);
 }
 
 void zk_writing_end_failed(struct zk_writing *x)
@@ -285,12 +266,11 @@ void zk_writing_end_failed(struct zk_writing *x)
 		zk_writing_end(x);
 		return;
 	}
-	store_set_statuses(x->req, KV_CANCELED);
-	if (refuses_copied_acl(x)) {
-		deny_parent(x, x->plan.steps[x->failed].node);
-		zk_writing_end(x);
+	if (x->rc == ZINVALIDACL && x->failed != ZK_NO_NODE) {
+		zk_writing_end_bad_acl(x, x->plan.steps[x->failed].node, x->rc);
 		return;
 	}
+	store_set_statuses(x->req, KV_CANCELED);
 	if (status == KV_DENIED && x->failed != ZK_NO_NODE &&
 	    is_of_store(x, &x->plan.steps[x->failed])) {
 		zk_advise_on_prefix(x->w->zk, &x->req->err);
@@ -366,139 +346,6 @@ bool zk_writing_read_ended(struct zk_writing *x, const struct zk_lib *c,
 				c->rc == ZOK ? ZSYSTEMERROR : c->rc);
 	}
 	return false;
-}
-
-/* ---- ACLs of znodes that existed before ---------------------------------- */
-
-static void note_acl(const struct zk_plan_node *node, int rc)
-{
-	if (rc != ZOK) {
-		LOG_WARN("zookeeper: the ACL of a znode could not be set",
-			 LOG_B("path", node->path),
-			 LOG_S("reason", zerror(rc)));
-	}
-}
-
-static void acl_set(struct zk_lib *c)
-{
-	struct zk_writing *x = c->data;
-
-	x->pending--;
-	note_acl(c->arg, c->rc);
-	if (x->pending == 0) {
-		zk_writing_end_done(x);
-	}
-}
-
-/* Does the znode have the ACL that the put names? */
-static bool same_acl(struct zk_writing *x, struct zk_plan_node *node,
-		     const struct zk_lib *c)
-{
-	struct zk_attrs want = node->attrs, have = c->attrs;
-	struct slice a, b;
-
-	want.null = false;
-	have.null = false;
-	return zk_attrs_encode(&x->arena, &want, &a) == KV_OK &&
-	       zk_attrs_encode(&x->arena, &have, &b) == KV_OK && slice_eq(a, b);
-}
-
-static void set_acl(struct zk_writing *x, struct zk_plan_node *node,
-		    struct zk_attrs acl, int32_t version)
-{
-	struct zk_lib *c =
-	    zk_writing_call(x, ZK_LIB_SET_ACL, node->path, acl_set, node);
-
-	if (c == NULL) {
-		note_acl(node, ZSYSTEMERROR);
-		return;
-	}
-	c->attrs = acl;
-	c->version = version;
-	zk_writing_send(x, c);
-}
-
-/* Sets the znode's ACL again, until zk_is_own_parent() accepts its version. */
-static void tag_acl(struct zk_writing *x, struct zk_plan_node *node,
-		    const struct zk_attrs *read)
-{
-	struct zk_attrs acl;
-	bool is_whole;
-
-	if (zk_acl_inherit(&x->arena, read, (struct zk_heir){0}, &acl,
-			   &is_whole) != KV_OK) {
-		note_acl(node, ZSYSTEMERROR);
-		return;
-	}
-	if (!is_whole || !zk_acl_is_custom(acl.acls, acl.n)) {
-		return;
-	}
-	for (uint32_t version = (uint32_t)node->stat.aversion;
-	     version % ZK_TAG_MOD != 0; version++) {
-		set_acl(x, node, acl, (int32_t)version);
-	}
-}
-
-static void acl_got(struct zk_lib *c)
-{
-	struct zk_writing *x = c->data;
-	struct zk_plan_node *node = c->arg;
-
-	x->pending--;
-	if (c->rc != ZOK || c->memory) {
-		note_acl(node, c->rc == ZOK ? ZSYSTEMERROR : c->rc);
-	} else if (!zk_writing_is_up(x)) {
-		/* nothing can be sent */
-	} else if (node->fate == ZK_EMPTIED && x->plan.ignores_own_acls) {
-		tag_acl(x, node, &c->attrs);
-	} else if (!same_acl(x, node, c)) {
-		set_acl(x, node, node->attrs, -1);
-	}
-	if (x->pending == 0) {
-		zk_writing_end_done(x);
-	}
-}
-
-/* Must the ACL be set after the multi? Yes for a znode that existed and got new
- * data, and for one that is no key any more: its ACL is tagged or opened. */
-static bool gets_acl(const struct zk_writing *x,
-		     const struct zk_plan_node *node)
-{
-	const struct zk_plan *p = &x->plan;
-
-	if (node->fate != ZK_EMPTIED) {
-		return node->fate == ZK_CHANGED;
-	}
-	if (!node->below) {
-		return false; /* the prefix is a key only by its data */
-	}
-	if (p->ignores_own_acls) {
-		return node->op != NULL &&
-		       node->stat.aversion % ZK_TAG_MOD != 0;
-	}
-	return p->dir_keys;
-}
-
-/* A multi cannot set ACLs of existing znodes, so this follows it. When it
- * fails, a warning is logged, as the write itself is done. */
-void zk_writing_set_acls(struct zk_writing *x)
-{
-	size_t i;
-
-	x->phase = ZK_WRITE_ACLS;
-	for (i = 0; x->w->zk->copy_acls && i < x->plan.n_steps; i++) {
-		struct zk_plan_node *node = x->plan.steps[i].node;
-
-		if (gets_acl(x, node) && !zk_plan_sets_again(&x->plan, i) &&
-		    zk_writing_is_up(x) &&
-		    !zk_writing_start(x, ZK_LIB_GET_ACL, node->path, acl_got,
-				      node)) {
-			note_acl(node, ZSYSTEMERROR);
-		}
-	}
-	if (x->pending == 0) {
-		zk_writing_end_done(x);
-	}
 }
 
 /* ---- was it done? -------------------------------------------------------- */
@@ -651,8 +498,7 @@ void zk_writing_expire(struct zk_writing *x)
 		zk_writing_end_unknown(x, "no answer came in time");
 		break;
 	case ZK_WRITE_ACLS:
-		LOG_WARN("zookeeper: ACLs were not set in time");
-		zk_writing_end_done(x);
+		zk_writing_end_acls(x);
 		break;
 	}
 }

@@ -3,18 +3,18 @@
  *
  *   the original                     the new parent gets
  *   shows the parent's ACL           that ACL
- *   hides or denies it               the entries that are shown, if any
+ *   hides its digests                nothing: the puts below it are denied
+ *   denies it                        only our login
  *   has deleted the parent           nothing: the puts below it are outdated
- *   is a backup that lacks it        the ACL of a key that is put below it
+ *   is a file that lacks it          the ACL of a protected key below it, or
+ *                                    else that of the znode above it
  *   does not answer                  nothing: the write fails
  *
- * Our login is added, unless the ACL is known to grant it everything. Without a
- * login, the key's ACL replaces one that might lock us out, and a restore
- * leaves the parent open until its last step.
+ * Our login is added, unless the ACL is known to grant it everything. If it
+ * would lock us out, the puts are denied.
  */
 #include <zookeeper/zookeeper.h>
 
-#include "store/base/log.h"
 #include "store/zookeeper/client/zk_inherit.h"
 #include "store/zookeeper/client/zk_login.h"
 #include "store/zookeeper/write/zk_nodes.h"
@@ -30,99 +30,44 @@ struct new_parent {
 	struct zk_plan_node *node;
 	const struct zk_attrs *key_acl;
 	struct zk_attrs acl; /* the result, and node->copied_acl */
+	struct zk_acl login; /* its only entry, if the original denies it */
 	struct slice original_path;
 	struct zk_query query;
 };
 
 /* ---- the choice ---------------------------------------------------------- */
 
-/* A key's ACL has to grant us everything, for example by our address. So does
- * an ACL that has each of its entries with all permissions. */
-static bool has_owners_of(const struct zk_attrs *acl,
-			  const struct zk_attrs *key_acl)
-{
-	for (size_t i = 0; i < key_acl->n; i++) {
-		if (key_acl->acls[i].perms == ZK_PERM_ALL &&
-		    !zk_acl_has(acl, &key_acl->acls[i])) {
-			return false;
-		}
-	}
-	return key_acl->n > 0;
-}
-
 static void note_no_memory(struct zk_writing *x)
 {
 	(void)kv_fail(&x->err, KV_NO_MEMORY, "zookeeper: no memory for an ACL");
-}
-
-static void warn_of_hidden(const struct new_parent *parent)
-{
-	struct zk *zk = parent->x->w->zk;
-
-	if (!zk->told_hidden_acl) {
-		LOG_WARN(
-		    "zookeeper: the source hides the ACL of a parent, so "
-		    "its copy may lock other users out; grant kvmirror "
-		    "cdrwa at the source, and correct the copy with setAcl",
-		    LOG_B("parent", parent->node->path));
-	}
-	zk->told_hidden_acl = true;
-}
-
-static void warn_of_no_login(const struct new_parent *parent)
-{
-	struct zk_writer *w = parent->x->w;
-
-	if (!w->has_warned_of_login) {
-		LOG_WARN(
-		    "zookeeper: a new parent gets the ACL of a key below "
-		    "it, because the source's could lock kvmirror out; add "
-		    "a login to the target's URI, and correct the parent "
-		    "with setAcl",
-		    LOG_B("parent", parent->node->path));
-	}
-	w->has_warned_of_login = true;
-}
-
-static void warn_of_unsaved(const struct new_parent *parent)
-{
-	struct zk_writer *w = parent->x->w;
-
-	if (!w->has_warned_of_backup) {
-		LOG_WARN(
-		    "zookeeper: a new parent gets the ACL of a key below "
-		    "it, because the backup has not saved its own yet; "
-		    "`ctl verify --wait` names such parents if they differ",
-		    LOG_B("parent", parent->node->path));
-	}
-	w->has_warned_of_backup = true;
 }
 
 /* Sets parent->acl. `wanted` is NULL if the original denies its ACL. */
 static void choose_acl(struct new_parent *parent, const struct zk_attrs *wanted)
 {
 	struct zk_writing *x = parent->x;
-	const struct zk *zk = x->w->zk;
-	struct zk_attrs *acl = &parent->acl;
-	bool is_whole;
+	const struct zk_session *s = x->w->zk->session;
 
-	if (zk_acl_inherit(&x->arena, wanted, (struct zk_heir){0}, acl,
-			   &is_whole) != KV_OK) {
+	if (wanted == NULL) {
+		parent->login = zk_acl_login();
+		parent->acl = (struct zk_attrs){.acls = &parent->login, .n = 1};
+		parent->node->why_uncopied =
+		    zk_has_login(s) ? NULL : "the source denies its ACL";
+		return;
+	}
+	parent->node->why_uncopied = zk_why_acl_is_unfit(s, wanted);
+	if (parent->node->why_uncopied == NULL &&
+	    zk_acl_admit(s, &x->arena, wanted, &parent->acl) != KV_OK) {
 		note_no_memory(x);
-		return;
 	}
-	if (!is_whole) {
-		warn_of_hidden(parent);
-	} else if (zk_acl_surely_grants_all(zk->session, acl)) {
-		return;
-	}
-	if (zk_has_login(zk)) {
-		zk_acl_add_login(acl);
-	} else if (zk->original.restored != NULL) {
-		acl->n = 0; /* the restore closes it when all is written */
-	} else if (!is_whole || !has_owners_of(acl, parent->key_acl)) {
-		*acl = *parent->key_acl;
-		warn_of_no_login(parent);
+}
+
+static void choose_without_original(struct new_parent *parent)
+{
+	if (parent->key_acl->n > 0) {
+		choose_acl(parent, parent->key_acl);
+	} else {
+		parent->node->lacks_original = true;
 	}
 }
 
@@ -155,7 +100,7 @@ static const struct store_parent *find_saved(const struct new_parent *parent,
 	return store_parents_find(saved, key.n == 0 ? slice_str("/") : key);
 }
 
-/* A restore lists every parent of its tree, so others are above that tree. */
+/* A backup lists every parent of its tree, but a file of saved values none. */
 static void take_from_restore(struct new_parent *parent)
 {
 	const struct store_parent *saved =
@@ -163,6 +108,8 @@ static void take_from_restore(struct new_parent *parent)
 
 	if (saved != NULL) {
 		choose_from_attrs(parent, saved->attrs);
+	} else {
+		choose_without_original(parent);
 	}
 }
 
@@ -198,8 +145,7 @@ static void take_from_followed_backup(struct new_parent *parent)
 	}
 	saved = find_saved(parent, &x->w->backup.parents);
 	if (saved == NULL) {
-		warn_of_unsaved(parent);
-		choose_acl(parent, parent->key_acl);
+		choose_without_original(parent);
 		return;
 	}
 	attrs = slice_dup(&x->arena, saved->attrs); /* outlives the next read */
@@ -277,7 +223,6 @@ static void ask_original(struct new_parent *parent)
 	struct zk_writing *x = parent->x;
 	const struct store *original = x->w->zk->original.store;
 
-	PRE(original->ops == x->w->zk->st->ops);
 	parent->original_path = zk_path(original, &x->arena, key_of(parent));
 	if (parent->original_path.p == NULL) {
 		note_no_memory(x);
@@ -305,12 +250,12 @@ static void find_acl(struct zk_writing *x, struct zk_plan_node *node,
 	node->copied_acl = &parent->acl;
 	if (original->restored != NULL) {
 		take_from_restore(parent);
-	} else if (!store_keeps_backups(original->store)) {
+	} else if (original->store->ops == x->w->zk->st->ops) {
 		ask_original(parent);
-	} else if (store_kept(original->store) == STORE_KEPT_ACLS) {
+	} else if (store_keeps_backups(original->store)) {
 		take_from_followed_backup(parent);
 	} else {
-		choose_acl(parent, key_acl);
+		choose_without_original(parent);
 	}
 }
 

@@ -1,15 +1,16 @@
-/* zk_parents_restore.c: creates, protects or checks a list of parents (see
+/* zk_parents_restore.c: creates, protects or reads a list of parents (see
  * backup.h). Several lanes work at once, each on one parent:
  *
  *   create    getACL, upwards until a znode exists --> create, downwards
- *   protect   getACL --> setACL, if the znode is open or new
- *   check     getACL, to read or to compare it
+ *   protect   getACL --> setACL, if the znode is open
+ *   set       getACL --> setACL, repeated until a tagged znode has its tag
+ * again read      getACL --> getChildren, if they are wanted
  *
  * Each may be repeated. A refusal concerns one parent; any other error ends the
  * request.
  */
-#include "store/zookeeper/client/zk_inherit.h"
-#include "store/zookeeper/client/zk_login.h"
+#include <stdlib.h>
+
 #include "store/zookeeper/tree/zk_impl.h"
 
 #define LANES 64
@@ -21,6 +22,8 @@ struct lane {
 	struct slice path;   /* of the parent */
 	struct slice at;     /* of the query: that path, or one above it */
 	struct zk_attrs acl; /* to create znodes with, or to set */
+	int32_t aversion;    /* that the next setACL expects */
+	bool keeps_tag;
 	struct zk_query query;
 	enum zk_op op;
 	bool is_busy; /* the query is under way */
@@ -64,71 +67,22 @@ static void read_acl(struct lane *l, struct slice path)
 	send_query(l);
 }
 
-/* Creates the child of l->at that leads to the parent. */
-static void create_next(struct lane *l)
-{
-	do {
-		l->at.n++;
-	} while (l->at.n < l->path.n && l->path.p[l->at.n] != '/');
-	zk_put_create(begin_query(l, ZK_OP_CREATE),
-		      &(struct zk_create){.path = l->at,
-					  .null = true,
-					  .acls = l->acl.acls,
-					  .n_acls = l->acl.n});
-	send_query(l);
-}
-
 /* ---- answers ------------------------------------------------------------- */
 
 static void note_refusal(struct lane *l, int error)
 {
 	struct store_backup *req = l->r->req;
+	struct kv_err why;
 
+	(void)zk_fail(&why, error, l->at);
+	l->parent->refusal =
+	    arena_memdup(&req->parents->arena, why.text, strlen(why.text) + 1);
+	if (l->parent->refusal == NULL) {
+		(void)no_memory(req);
+	}
 	if (req->refused++ == 0) {
-		(void)zk_fail(&req->refusal, error, l->at);
+		req->refusal = why;
 	}
-}
-
-/* Sets l->acl from the ACL of l->at. False: the request has failed. */
-static bool inherit_acl(struct lane *l, struct slice vector)
-{
-	struct zk *zk = l->r->zk;
-	struct zk_heir heir = {.has_login = zk_has_login(zk),
-			       .keeps_access = zk->always_inherits};
-	struct zk_attrs above;
-	struct slice bytes;
-	bool is_whole;
-
-	if (zk_attrs_of(&l->arena, false, vector, &bytes, NULL) != KV_OK ||
-	    zk_attrs_decode(&l->arena, bytes, &above, NULL) != KV_OK ||
-	    zk_acl_inherit(&l->arena, vector.n == 0 ? NULL : &above, heir,
-			   &l->acl, &is_whole) != KV_OK) {
-		(void)no_memory(l->r->req);
-		return false;
-	}
-	if (!is_whole && zk->needs_whole_acls) {
-		zk_acl_refuse_hidden(l->at, &l->r->req->err);
-		return false;
-	}
-	if (!is_whole) {
-		zk_acl_warn_hidden(l->at, &zk->told_hidden_acl);
-	}
-	return true;
-}
-
-static void create_if_missing(struct lane *l, const struct zk_reply *reply)
-{
-	if (reply->error == ZK_NO_NODE && l->at.n > 1) {
-		read_acl(l, zk_parent_of(l->at));
-		return;
-	}
-	if (l->at.n == l->path.n) {
-		return;
-	}
-	if (l->r->zk->inherits_acls && !inherit_acl(l, reply->raw)) {
-		return;
-	}
-	create_next(l);
 }
 
 /* False: the request has failed. */
@@ -143,126 +97,207 @@ static bool decode_acl(struct lane *l, const struct zk_reply *reply,
 	       zk_attrs_decode(&l->arena, bytes, acl, err) == KV_OK;
 }
 
-/* Has a write created the znode with l->acl, and perhaps added our login? */
-static bool has_copy_of_acl(struct lane *l, const struct zk_reply *reply)
+/* Sets l->acl from the ACL of l->at. False: the request has failed. */
+static bool inherit_acl(struct lane *l, const struct zk_reply *reply)
 {
-	struct zk_attrs now;
+	struct zk_attrs above;
+	const struct zk_attrs *read = reply->error == ZK_OK ? &above : NULL;
+	bool is_whole;
 
-	return zk_is_own_parent(&reply->data.stat) &&
-	       decode_acl(l, reply, &now) &&
-	       zk_acl_is_copy(l->r->zk->session, &now, &l->acl);
+	if (!decode_acl(l, reply, &above)) {
+		return false;
+	}
+	if (zk_acl_inherit(&l->arena, read, zk_heir_of(l->r->zk, read, false),
+			   &l->acl, &is_whole) != KV_OK) {
+		(void)no_memory(l->r->req);
+		return false;
+	}
+	if (!is_whole) {
+		zk_acl_refuse_hidden(l->at, &l->r->req->err);
+	}
+	return is_whole;
+}
+
+/* Sets l->acl to that of the attrs, with our login if it needs that. False: the
+ * request has failed, or the ACL is refused. */
+static bool admit_acl(struct lane *l, struct slice attrs)
+{
+	const struct zk_session *s = l->r->zk->session;
+	struct store_backup *req = l->r->req;
+	struct zk_attrs wanted;
+
+	if (zk_attrs_decode(&l->arena, attrs, &wanted, &req->err) != KV_OK) {
+		return false;
+	}
+	l->parent->refusal = zk_why_acl_is_unfit(s, &wanted);
+	if (l->parent->refusal != NULL) {
+		if (req->refused++ == 0) {
+			(void)kv_fail(&req->refusal, KV_DENIED, "%.*s: %s",
+				      (int)l->path.n, (const char *)l->path.p,
+				      l->parent->refusal);
+		}
+		return false;
+	}
+	if (zk_acl_admit(s, &l->arena, &wanted, &l->acl) != KV_OK) {
+		(void)no_memory(req);
+	}
+	return req->err.status == KV_OK;
+}
+
+/* For l->at. If the list lacks that znode, it gets the ACL of the parent below
+ * it, unless it is above the prefix. */
+static struct slice attrs_on_the_way(const struct lane *l)
+{
+	const struct zk *zk = l->r->zk;
+	struct slice key = zk_key(zk->st, l->at);
+	const struct store_parent *listed;
+
+	if (l->at.n < strlen(zk->root)) {
+		return slice_of(NULL, 0);
+	}
+	listed = store_parents_find(l->r->req->parents,
+				    key.n > 1 ? key : slice_str("/"));
+	return listed != NULL ? listed->attrs : l->parent->attrs;
+}
+
+/* Creates the child of l->at that leads to the parent. */
+static void create_next(struct lane *l)
+{
+	do {
+		l->at.n++;
+	} while (l->at.n < l->path.n && l->path.p[l->at.n] != '/');
+	if (l->r->zk->copy_acls && !admit_acl(l, attrs_on_the_way(l))) {
+		return;
+	}
+	zk_put_create(begin_query(l, ZK_OP_CREATE),
+		      &(struct zk_create){.path = l->at,
+					  .null = true,
+					  .acls = l->acl.acls,
+					  .n_acls = l->acl.n});
+	send_query(l);
+}
+
+static void create_if_missing(struct lane *l, const struct zk_reply *reply)
+{
+	if (reply->error == ZK_NO_NODE && l->at.n > 1) {
+		read_acl(l, zk_parent_of(l->at));
+	} else if (l->at.n < l->path.n &&
+		   (!l->r->zk->inherits_acls || inherit_acl(l, reply))) {
+		create_next(l);
+	}
+}
+
+static void send_acl(struct lane *l)
+{
+	zk_put_set_acl(begin_query(l, ZK_OP_SET_ACL), l->path, l->acl.acls,
+		       l->acl.n, l->aversion);
+	send_query(l);
 }
 
 static void maybe_protect(struct lane *l, const struct zk_reply *reply)
 {
 	const struct zk_stat *stat = &reply->data.stat;
-	struct zk_attrs now;
 
-	l->parent->fit = STORE_ACL_FITS;
 	if (reply->error != ZK_OK || stat->ephemeral_owner != 0) {
 		return;
 	}
 	if (l->parent->is_optional && !zk_is_made_here(stat)) {
 		return;
 	}
-	if (zk_attrs_decode(&l->arena, l->parent->attrs, &l->acl,
-			    &l->r->req->err) != KV_OK) {
+	if (zk_acl_bytes_are_custom(reply->raw) ||
+	    !admit_acl(l, l->parent->attrs)) {
 		return;
 	}
-	if (!zk_acl_bytes_are_custom(reply->raw) || has_copy_of_acl(l, reply)) {
-		zk_put_set_acl(begin_query(l, ZK_OP_SET_ACL), l->path,
-			       l->acl.acls, l->acl.n, stat->aversion);
-		send_query(l);
-	} else if (decode_acl(l, reply, &now) &&
-		   zk_acl_has_other_logins(l->r->zk->session, &now, &l->acl)) {
-		l->parent->fit = STORE_ACL_DIFFERS;
-	}
+	l->aversion = stat->aversion;
+	send_acl(l);
 }
 
-static enum store_acl_author author_of(const struct zk_stat *stat)
+static void maybe_set_acl(struct lane *l, const struct zk_reply *reply)
 {
-	if (zk_is_own_parent(stat)) {
-		return STORE_ACL_COPIED;
+	const struct zk_stat *stat = &reply->data.stat;
+
+	if (reply->error != ZK_OK) {
+		note_refusal(l, reply->error);
+	} else if (zk_acl_stamp(stat) != l->parent->acl_stamp) {
+		note_refusal(l, ZK_BAD_VERSION);
+	} else if (admit_acl(l, l->parent->attrs)) {
+		l->aversion = stat->aversion;
+		l->keeps_tag = zk_is_own_parent(stat);
+		send_acl(l);
 	}
-	return stat->aversion == 0 ? STORE_ACL_CREATED : STORE_ACL_CHANGED;
 }
 
 static void note_acl(struct lane *l, const struct zk_reply *reply)
 {
 	struct store_backup *req = l->r->req;
+	struct store_parent *parent = l->parent;
 
-	l->parent->hides_acl = reply->error == ZK_NO_AUTH;
-	if (reply->error == ZK_OK) {
-		l->parent->author = author_of(&reply->data.stat);
-		(void)!zk_attrs_of(&req->parents->arena, false, reply->raw,
-				   &l->parent->attrs, &req->err);
-	} else if (!l->parent->hides_acl) {
-		l->parent->is_gone = true;
+	if (reply->error == ZK_NO_NODE && req->looks_above && l->at.n > 1) {
+		read_acl(l, zk_parent_of(l->at));
+		return;
 	}
-}
-
-/* For an ACL that a client has set. l->acl is the original's. */
-static bool is_outdated(struct lane *l, const struct zk_reply *reply)
-{
-	const struct zk_session *session = l->r->zk->session;
-	const struct store_parent *original = l->parent;
-	struct zk_attrs now, former;
-
-	if (l->acl.n == 0 || !decode_acl(l, reply, &now) ||
-	    zk_acl_is_copy(session, &now, &l->acl)) {
-		return false;
-	}
-	if (original->former_attrs.n > 0 &&
-	    zk_attrs_decode(&l->arena, original->former_attrs, &former,
-			    &l->r->req->err) == KV_OK &&
-	    zk_acl_is_copy(session, &now, &former)) {
-		return true;
-	}
-	return l->r->req->compares_logins &&
-	       original->author == STORE_ACL_CHANGED &&
-	       zk_acl_has_other_logins(session, &now, &l->acl);
-}
-
-static enum store_acl_fit compare_acl(struct lane *l,
-				      const struct zk_reply *reply)
-{
-	const struct store_parent *original = l->parent;
-	bool is_protected = original->hides_acl || original->attrs.n > 0;
-
+	parent->hides_acl = reply->error == ZK_NO_AUTH;
 	if (reply->error != ZK_OK) {
-		return STORE_ACL_FITS;
+		parent->is_gone = !parent->hides_acl;
+		return;
 	}
-	if (!zk_acl_bytes_are_custom(reply->raw)) {
-		return is_protected ? STORE_ACL_OPEN : STORE_ACL_FITS;
+	parent->acl_stamp = zk_acl_stamp(&reply->data.stat);
+	parent->has_own_acl = zk_is_own_parent(&reply->data.stat);
+	if (zk_attrs_of(&req->parents->arena, false, reply->raw, &parent->attrs,
+			&req->err) == KV_OK &&
+	    req->with_children) {
+		zk_put_path_watch(begin_query(l, ZK_OP_GET_CHILDREN), l->path,
+				  false);
+		send_query(l);
 	}
-	if (zk_attrs_decode(&l->arena, original->attrs, &l->acl,
-			    &l->r->req->err) != KV_OK) {
-		return STORE_ACL_FITS;
-	}
-	if (!zk_is_own_parent(&reply->data.stat)) {
-		return is_outdated(l, reply) ? STORE_ACL_DIFFERS
-					     : STORE_ACL_FITS;
-	}
-	return l->acl.n > 0 && has_copy_of_acl(l, reply) ? STORE_ACL_FITS
-							 : STORE_ACL_DIFFERS;
 }
 
-static void take_acl(struct lane *l)
+static void note_children(struct lane *l, const struct zk_reply *reply)
+{
+	struct store_parent *parent = l->parent;
+
+	parent->hides_acl = reply->error == ZK_NO_AUTH;
+	if (reply->error != ZK_OK || reply->n_names == 0) {
+		return;
+	}
+	parent->children = zk_copy_names(reply, &l->r->req->parents->arena);
+	if (parent->children == NULL) {
+		(void)no_memory(l->r->req);
+		return;
+	}
+	parent->n_children = reply->n_names;
+	qsort(parent->children, parent->n_children, sizeof *parent->children,
+	      slice_order);
+}
+
+static void take_read(struct lane *l)
 {
 	struct store_backup *req = l->r->req;
 	struct zk_reply reply = {.error = l->query.call.error};
 
-	if (!zk_get_reply(&l->query.call.body, ZK_OP_GET_ACL, false, &reply)) {
+	if (!zk_get_reply(&l->query.call.body, l->op, false, &reply)) {
 		(void)kv_fail(&req->err, KV_BROKEN,
-			      "zookeeper: an ACL was not understood");
+			      "zookeeper: an answer was not understood");
+	} else if (l->op == ZK_OP_GET_CHILDREN) {
+		note_children(l, &reply);
 	} else if (req->action == STORE_CREATE_PARENTS) {
 		create_if_missing(l, &reply);
 	} else if (req->action == STORE_PROTECT_PARENTS) {
 		maybe_protect(l, &reply);
-	} else if (req->action == STORE_READ_PARENTS) {
-		note_acl(l, &reply);
+	} else if (req->action == STORE_SET_ACLS) {
+		maybe_set_acl(l, &reply);
 	} else {
-		l->parent->fit = compare_acl(l, &reply);
+		note_acl(l, &reply);
+	}
+}
+
+static void note_new_acl(struct lane *l)
+{
+	l->parent->acl_stamp++;
+	if (++l->aversion % ZK_TAG_MOD != 0 && l->keeps_tag) {
+		send_acl(l);
+	} else {
+		l->r->req->changed++;
 	}
 }
 
@@ -271,6 +306,8 @@ static void take_write(struct lane *l, int error)
 {
 	if (error != ZK_OK && error != ZK_NODE_EXISTS) {
 		note_refusal(l, error);
+	} else if (l->op == ZK_OP_SET_ACL) {
+		note_new_acl(l);
 	} else if (l->at.n < l->path.n) {
 		create_next(l);
 	} else {
@@ -287,9 +324,9 @@ static bool concerns(const struct store_backup *req,
 		return parent->is_directory && !parent->is_optional;
 	}
 	if (req->action == STORE_PROTECT_PARENTS) {
-		return parent->attrs.n > 0;
+		return parent->attrs.n > 0 && parent->refusal == NULL;
 	}
-	return !parent->is_gone;
+	return !parent->is_gone && parent->refusal == NULL;
 }
 
 static void begin_parent(struct lane *l, struct store_parent *parent)
@@ -299,6 +336,7 @@ static void begin_parent(struct lane *l, struct store_parent *parent)
 	arena_reset(&l->arena);
 	l->parent = parent;
 	l->acl = (struct zk_attrs){0};
+	l->keeps_tag = false;
 	l->path = parent->key.n == 1 ? slice_str(zk->root)
 				     : zk_path(zk->st, &l->arena, parent->key);
 	if (l->path.p == NULL) {
@@ -354,8 +392,8 @@ static void answered_cb(struct zk_query *q)
 		req->err = q->call.err;
 	} else if (zk_error_is_of_server(q->call.error)) {
 		(void)zk_fail(&req->err, q->call.error, l->at);
-	} else if (l->op == ZK_OP_GET_ACL) {
-		take_acl(l);
+	} else if (l->op == ZK_OP_GET_ACL || l->op == ZK_OP_GET_CHILDREN) {
+		take_read(l);
 	} else {
 		take_write(l, q->call.error);
 	}
@@ -366,8 +404,6 @@ int zk_parents_restore(struct store *st, struct store_backup *req)
 {
 	struct restoring *r = kv_calloc(1, sizeof *r);
 
-	PRE(st->fence == NULL || req->action == STORE_READ_PARENTS ||
-	    req->action == STORE_COMPARE_PARENTS);
 	if (r == NULL) {
 		return no_memory(req);
 	}

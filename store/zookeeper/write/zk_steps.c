@@ -53,10 +53,9 @@ size_t zk_plan_bound(const struct store_op *ops, const struct slice *paths,
 		sum += HEADER_BYTES + 4 + paths[i].n + 8;
 		path = KV_MAX(path, paths[i].n);
 		if (ops[i].kind == STORE_OP_PUT) {
-			/* The encoded attrs are no shorter than the ACL in the
-			 * request. */
-			sum += ops[i].value.n +
-			       KV_MAX(ops[i].attrs.n, (size_t)OPEN_ACL_BYTES);
+			/* The request has the open ACL, or that of the attrs
+			 * and a shorter entry for our login. */
+			sum += ops[i].value.n + ops[i].attrs.n + OPEN_ACL_BYTES;
 		}
 	}
 	/* One of them may be created and then set. */
@@ -151,13 +150,9 @@ static void add_fence(struct zk_plan *p)
 }
 
 /* Is it null data that may come to be a mere parent? */
-static bool is_tagged_when_made(const struct zk_plan *p,
-				const struct zk_plan_node *node)
+static bool is_tagged_when_made(const struct zk_plan_node *node)
 {
-	if (carries_value(node) || is_leased(node)) {
-		return false;
-	}
-	return node->attrs.n == 0 || p->hides_parents;
+	return !carries_value(node) && !is_leased(node);
 }
 
 static void add_creates(struct zk_plan *p)
@@ -176,7 +171,7 @@ static void add_creates(struct zk_plan *p)
 		}
 		s = add(p, ZK_STEP_CREATE, node, -1);
 		s->ephemeral = is_leased(node);
-		if (node == twice || is_tagged_when_made(p, node)) {
+		if (node == twice || is_tagged_when_made(node)) {
 			p->learn = p->n_steps;
 			s = add(p, ZK_STEP_SET, node, 0);
 		}
@@ -205,8 +200,8 @@ static bool gets_tag(const struct zk_plan *p, const struct zk_plan_node *node)
 	if (node->op->status != KV_OK) {
 		return false;
 	}
-	return !node->null || node->custom_acl || p->all_dirs ||
-	       p->keeps_dirs || zk_plan_is_tagged(p, node);
+	return !node->null || p->all_dirs || p->keeps_dirs ||
+	       zk_plan_is_tagged(p, node);
 }
 
 static_assert(ZK_TAG == STORE_REMNANT_VERSION &&
@@ -370,6 +365,11 @@ static void op_result(const struct zk_plan_node *node,
 	if (op->kind == STORE_OP_PUT) {
 		op->version.a = stat == NULL ? 1 : (uint64_t)stat->version + 1;
 		op->version.b = stat == NULL ? zxid : (uint64_t)stat->czxid;
+		/* Not that of `stat`, which may have an ACL that nobody saw. */
+		op->acl_stamp = zk_acl_stamp(
+		    zk_plan_creates(node)
+			? &(struct zk_stat){.czxid = (int64_t)op->version.b}
+			: &node->stat);
 	}
 }
 

@@ -116,9 +116,6 @@ static void warnings(void **state KV_UNUSED)
 			"app: in sync, 213 keys, 0.8 s behind, with 1 warning\n"
 			"  Warning: why\n" STORES);
 	}
-	expect_route("'attrs_dropped_reason': 'why, in full', 'attrs_dropped_brief': 'why'", "warning",
-		"app: in sync, 213 keys, 0.8 s behind, with 1 warning\n"
-		"  Warning: why; see status --verbose\n" STORES);
 	expect_route("'lag_ms': 61000, " HEALTH("degraded", "far behind"), "warning",
 		"app: copying: far behind\n" STORES
 		"  The target has 213 keys, as of 00:08:59 UTC.\n");

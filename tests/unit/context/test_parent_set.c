@@ -27,7 +27,7 @@ static void a_parent_keeps_the_most_that_is_known(void **state KV_UNUSED)
 	struct store_parents list;
 
 	for (size_t i = 0; i < KV_COUNT(reports); i++) {
-		assert_true(parent_set_add(&set, &reports[i]));
+		parent_set_add(&set, &reports[i]);
 	}
 	list = parent_set_take(&set);
 	assert_int_equal(set.list.n, 0);
@@ -40,41 +40,28 @@ static void a_parent_keeps_the_most_that_is_known(void **state KV_UNUSED)
 	store_parents_free(&list);
 }
 
-/* Adds 100,000 parents with names of that length, and returns how many fit. */
-static size_t fill(int length)
+static void a_burst_loses_no_parent(void **state KV_UNUSED)
 {
 	struct parent_set set = {0};
-	struct store_parent parent = {.counter = 1};
-	char name[1024];
-	size_t n = 0;
+	char name[16];
 
-	for (unsigned i = 0; i < 100000; i++) {
-		(void)snprintf(name, sizeof name, "/%0*u", length - 1, i);
-		parent.key = slice_str(name);
-		n += parent_set_add(&set, &parent) ? 1 : 0;
+	for (unsigned i = 1; i <= 100000; i++) {
+		(void)snprintf(name, sizeof name, "/%u", i);
+		parent_set_add(&set, &(struct store_parent){
+					 .key = slice_str(name), .counter = i});
 	}
-	assert_int_equal(set.list.n, n);
-
-	/* A parent that it has can still be raised. */
-	parent = set.list.items[0];
-	parent.counter = 2;
-	assert_true(parent_set_add(&set, &parent));
-	assert_int_equal(set.list.items[0].counter, 2);
+	assert_int_equal(set.list.n, 100000);
+	assert_int_equal(parent_set_find(&set, slice_str("/99999"))->counter,
+			 99999);
+	assert_null(parent_set_find(&set, slice_str("/0")));
 	parent_set_clear(&set);
-	return n;
-}
-
-static void a_burst_does_not_grow_it_without_bound(void **state KV_UNUSED)
-{
-	assert_int_equal(fill(16), PARENT_SET_MAX);
-	assert_int_equal(fill(512), PARENT_SET_BYTES / 512);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_parent_keeps_the_most_that_is_known),
-	    cmocka_unit_test(a_burst_does_not_grow_it_without_bound)};
+	    cmocka_unit_test(a_burst_loses_no_parent)};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

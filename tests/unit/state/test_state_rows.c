@@ -62,16 +62,16 @@ static void the_file_keeps_its_format(void **state KV_UNUSED)
 static void the_journal_keeps_its_format(void **state KV_UNUSED)
 {
 	/* Each row: key, kind, index, both parts of the version, hash, lease,
-	 * and the index of a revived key.
+	 * the index of a revived key, and whether an ACL's record follows.
 	 */
 	/* clang-format off */
 	static const char stored[] =
 	    "\1\5" /* a commit with five rows */
-	    "\0\2/c" "\7" "\0" "\0"   "\0"   "\0" "\1"
-	    "\1\1o"  "\6" "\7" "\0"   "\0"   "\0" "\0"
-	    "\1\1r"  "\10" "\0" "\0"  "\0"   "\0" "\0" "\11"
-	    "\1\1s"  "\4" "\0" "\3"   "\0"   "\0" "\0"
-	    "\1\1y"  "\3" "\7" "\0"   "\0"   "\0" "\0"
+	    "\0\2/c" "\7" "\0" "\0"   "\0"   "\0" "\1" "\0"
+	    "\1\1o"  "\6" "\7" "\0"   "\0"   "\0" "\0" "\0"
+	    "\1\1r"  "\10" "\0" "\0"  "\0"   "\0" "\0" "\11" "\0"
+	    "\1\1s"  "\4" "\0" "\3"   "\0"   "\0" "\0" "\0"
+	    "\1\1y"  "\3" "\7" "\0"   "\0"   "\0" "\0" "\0"
 	    "\0\0\0\0\0\0\0\0\0\0\0\0\0"; /* and nothing else */
 	/* clang-format on */
 	struct record_entry entry = {.kind = RECORD_COMMIT,

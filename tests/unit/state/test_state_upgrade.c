@@ -39,8 +39,7 @@ static const struct route {
      "doubt_overwrites=29 doubt_deletes=30 doubt_released=2 doubt_mark=31 "
      "doubt_mark_ms=32 doubt_mark_is_record=1 doubt_accepted_mark=33 "
      "doubt_accepted_mark_ms=34 doubt_forgotten=35 doubt_source=36 "
-     "doubt_source_index=37 doubt_accepted_source=1 dropped_counted dropped=48 "
-     "dropped_more dropped_attr=2 dropped_example=/a puts=1"},
+     "doubt_source_index=37 doubt_accepted_source=1 dropped_counted"},
     /* The doubt of a first copy, between a replaced and a doubted store. */
     {"replaced", DEFAULTS, "consul", "",
      "source_history=2 source_address=43981 target_history=1 doubt_known=1 "

@@ -270,14 +270,12 @@ static void ends_that_disagree(void **state)
 	unsigned flag = 77;
 
 	assert_int_equal(store_attrs_flag(&w->registry, "mem:a?speed=2",
-					  "mem:b", &flag, &err),
+					  "mem:b?speed=3", &flag, &err),
 			 KV_BAD_ARGUMENT);
 	assert_int_equal(flag, 0);
 	assert_non_null(strstr(err.text, "speed is not the same"));
-	assert_int_equal(store_attrs_flag(&w->registry, "mem:a",
-					  "mem:b?raw_prefix=x", &flag, &err),
-			 KV_BAD_ARGUMENT);
-	assert_non_null(strstr(err.text, "raw_prefix is not the same"));
+	assert_int_equal(flag_of(w, "mem:a", "mem:b?raw_prefix=x"),
+			 STORE_ATTRS);
 }
 
 /* ---- memory ------------------------------------------------------------- */

@@ -202,15 +202,6 @@ static void children_make_and_unmake_keys(void **state)
 	d.null = false;
 	w.zk.data = ZK_DATA_LEAVES;
 	assert_int_equal(zk_index(&w.zk, &d), 9);
-	w.zk.data = ZK_DATA_ALL;
-	d.null = d.custom_acl = true;
-	d.stat.num_children = 1;
-	assert_false(zk_is_key(&w.zk, &d));
-	w.zk.dir_keys = true;
-	assert_true(zk_is_key(&w.zk, &d));
-	assert_int_equal(zk_index(&w.zk, &d), 5);
-	d.null = d.custom_acl = false;
-	w.zk.data = ZK_DATA_LEAVES;
 	d.stat.mzxid = 11;
 	assert_int_equal(zk_index(&w.zk, &d), 11);
 }
@@ -221,16 +212,11 @@ static void a_hidden_key_has_its_index(void **state)
 	struct zk_stat leaf = {.mzxid = 5, .pzxid = 9};
 	struct zk_stat inner = {.mzxid = 5, .pzxid = 9, .num_children = 1};
 	struct zk_stat full = {.mzxid = 5, .pzxid = 9, .data_length = 2};
-	struct world w;
 
 	(void)state;
-	world_open(&w, "");
-	assert_int_equal(zk_unreadable_index(&w.zk, &leaf), 9);
-	assert_int_equal(zk_unreadable_index(&w.zk, &inner), 5);
-	assert_int_equal(zk_unreadable_index(&w.zk, &full), 5);
-	/* It has an ACL, which makes it a key whatever children do. */
-	w.zk.dir_keys = true;
-	assert_int_equal(zk_unreadable_index(&w.zk, &leaf), 5);
+	assert_int_equal(zk_unreadable_index(&leaf), 9);
+	assert_int_equal(zk_unreadable_index(&inner), 5);
+	assert_int_equal(zk_unreadable_index(&full), 5);
 }
 
 static void a_version_tells_znodes_apart(void **state)

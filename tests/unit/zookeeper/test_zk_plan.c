@@ -34,7 +34,7 @@ struct world {
 	struct zk_plan plan;
 	const char *fence; /* of the plan; NULL: none */
 	int64_t owner;	   /* of leased keys */
-	bool dir_keys;
+	bool copies_acls;
 	bool all_dirs;
 	int aversion; /* of all znodes */
 	const struct znode *tree;
@@ -176,8 +176,7 @@ static enum zk_plan_next plan(struct world *w, const char *root,
 	w->plan.stand_ins = w->stand_ins;
 	w->plan.fence.path = slice_str(w->fence);
 	w->plan.owner = w->owner;
-	w->plan.ignores_own_acls = w->dir_keys;
-	w->plan.dir_keys = w->dir_keys;
+	w->plan.ignores_own_acls = w->copies_acls;
 	w->plan.all_dirs = w->all_dirs;
 	assert_int_equal(zk_plan_build(&w->plan, w->ops, w->paths, w->n, &err),
 			 KV_OK);
@@ -621,74 +620,6 @@ static void a_deleted_key_that_gets_a_child_stays(void **state)
 
 /* ---- directories with ACLs ----------------------------------------------- */
 
-static void put_acl(struct world *w, const char *path)
-{
-	struct zk_acl acl = {31, slice_str("ip"), slice_str("::1")};
-	struct zk_attrs attrs = {.null = true, .acls = &acl, .n = 1};
-	struct store_op *op = put(w, path, "");
-
-	assert_int_equal(zk_attrs_encode(&w->arena, &attrs, &op->attrs), KV_OK);
-}
-
-static void an_acl_makes_a_key_of_a_directory(void **state)
-{
-	static const struct znode tree[] = {{"/a", NULL_CLOSED, 1, 12, 5, 0},
-					    {"/b", NULL_DATA, 1, 3, 5, 0}};
-	struct world *w = *state;
-
-	w->dir_keys = true;
-	absent(put(w, "/b", "v"));
-	at(del(w, "/a"), 12, 5);
-	assert_int_equal(PLAN(w, "/", tree), ZK_PLAN_SEND);
-	zk_plan_forget(&w->plan);
-	assert_int_equal(run(w), ZK_PLAN_SEND);
-	/* Children stay. */
-	assert_string_equal(steps(w), "=/b@3(v) =/a@12(null)");
-	w->n = 0;
-	absent(put(w, "/a", "v"));
-	at(del(w, "/b"), 3, 5);
-	assert_int_equal(PLAN(w, "/", tree), ZK_PLAN_REFUSE);
-	assert_int_equal(w->ops[0].status, KV_KEY_EXISTS);
-	assert_int_equal(w->ops[1].status, KV_KEY_NOT_FOUND);
-	/* Nobody copies ACLs: both are but directories. */
-	w->dir_keys = false;
-	assert_int_equal(PLAN(w, "/", tree), ZK_PLAN_REFUSE);
-	assert_int_equal(w->ops[0].status, KV_CANCELED);
-}
-
-static void a_directory_with_an_acl_is_put_as_it_is(void **state)
-{
-	static const struct znode tree[] = {{"/a", NULL_DATA, 1, 3, 5, 0}};
-	struct world *w = *state;
-
-	w->dir_keys = true;
-	put_acl(w, "/a");
-	SENDS(w, "/", tree, "=/a(null)");
-	w->n = 0;
-	put_acl(w, "/b");
-	put(w, "/b/c", "v");
-	SENDS(w, "/", tree, "+/b(null) =/b@0(null) +/b/c(v)");
-	/* Else it would be no key. */
-	w->dir_keys = false;
-	SENDS(w, "/", tree, "+/b(null) =/b@0() +/b/c(v)");
-}
-
-static void a_directory_with_an_acl_stays_without_children(void **state)
-{
-	static const struct znode tree[] = {{"/a", NULL_CLOSED, 1, 3, 5, 0},
-					    {"/a/x", 1, 0, 0, 6, 0},
-					    {"/b", NULL_DATA, 1, 13, 5, 0},
-					    {"/b/x", 1, 0, 0, 6, 0}};
-	struct world *w = *state;
-
-	w->dir_keys = true;
-	del(w, "/a/x");
-	del(w, "/b/x");
-	SENDS(w, "/", tree, "-/b/x -/b@13 -/a/x");
-	del(w, "/a");
-	SENDS(w, "/", tree, "-/b/x -/b@13 -/a/x -/a");
-}
-
 static void only_an_acl_that_was_set_later_keeps_a_tagged_parent(void **state)
 {
 	static const struct znode tree[] = {{"/a", NULL_CLOSED, 1, 13, 5, 0},
@@ -698,7 +629,7 @@ static void only_an_acl_that_was_set_later_keeps_a_tagged_parent(void **state)
 	del(w, "/a/x");
 	SENDS(w, "/", tree,
 	      "-/a/x"); /* no ACL is copied, so it is a client's */
-	w->dir_keys = true;
+	w->copies_acls = true;
 	SENDS(w, "/", tree, "-/a/x -/a@13");
 	w->aversion = 1;
 	SENDS(w, "/", tree, "-/a/x");
@@ -1019,9 +950,6 @@ int main(void)
 	    plan_test(a_set_neither_gives_nor_takes_the_tag),
 	    plan_test(a_directory_that_is_a_key_stays),
 	    plan_test(a_deleted_key_that_gets_a_child_stays),
-	    plan_test(an_acl_makes_a_key_of_a_directory),
-	    plan_test(a_directory_with_an_acl_is_put_as_it_is),
-	    plan_test(a_directory_with_an_acl_stays_without_children),
 	    plan_test(only_an_acl_that_was_set_later_keeps_a_tagged_parent),
 	    plan_test(parents_that_do_not_fit_go_before),
 	    plan_test(a_fence_is_checked_first),

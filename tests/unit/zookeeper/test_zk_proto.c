@@ -368,7 +368,7 @@ static void read_acl_reply(struct jute_in *in)
 	assert_int_equal(ok, !in->failed);
 }
 
-static void a_masked_acl_is_decoded_and_denied(void **state)
+static void a_masked_acl_is_decoded(void **state)
 {
 	struct jute_out o = {0};
 	struct zk_reply r = {0};
@@ -384,7 +384,7 @@ static void a_masked_acl_is_decoded_and_denied(void **state)
 	put_stat(&o);
 	in = in_of(o.p, o.n);
 	assert_true(zk_get_reply(&in, ZK_OP_GET_ACL, false, &r));
-	assert_int_equal(r.error, ZK_NO_AUTH);
+	assert_int_equal(r.error, ZK_OK);
 	assert_true(slice_eq(r.raw, slice_of(o.p, vector)));
 	expect_stat(&r.data.stat);
 	expect_cuts_fail(&o, read_acl_reply);
@@ -546,7 +546,7 @@ int main(void)
 	    cmocka_unit_test(a_whole_transaction),
 	    cmocka_unit_test(a_whole_transaction_that_failed),
 	    cmocka_unit_test(an_acl_and_its_stat),
-	    cmocka_unit_test(a_masked_acl_is_decoded_and_denied),
+	    cmocka_unit_test(a_masked_acl_is_decoded),
 	    cmocka_unit_test(errors_have_words_and_a_place),
 	};
 

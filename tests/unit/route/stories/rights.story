@@ -201,7 +201,7 @@ hide_copies 0; source put /app/k00..39 2; until quarantine = 40; wait 3s
 
 == a resumed route has caught up only after it has tried denied writes
 deny_writes; let began = now; crash; target show; start
-until log:'"resume"' = 1; expect looks_for_hidden = 1 and count:/app/k = 0
+until log:'"resume"' = 1 and looks_for_hidden = 1; expect count:/app/k = 0
 until phase = FOLLOWING and looks_for_hidden = 0
 expect count:/app/k = 40 and now < $began+5s
 

@@ -1,15 +1,18 @@
 /* counter_watch.c: passes the counters that the watch reads on to the target.
  */
-#include "agent/upkeep/counter_watch.h"
+#include "agent/upkeep/parents/counter_watch.h"
 
 #include "agent/rules/filter.h"
-#include "store/base/log.h"
 
 /* Counters are collected for this long, so that a busy lock costs the target
  * three requests a second, however often it is taken. */
 #define COLLECT_MS 1000U
 /* How long a batch waits for a route that is behind. */
 #define PATIENCE_MS 500U
+/* No watch sees so many steps between two batches, so the target's parent must
+ * be new. That gap needs the budget. */
+#define WATCHED_MAX 1000000
+#define DIRECTORIES_MAX ((size_t)16 * 1024)
 
 static uint64_t now_ms(const struct counter_watch *w)
 {
@@ -24,29 +27,14 @@ static void collect(struct counter_watch *w, const struct store_parent *parent)
 		w->reported_ms = now_ms(w);
 		scope_wake(w->u->run);
 	}
-	if (!parent_set_add(&w->reported, parent)) {
-		counters_keep_soon(w->counters);
-	}
-}
-
-/* A watch may never see the names of short-lived children, so this says yes
- * unless the filters rule out every name. */
-static bool may_be_copied(const struct conf_route *conf, struct slice key)
-{
-	char *below = kv_asprintf("%.*s/", key.n == 1 ? 0 : (int)key.n,
-				  (const char *)key.p);
-	bool may = !filter_is_meta(conf, key) &&
-		   !filter_leaves_out(conf, slice_str(below));
-
-	kv_free(below);
-	return may;
+	parent_set_add(&w->reported, parent);
 }
 
 static void note_directory(struct counter_watch *w, struct slice key)
 {
 	/* The backup's next list finds the deletes of those that are forgotten.
 	 */
-	if (w->directories.n >= PARENT_SET_MAX) {
+	if (w->directories.n >= DIRECTORIES_MAX) {
 		key_table_clear(&w->directories);
 	}
 	(void)key_table_add(&w->directories, key);
@@ -58,7 +46,7 @@ static bool is_wanted(const struct counter_watch *w,
 	if (parent->is_deleted) {
 		return key_table_has(&w->directories, parent->key);
 	}
-	return may_be_copied(w->u->env->conf, parent->key);
+	return counters_may_matter(w->u->env->conf, parent->key);
 }
 
 static void report_cb(struct store_counter_listener *l,
@@ -69,10 +57,21 @@ static void report_cb(struct store_counter_listener *l,
 	const struct conf_route *conf = w->u->env->conf;
 	struct store_parent parent = *reported;
 
-	if (!upkeep_may_work(w->u) || !is_wanted(w, &parent)) {
+	if (!upkeep_may_work(w->u)) {
 		return;
 	}
-	if (parent.is_directory && backup_is_on(w->backup)) {
+	if (!backup_is_on(w->backup)) {
+		if (!parent.is_deleted &&
+		    env_may_be_behind(w->u->env, &parent) &&
+		    !counters_update_listed(w->counters, &parent)) {
+			collect(w, &parent);
+		}
+		return;
+	}
+	if (!is_wanted(w, &parent)) {
+		return;
+	}
+	if (parent.is_directory) {
 		note_directory(w, parent.key);
 	}
 	parent.is_optional = parent.key.n > 1 && !filter_pass(conf, parent.key);
@@ -99,8 +98,10 @@ static void keep_in_batch(struct counter_watch *w,
 static void end_batch(struct counter_watch *w, bool has_failed)
 {
 	w->has_failed = has_failed;
+	w->done_ms = has_failed ? w->done_ms : w->batch_ms;
 	for (size_t i = 0; has_failed && i < w->batch.n; i++) {
 		w->batch.items[i].is_gone = false;
+		w->batch.items[i].refusal = NULL;
 		collect(w, &w->batch.items[i]);
 	}
 	store_parents_free(&w->batch);
@@ -111,12 +112,22 @@ static void ask(struct counter_watch *w, struct store *st,
 		enum store_backup_action action,
 		void (*cb)(struct store_backup *req))
 {
+	struct route_env *env = w->u->env;
+
 	w->req = (struct store_backup){.action = action,
 				       .parents = &w->batch,
-				       .most_steps = ROUTE_COUNTER_STEPS,
-				       .epoch = w->u->env->history.target_epoch,
+				       .epoch = env->history.target_epoch,
 				       .cb = cb,
 				       .data = w};
+	if (!backup_is_on(w->backup)) {
+		w->req.raising =
+		    raising_for_steps(&w->raising, w->counters->raisers,
+				      env->target, &env->pace.keys_out);
+		w->req.raising->is_in_pair = env->pair.active;
+		w->req.most_steps = counters_are_level(w->counters)
+					? WATCHED_MAX
+					: STORE_SMALL_GAP;
+	}
 	if (w->batch.n > 0 && store_backup(st, &w->req) == KV_OK) {
 		upkeep_request(w->u, &w->asking, &w->req.req);
 	} else {
@@ -191,18 +202,19 @@ static void read_acls(struct counter_watch *w)
 	ask(w, w->u->env->source, STORE_READ_PARENTS, acls_cb);
 }
 
-/* A busy parent is refused every second. Whole readings repeat the warning, or
- * find that it is over. */
-static void log_refusal(struct counter_watch *w)
+/* A missing parent may still be on its way, so it is tried again. */
+static void pass_on_rest(struct counter_watch *w)
 {
-	if (w->req.refused > 0 && w->counters->behind[0] == '\0') {
-		counters_note_behind(w->counters, w->req.refused,
-				     w->req.refusal.text);
-		LOG_WARN("counters of sequential names are still behind",
-			 LOG_S("route", w->u->env->conf->name),
-			 LOG_U("counters", w->req.refused),
-			 LOG_S("reason", w->req.refusal.text));
-		counters_keep_soon(w->counters);
+	for (size_t i = 0; i < w->batch.n; i++) {
+		struct store_parent *parent = &w->batch.items[i];
+
+		if (parent->steps_behind > 0 ||
+		    (parent->is_gone && !w->is_early && parent->is_directory)) {
+			counters_add_gap(w->counters, parent);
+		} else if (parent->is_gone && w->is_early) {
+			parent->is_gone = false;
+			collect(w, parent);
+		}
 	}
 }
 
@@ -214,15 +226,12 @@ static void raised_cb(struct store_backup *req)
 		end_batch(w, true);
 		return;
 	}
-	log_refusal(w);
-	keep_in_batch(w, is_gone);
 	if (backup_is_on(w->backup)) {
+		keep_in_batch(w, is_gone);
 		read_acls(w);
 		return;
 	}
-	if (w->batch.n > 0 && w->is_early) {
-		counters_keep_soon(w->counters); /* they may still be created */
-	}
+	pass_on_rest(w);
 	end_batch(w, false);
 }
 
@@ -247,10 +256,12 @@ static bool has_come(struct counter_watch *w, uint64_t when_ms)
 	return now >= when_ms;
 }
 
-/* The route is about to stop, or may be stopped by a failover at any moment. */
+/* The route is about to stop, may be stopped by a failover at any moment, or a
+ * command waits for it. */
 static bool is_urgent(const struct counter_watch *w)
 {
-	return !w->has_failed && (w->u->draining || w->u->trouble);
+	return !w->has_failed &&
+	       (w->u->draining || w->u->trouble || w->awaited_ms > w->done_ms);
 }
 
 static void take_batch(struct counter_watch *w)
@@ -273,23 +284,8 @@ static bool has_written_keys(const struct counter_watch *w)
 	       follow_reached(w->u->stream) >= w->batch_index;
 }
 
-/* Parents that were created during the gap must be at the target first. */
-static void maybe_close_gap(struct counter_watch *w)
-{
-	if (!w->has_gap || !upkeep_may_work(w->u) || w->u->trouble) {
-		return;
-	}
-	if (upkeep_has_passed(w->u, w->gap_index)) {
-		w->has_gap = false;
-		counters_keep(w->counters);
-	} else {
-		upkeep_hurry_watch(w->u, w->gap_index);
-	}
-}
-
 void counter_watch_step(struct counter_watch *w)
 {
-	maybe_close_gap(w);
 	if (scope_is_pending(&w->asking)) {
 		/* A lost source must not hold up the next batch. */
 		if (w->u->trouble && w->req.action == STORE_READ_PARENTS) {
@@ -300,7 +296,7 @@ void counter_watch_step(struct counter_watch *w)
 	if (!upkeep_follows(w->u)) {
 		parent_set_clear(&w->reported);
 		store_parents_free(&w->batch);
-		w->has_failed = w->has_gap = false;
+		w->has_failed = false;
 		return;
 	}
 	if (w->batch.n == 0 && w->reported.list.n > 0 &&
@@ -328,15 +324,22 @@ void counter_watch_follow(struct counter_watch *w)
 	const struct route_env *env = w->u->env;
 
 	list_remove(&w->listener.link);
-	if (env->conf->counters == CONF_COUNTERS_KEEP ||
-	    backup_keeps_parents(w->backup)) {
+	if (env_keeps_counters(env) || backup_keeps_parents(w->backup)) {
 		store_listen_to_counters(env->source, &w->listener);
 	}
-	w->has_gap = env->conf->counters == CONF_COUNTERS_KEEP;
-	w->gap_index = env->pos.cp.source_index;
-	counters_keep_soon(w->counters); /* in case it stays far behind */
 	backup_list_again(w->backup);
 	scope_wake(w->u->run);
+}
+
+bool counter_watch_has_as_of(struct counter_watch *w, uint64_t when_ms)
+{
+	if (backup_is_on(w->backup) || w->batch.n + w->reported.list.n == 0 ||
+	    w->done_ms > when_ms) {
+		return true;
+	}
+	w->awaited_ms = when_ms + 1;
+	scope_wake(w->u->run);
+	return false;
 }
 
 bool counter_watch_has_work(const struct counter_watch *w)

@@ -1,0 +1,62 @@
+/* env_acls.c: what a route does with ACLs. */
+#include "agent/context/position.h"
+
+#include "agent/rules/filter.h"
+#include "store/internal/page_nodes.h"
+
+struct acl_policy env_acl_policy(const struct route_env *env)
+{
+	struct acl_policy policy =
+	    acl_policy_between(env->source, env->target, env->conf->is_once);
+
+	policy.never_opens = env->conf->way_back || env->rejoins;
+	policy.is_pair = env->pair.active;
+	policy.prefers_source = env->pair.prefer_source;
+	policy.has_new_store = env_has_replaced_store(env);
+	policy.closes_prefix = env->acls.closes_prefix;
+	policy.no_public_keys = env->acls.no_public_keys;
+	return policy;
+}
+
+void env_limit_acls(struct route_env *env, struct env_acls limits)
+{
+	limits.rules.inherits_if_tighter = env->pos.cp.acls.are_lacking;
+	env->acls = limits;
+	store_set_acl_rules(env->target, &env->acls.rules);
+}
+
+void env_note_acl(struct route_env *env, const struct acl_decision *d)
+{
+	if (d->shows_lack) {
+		position_edit_acls(env)->are_lacking = true;
+		env->acls.rules.inherits_if_tighter = true;
+	}
+}
+
+void env_listing_begins(struct route_env *env)
+{
+	env->parents.sum = 0;
+	env->counters.first_at = env->counters.last_at = 0;
+}
+
+void env_note_parents(struct route_env *env, const struct store_page *page)
+{
+	bool hides = env_hides_empty_znodes(env);
+	bool has_filters = env->conf->n_include + env->conf->n_exclude > 0;
+	bool has_bare_parents =
+	    store_copies_acls(env->target) && (hides || has_filters);
+
+	for (const struct store_node *node = page->nodes;
+	     has_bare_parents && node != NULL; node = node->next) {
+		if (hides || !filter_pass(env->conf, node->key)) {
+			env->parents.sum += node->acl_stamp;
+		}
+	}
+	env_note_counters(env, page);
+}
+
+void env_listing_ends(struct route_env *env)
+{
+	env->parents.listed = env->parents.sum;
+	env->counters.is_complete = true;
+}
