@@ -95,6 +95,11 @@ static char *child_of(struct slice key, const char *name)
 			   (const char *)key.p, name);
 }
 
+char *counters_example_child(struct slice key)
+{
+	return child_of(key, "0000000000");
+}
+
 /* The names of short-lived children may never be seen, so this says yes unless
  * the filters rule out every name. */
 bool counters_may_matter(const struct conf_route *conf, struct slice key)
@@ -138,7 +143,7 @@ static bool is_bare_parent(const struct route_env *env, struct slice key)
 	    !env_hides_empty_znodes(env)) {
 		return false;
 	}
-	child = child_of(key, "0000000000");
+	child = counters_example_child(key);
 	is_bare = filter_pass(env->conf, slice_str(child));
 	kv_free(child);
 	return is_bare;
@@ -150,8 +155,7 @@ bool env_may_be_behind(struct route_env *env, struct store_parent *parent)
 	    !counters_may_matter(env->conf, parent->key)) {
 		return false;
 	}
-	parent->is_directory =
-	    parent->is_needed && is_bare_parent(env, parent->key);
+	parent->is_bare = parent->is_needed && is_bare_parent(env, parent->key);
 	add_witness(env, parent->key, parent->index, parent->counter);
 	return true;
 }

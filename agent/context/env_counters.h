@@ -46,11 +46,13 @@ void env_note_counters(struct route_env *env, const struct store_page *page);
 void env_note_copy(struct route_env *env, struct slice source_key,
 		   const struct store_pair *copy);
 /* Notes a parent that the watch has reported. False: its copy cannot be behind.
- * It sets parent->is_directory if no key would create that copy. */
+ * It sets parent->is_bare if no key would create that copy. */
 bool env_may_be_behind(struct route_env *env, struct store_parent *parent);
 
 /* Does the option `data` make some parents no keys? */
 bool env_hides_empty_znodes(const struct route_env *env);
+/* Returns the key of a sequential child, to ask the filters. Free it. */
+char *counters_example_child(struct slice key);
 /* Might the route copy a child of this parent? */
 bool counters_may_matter(const struct conf_route *conf, struct slice key);
 

@@ -55,6 +55,8 @@ struct store_parent {
 	bool is_directory;
 	/* It is restored only if kvmirror has created it for a key below it. */
 	bool is_optional;
+	/* It is no key, and is created even so, for the sake of its counter. */
+	bool is_bare;
 	/* Restoring its children would not be enough to restore it. */
 	bool is_needed;
 	bool is_deleted; /* a watch has found it missing */

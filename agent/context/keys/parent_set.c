@@ -7,6 +7,7 @@ static void merge(struct parent_set *s, struct store_parent *into,
 	if (from->index > into->index) {
 		into->index = from->index;
 		into->is_directory = from->is_directory;
+		into->is_bare = from->is_bare;
 		into->is_deleted = from->is_deleted;
 	}
 	into->counter = KV_MAX(into->counter, from->counter);

@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 
+#include "agent/context/env_counters.h"
 #include "agent/rules/filter.h"
 #include "agent/upkeep/backup/restore_dirs.h"
 #include "state/saved_files.h"
@@ -51,7 +52,6 @@ struct key_check {
  * last route that copied it has kept them. */
 static bool has_unknown_attrs(const struct key_check *c, struct slice key)
 {
-
 	if (c->kept != STORE_KEPT_ACLS && c->kept != STORE_KEPT_FLAGS) {
 		return false;
 	}
@@ -72,6 +72,39 @@ static void see_key(void *ctx, struct slice key, struct slice acl)
 	}
 	if (c->unknown[0] == '\0' && has_unknown_attrs(c, key)) {
 		(void)slice_print(key, c->unknown, sizeof c->unknown);
+	}
+}
+
+static bool restores(const struct restore *r, const struct conf_route *conf,
+		     struct slice key)
+{
+	return coverage_has(&r->coverage, key) && filter_pass(conf, key);
+}
+
+static bool may_lack_empty_znodes(const struct store_peek *file)
+{
+	for (size_t i = 0; i < file->n_manifests; i++) {
+		if (coverage_setting(&file->manifests[i], "data")[0] != '\0') {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Finds the parents that no key restores, although their sequential children
+ * would be keys. */
+static void mark_bare_parents(struct restore *r, const struct conf_route *conf)
+{
+	bool lacks_empty = may_lack_empty_znodes(&r->file);
+
+	for (size_t i = 0; i < r->file.parents.n; i++) {
+		struct store_parent *parent = &r->file.parents.items[i];
+		char *child = counters_example_child(parent->key);
+		bool is_key = !lacks_empty && restores(r, conf, parent->key);
+
+		parent->is_bare = parent->counter > 0 && !is_key &&
+				  restores(r, conf, slice_str(child));
+		kv_free(child);
 	}
 }
 
@@ -98,6 +131,7 @@ static int check_keys(struct restore *r, const struct conf_route *conf,
 	r->misses_tree = r->file.undoes_after != 0 && conf->n_include > 0 &&
 			 !check.has_match;
 	restore_dirs_finish(&check.dirs, conf, &r->result);
+	mark_bare_parents(r, conf);
 	if (rv != KV_OK || check.unknown[0] == '\0') {
 		return rv;
 	}

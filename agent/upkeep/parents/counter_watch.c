@@ -209,7 +209,7 @@ static void pass_on_rest(struct counter_watch *w)
 		struct store_parent *parent = &w->batch.items[i];
 
 		if (parent->steps_behind > 0 ||
-		    (parent->is_gone && !w->is_early && parent->is_directory)) {
+		    (parent->is_gone && !w->is_early && parent->is_bare)) {
 			counters_add_gap(w->counters, parent);
 		} else if (parent->is_gone && w->is_early) {
 			parent->is_gone = false;

@@ -237,7 +237,7 @@ static bool is_worth_creating(const struct counters *c,
 {
 	const struct route_env *env = c->u->env;
 
-	if (!parent->is_gone || !parent->is_directory ||
+	if (!parent->is_gone || !parent->is_bare ||
 	    env->acls.rules.no_creates != NULL) {
 		return false;
 	}
@@ -252,7 +252,7 @@ static void find_missing(struct counters *c)
 			(void)!store_parents_add(
 			    &c->missing,
 			    (struct store_parent){.key = c->round.items[i].key,
-						  .is_directory = true});
+						  .is_bare = true});
 		}
 	}
 	store_parents_sort(&c->missing);
@@ -277,8 +277,8 @@ static void answered_cb(struct store_backup *req)
 		for (size_t i = 0; i < c->missing.n; i++) {
 			struct store_parent *parent = &c->missing.items[i];
 
-			parent->is_optional =
-			    parent->is_gone || parent->hides_acl;
+			parent->is_bare =
+			    !parent->is_gone && !parent->hides_acl;
 		}
 		ask(c, COUNTERS_CREATES);
 	} else {
@@ -301,12 +301,11 @@ static void add_all(struct parent_set *to, const struct store_parents *from)
 		const struct store_parent *parent = &from->items[i];
 
 		if (parent->counter > 0) {
-			parent_set_add(
-			    to, &(struct store_parent){
-				    .key = parent->key,
-				    .counter = parent->counter,
-				    .index = parent->index,
-				    .is_directory = parent->is_directory});
+			parent_set_add(to, &(struct store_parent){
+					       .key = parent->key,
+					       .counter = parent->counter,
+					       .index = parent->index,
+					       .is_bare = parent->is_bare});
 		}
 	}
 }
@@ -321,7 +320,6 @@ static int find_in_file(struct counters *c, struct kv_err *err)
 	for (size_t i = 0; i < file.parents.n; i++) {
 		struct store_parent *parent = &file.parents.items[i];
 
-		parent->is_directory = false;
 		if (parent->is_gone ||
 		    !counters_may_matter(env->conf, parent->key)) {
 			parent->counter = 0;

@@ -321,7 +321,8 @@ static bool concerns(const struct store_backup *req,
 		     const struct store_parent *parent)
 {
 	if (req->action == STORE_CREATE_PARENTS) {
-		return parent->is_directory && !parent->is_optional;
+		return parent->is_bare ||
+		       (parent->is_directory && !parent->is_optional);
 	}
 	if (req->action == STORE_PROTECT_PARENTS) {
 		return parent->attrs.n > 0 && parent->refusal == NULL;
