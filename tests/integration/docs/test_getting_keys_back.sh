@@ -103,7 +103,7 @@ ZK_LOGIN[z]=app:secret
 echo "${ZK_LOGIN[z]}" | install -m 600 /dev/stdin zk.digest
 check "the znodes" zk_do z < <(echo "put /app/db host" && seq 20 | sed 's|.*|put /app/item/& &|' && echo "allow /app/item")
 protected=$(zk_do z <<<"acls /app" | sort)
-uri=$(grep -o 'zk://[^`]*acls=copy' "$ROOT/$PAGE" | sed "s/:2181/:${ZK_PORT[z]}/")
+uri=$(grep -o 'zk://[^`]*zk.digest' "$ROOT/$PAGE" | sed "s/:2181/:${ZK_PORT[z]}/")
 rm app.db* backup.db*
 { printf 'state: app.db\nroutes:\n' && sed "s|etcd://.*|${uri//&/\\&}|" backup.yaml; } >kvmirror.yaml
 serve run -c kvmirror.yaml
@@ -116,12 +116,26 @@ FREE=. type_in "${undo/etcd:\/\/127.0.0.1:2379\/app/\"\$uri\"}" ''
 equal "the ACLs" "$protected" "$(zk_do z <<<"acls /app" | sort)"
 equal "a value" 7 "$(zk_do z <<<"get /app/item/7")"
 
-note "protected znodes, below a parent that was created by hand"
+note "protected znodes, from saved values"
 interrupt_follower
-check "a copy without ACLs" "$KVMIRROR" sync "${uri%&*}" 'sqlite:plain.db?history=30d' --stateless
+check "a source that lacks the tree" "$KVMIRROR" store put sqlite:other.db /db host
+check "the mistake" "$KVMIRROR" sync sqlite:other.db "$uri" --delete all --max-delete 100% --state other.state
+equal "a deleted value" "" "$(zk_do z <<<"get /app/item/7")"
+saved=$(echo other.state-saved-*.sqlite)
+undo=$(block "$PAGE" "If the copies are gone" 2 console | sed -n "s/app.db-saved-[^ ]*/$saved/; s/^\$ //p")
+FREE=. type_in "${undo/etcd:\/\/127.0.0.1:2379\/app/\"\$uri\"}" ''
+equal "the ACLs" "$protected" "$(zk_do z <<<"acls /app" | sort)"
+equal "a value" 7 "$(zk_do z <<<"get /app/item/7")"
+
+note "protected znodes, from a backup without ACLs"
+check "a copy without ACLs" "$KVMIRROR" sync "$uri&acls=open" 'sqlite:plain.db?history=30d' --stateless
 check "the mistake" zk_do z <<<"delall /app/item"
 check "the parent" zk_do z <<<$'null /app/item\nallow /app/item'
-check "the restore" "$KVMIRROR" sync 'sqlite:plain.db?at=0s' "${uri%&*}" --include '/item/**' --conflict target-wins
+restore=(--include '/item/**' --conflict target-wins)
+refuse "a restore that chooses no ACL" 1 "$KVMIRROR" sync 'sqlite:plain.db?at=0s' "$uri" "${restore[@]}"
+said "inherit_acls=yes"
+equal "a refused value" "" "$(zk_do z <<<"get /app/item/7")"
+check "the restore" "$KVMIRROR" sync 'sqlite:plain.db?at=0s' "$uri&inherit_acls=yes" "${restore[@]}"
 equal "the ACLs" "$protected" "$(zk_do z <<<"acls /app" | sort)"
 
 echo PASS

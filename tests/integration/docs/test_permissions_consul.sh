@@ -28,12 +28,17 @@ grant_mirror() {
 }
 grant_switch() { typed_at_consul new 3; }
 grant_way_back() { typed_at_consul old 4; }
+denied_urls() { sed -n 's/.*Request error.* url=\([^? ]*\).*Permission denied.*/\1/p' "$1"; }
 after_sync() {
-	note "the smallest policies leave no denied request in the servers' logs"
+	local probe=$'/v1/kv/copy/kvmirror-access-test/kvmirror-no-such-key\n/v1/kv/copy/kvmirror-no-such-key'
+
+	note "with the smallest policies, only the test for an open target is denied"
 	agent_start smallest sync --follow "$SOURCE" "$TARGET" --state sync.state
 	is_mirrored_from old /app 9
 	proc_stop smallest || fail "sync: exit code $? after SIGTERM"
-	equal "denied requests" "" "$(grep -h 'Request error.*Permission denied' old.log new.log)"
+	equal "denied requests at the source" "" "$(denied_urls old.log)"
+	# Two passes of with_sync have started a route, and this agent has.
+	equal "denied requests at the target" "$(printf '%s\n' "$probe"{,,})" "$(denied_urls new.log)"
 }
 scenario
 

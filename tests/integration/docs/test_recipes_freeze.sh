@@ -18,13 +18,14 @@ etcd_start new
 kvmirror() { "$KVMIRROR" "$@" --quiet 1s; }
 reads() { [ "$("$1" get)" = "$2" ]; }
 
-# move APPLICATION SOURCE N VARIABLE=VALUE...: types the N-th block.
+# move APPLICATION SOURCE N VARIABLE=VALUE...: types the N-th block. The new store
+# has no authentication.
 move() {
 	local app=$1 commands
 
 	cat >kvmirror.yaml <<-END
 		state: $app.db
-		routes: [{name: app, source: "$2", target: "$(etcd_uri new "/$app")"}]
+		routes: [{name: app, source: "$2", target: "$(etcd_uri new "/$app")?acls=open"}]
 	END
 	agent_start agent run -c kvmirror.yaml
 	await 20 "$KVMIRROR" wait app -c kvmirror.yaml
