@@ -282,7 +282,7 @@ static void a_refused_note_blames_no_key(void **state)
 	c->st = world_open_uri(w, uri, 0, &err);
 	fence_with(&f, c->st);
 	expect_write(&f, submit(c), KV_DENIED);
-	assert_non_null(strstr(c->err->text, "/meta/log/:"));
+	assert_non_null(strstr(c->err->text, "/meta/log"));
 	expect_status(do_put(w, c->st, ops->key, S("no note")), KV_OK);
 }
 

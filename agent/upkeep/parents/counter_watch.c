@@ -12,7 +12,7 @@
 /* No watch sees so many steps between two batches, so the target's parent must
  * be new. That gap needs the budget. */
 #define WATCHED_MAX 1000000
-#define DIRECTORIES_MAX ((size_t)16 * 1024)
+#define REMEMBERED_MAX ((size_t)16 * 1024)
 
 static uint64_t now_ms(const struct counter_watch *w)
 {
@@ -30,14 +30,13 @@ static void collect(struct counter_watch *w, const struct store_parent *parent)
 	parent_set_add(&w->reported, parent);
 }
 
-static void note_directory(struct counter_watch *w, struct slice key)
+/* The backup's next list makes up for the keys that are forgotten. */
+static void remember(struct key_table *table, struct slice key)
 {
-	/* The backup's next list finds the deletes of those that are forgotten.
-	 */
-	if (w->directories.n >= DIRECTORIES_MAX) {
-		key_table_clear(&w->directories);
+	if (table->n >= REMEMBERED_MAX) {
+		key_table_clear(table);
 	}
-	(void)key_table_add(&w->directories, key);
+	(void)key_table_add(table, key);
 }
 
 static bool is_wanted(const struct counter_watch *w,
@@ -72,10 +71,48 @@ static void report_cb(struct store_counter_listener *l,
 		return;
 	}
 	if (parent.is_directory) {
-		note_directory(w, parent.key);
+		remember(&w->directories, parent.key);
 	}
 	parent.is_optional = parent.key.n > 1 && !filter_pass(conf, parent.key);
 	collect(w, &parent);
+	if (parent.is_needed && parent.hides_acl &&
+	    !key_table_has(&w->introduced, parent.key)) {
+		remember(&w->introduced, parent.key);
+		parent_set_add(&w->unread, &parent);
+		scope_wake(w->u->run);
+	}
+}
+
+/* ---- the ACLs of new parents ---- */
+
+static void early_acls_cb(struct store_backup *req)
+{
+	struct counter_watch *w = req->data;
+	bool is_read = scope_end(&w->acl_asking) && req->err.status == KV_OK;
+
+	for (size_t i = 0; is_read && i < w->reading.n; i++) {
+		const struct store_parent *parent = &w->reading.items[i];
+
+		if (!parent->is_gone &&
+		    parent_set_find(&w->reported, parent->key) != NULL) {
+			parent_set_add(&w->reported, parent);
+		}
+	}
+	store_parents_free(&w->reading);
+	scope_wake(w->u->run);
+}
+
+static void read_early_acls(struct counter_watch *w)
+{
+	store_parents_free(&w->reading);
+	w->reading = parent_set_take(&w->unread);
+	w->acl_req = (struct store_backup){.action = STORE_READ_PARENTS,
+					   .parents = &w->reading,
+					   .cb = early_acls_cb,
+					   .data = w};
+	if (store_backup(w->u->env->source, &w->acl_req) == KV_OK) {
+		upkeep_request(w->u, &w->acl_asking, &w->acl_req.req);
+	}
 }
 
 /* ---- sending a batch ---- */
@@ -286,6 +323,10 @@ static bool has_written_keys(const struct counter_watch *w)
 
 void counter_watch_step(struct counter_watch *w)
 {
+	if (w->unread.list.n > 0 && upkeep_follows(w->u) &&
+	    !scope_is_pending(&w->acl_asking)) {
+		read_early_acls(w);
+	}
 	if (scope_is_pending(&w->asking)) {
 		/* A lost source must not hold up the next batch. */
 		if (w->u->trouble && w->req.action == STORE_READ_PARENTS) {
@@ -357,6 +398,9 @@ void counter_watch_clear(struct counter_watch *w)
 {
 	list_remove(&w->listener.link);
 	key_table_clear(&w->directories);
+	key_table_clear(&w->introduced);
+	parent_set_clear(&w->unread);
+	store_parents_free(&w->reading);
 	parent_set_clear(&w->reported);
 	store_parents_free(&w->batch);
 }

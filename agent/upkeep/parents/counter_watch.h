@@ -4,7 +4,8 @@
  *   reported --(after a second)--> batch --(its keys are written)--> target
  *
  * This needs no answer from the source, so it still happens if the source has
- * just died. Only a backup with ACLs then asks for the ACLs of new parents.
+ * just died. A backup also needs the ACL of a new parent, so it asks for that
+ * as soon as the parent has lost a child, or else when the file wants it.
  *
  * What the watch has missed is left to the next listing of the whole source. */
 #ifndef KV_UPKEEP_COUNTER_WATCH_H
@@ -25,6 +26,14 @@ struct counter_watch {
 	 * deleted, the file must drop it again, or a restore would create it.
 	 */
 	struct key_table directories;
+
+	/* For a backup: the parents whose ACL was wanted lately, those among
+	 * them that wait for the request, and those in it. */
+	struct key_table introduced;
+	struct parent_set unread;
+	struct store_parents reading;
+	struct store_backup acl_req;
+	struct scope_work acl_asking;
 
 	struct parent_set reported;
 	uint64_t reported_ms; /* when the first of them was */

@@ -11,6 +11,8 @@
  */
 #include "store/zookeeper/write/zk_write.h"
 
+#include "store/zookeeper/client/zk_login.h"
+
 #include <zookeeper/zookeeper.h>
 
 /* The installed library may be older than ZooKeeper's quotas. */
@@ -242,8 +244,8 @@ void zk_writing_end_bad_acl(struct zk_writing *x,
 	} else {
 		node->op->status = KV_DENIED;
 	}
-	(void)kv_fail(
-	    &x->req->err, KV_DENIED,
+	(void)kv_fail_tagged(
+	    &x->req->err, KV_DENIED, KV_TAG_REMEDY,
 	    "zookeeper: the server refuses to give %s the original's ACL; %s",
 	    slice_print(node->path, path, sizeof path),
 	    rc == ZNOAUTH
@@ -251,6 +253,11 @@ void zk_writing_end_bad_acl(struct zk_writing *x,
 		: "enable the schemes of its entries at the server, or accept "
 		  "other ACLs with inherit_acls=yes or acls=open");
 	zk_writing_end(x);
+}
+
+static bool lacks_login_for_copies(const struct zk *zk)
+{
+	return zk->copy_acls && !zk_has_login(zk->session);
 }
 
 void zk_writing_end_failed(struct zk_writing *x)
@@ -275,6 +282,10 @@ void zk_writing_end_failed(struct zk_writing *x)
 	    is_of_store(x, &x->plan.steps[x->failed])) {
 		zk_advise_on_prefix(x->w->zk, &x->req->err);
 		op = NULL;
+	} else if (x->rc == ZNOAUTH && lacks_login_for_copies(x->w->zk)) {
+		kv_append(&x->req->err, "; add a login to the target's URI, "
+					"such as digest=file:PATH");
+		x->req->err.tags |= KV_TAG_REMEDY;
 	}
 	if (op != NULL && (status == KV_DENIED || status == KV_INVALID_KEY ||
 			   status == KV_NO_SPACE)) {

@@ -168,6 +168,7 @@ void reload(struct machine *m, const char *conf)
 {
 	machine_write_conf(m, conf);
 	process_signal(agent_on(m), SIGHUP);
+	pass_time(1); /* or the next command could overtake the signal */
 }
 
 void begin_mirror(const char *conf)
