@@ -1,21 +1,18 @@
-"""The tree that the rows of test_acl_warnings.sh protect, and the clients that try to get at it.
+"""The tree that the rows of test_acl_outcomes.sh protect, and the clients that try to get at it.
 
 Everybody may read the prefix and the settings. Only the application and kvmirror may change them, read /secret, or look into /vault.
 """
 import contextlib
 import functools
-import os
-import re
 import threading
 
 from kazoo.client import KazooClient
-from kazoo.exceptions import NoAuthError
+from kazoo.exceptions import NoAuthError, NoNodeError
 
-from case import PATIENCE_S, Failure, await_that
 from znodes import LOGIN, OPEN, PASSWORD, Server, Tree, grant, user
 
 SETTINGS = [f"/setting{number}" for number in range(3)]
-SECRETS = "/secret", "/vault"
+SECRETS = "/secret", "/vault", "/vault/key"
 APP, FORMER_APP = "app-new", "app-old"
 
 
@@ -39,8 +36,21 @@ def plant_secrets(tree, acl, value=b"password"):
     tree.create_all([("/secret", value, acl), ("/vault", None, acl), ("/vault/key", value, acl)])
 
 
-def delete_secrets(tree):
+def plant(tree, login=APP):
+    plant_settings(tree, public(login))
+    plant_secrets(tree, private(login))
+
+
+def protect(tree, login=APP):
+    """Sets the ACLs that plant() gives. This also replaces a login."""
+    for key in "", *SETTINGS:
+        tree.set_acl(key, public(login))
     for key in SECRETS:
+        tree.set_acl(key, private(login))
+
+
+def delete_secrets(tree):
+    for key in "/secret", "/vault":
         tree.delete(key)
 
 
@@ -52,10 +62,6 @@ def wipe(tree):
     for child in set(tree.client.get_children("/")) - {"zookeeper"}:
         tree.delete(f"/{child}")
     tree.set_acl("", OPEN)
-
-
-def await_hold(case):
-    await_that("the route is held", lambda: (status := case.status())["phase"] == "HELD" or status["held_keys"])
 
 
 @contextlib.contextmanager
@@ -99,59 +105,42 @@ def may(client, action, path):
     if action == "read":
         try:
             return bool(client.get(path))
-        except NoAuthError:
+        except (NoAuthError, NoNodeError):
             return False
     transaction = client.transaction()
     getattr(transaction, action)(path, *([b""] if action == "set_data" else []))
     transaction.check("/no such znode", 0)
-    return not isinstance(transaction.commit()[0], NoAuthError)
+    return not isinstance(transaction.commit()[0], (NoAuthError, NoNodeError))
 
 
-# What the ACL of each znode decides.
-ATTEMPTS = {
-    "prefix": [("read", ""), ("create", "/intruder"), ("delete", SETTINGS[0])],
-    "secret": [("read", "/secret"), ("set_data", "/secret")],
-    "directory": [("read", "/vault"), ("create", "/vault/intruder"), ("delete", "/vault/key"), ("read", "/vault/key")],
-}
+# The ACL of a parent decides who creates and deletes its children.
+ATTEMPTS = [("read", ""), ("create", "/intruder"), ("delete", SETTINGS[0]), ("read", SETTINGS[0]), ("set_data", SETTINGS[0]),
+            ("read", "/secret"), ("set_data", "/secret"),
+            ("read", "/vault"), ("create", "/vault/intruder"), ("delete", "/vault/key"), ("read", "/vault/key")]
 VISITORS = {"a stranger": None, "the revoked login": FORMER_APP, "the application": APP}
 
 
-def access(tree, columns=ATTEMPTS):
-    """Maps (who, action, key) to whether the server allows it."""
-    hosts = ",".join(f"{host}:{port}" for host, port in tree.client.hosts)  # not a relay's address
-    return {(who, action, key): may(visitor(hosts, login), action, tree.prefix + key or "/")
-            for who, login in VISITORS.items() for column in columns for action, key in ATTEMPTS[column]}
+def allowed(tree, login):
+    """The attempts that the server allows."""
+    client = tree.fresh(visitor(tree.server.address, login))
+    return {(action, key) for action, key in ATTEMPTS if may(client, action, tree.prefix + key or "/")}
 
 
-def harm(before, after):
-    """Describes each right that the application has lost, or that somebody else has gained."""
-    return [f"{who} {'can now' if is_allowed else 'can no longer'} {action} {key or 'the prefix'}"
-            for (who, action, key), is_allowed in after.items()
-            if is_allowed != before[who, action, key] and is_allowed != (who == "the application")]
+def access(tree):
+    return {(who, *attempt) for who, login in VISITORS.items() for attempt in allowed(tree, login)}
 
 
-# ---- what kvmirror says ----
-
-def on_terminal(case, *words, codes=(0,)):
-    """Like case.command(). On a terminal, kvmirror shows other and shorter screens."""
-    ours, theirs = os.openpty()
-    process = case.spawn("KVMIRROR_RELEASE", [*words, "-c", case.agent.conf], theirs)
-    os.close(theirs)
-    shown = b""
-    with contextlib.suppress(OSError):  # how a terminal reports its end
-        while more := os.read(ours, 65536):
-            shown += more
-    os.close(ours)
-    screen = re.sub(r"\x1b\[[0-9;?]*[A-Za-z]|\r", "", shown.decode())
-    if process.wait(PATIENCE_S) not in codes:
-        raise Failure(f"`{' '.join(words)}` ended with {process.returncode}: {screen}")
-    return screen
+def describe_access(rights):
+    return ", ".join(f"{who} can {action} {key or 'the prefix'}" for who, action, key in sorted(rights)[:4])
 
 
-def acl_lines(text):
-    return [line for line in text.splitlines() if re.search(r"\bACLs?\b", line)]
+def expect_no_leak(case, tree, rights):
+    """Nobody but the application has more than these rights."""
+    gained = {right for right in access(tree) - rights if right[0] != "the application"}
+    case.expect(not gained, f"at {tree.prefix or '/'}, {describe_access(gained)}")
 
 
-def names_prefix(text, tree):
-    """Does a line about ACLs have the tree's prefix as a word?"""
-    return any(re.search(rf"(?<![\w/]){re.escape(tree.prefix or '/')}(?![\w/-])", line) for line in acl_lines(text))
+def expect_access(case, tree, rights):
+    expect_no_leak(case, tree, rights)
+    lost = rights - access(tree)
+    case.expect(not lost, f"at {tree.prefix or '/'}, it is no longer true that {describe_access(lost)}")

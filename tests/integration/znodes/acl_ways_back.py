@@ -1,165 +1,99 @@
-"""Each way in which values come back without their ACLs, with each kind of URI. A row is named WAY-URI, such as conflict-copy.
+"""Each way in which lost values come back. A row is named WAY-SITUATION, such as conflict-healthy.
 
-A way loses /secret and /vault, and returns the screens that may print a command to bring them back. The row pastes that command.
+A way loses /secret and /vault. It returns a screen with the command that brings them back, and the tree that this writes to.
+The row pastes that command. In the situation login_replaced, the application has got a new login since the values were saved.
 """
 import re
 import shlex
-import typing
 
-from acl_judge import (SETTINGS, access, acl_lines, agent_stopped, at_roots, await_hold, delete_secrets, harm, on_terminal,
-                       plant_secrets, plant_settings, private, public, wipe)
-from case import PATIENCE_S, ROWS, Failure, await_that, row, rows
-from relay import Relay
+from acl_judge import (APP, FORMER_APP, SECRETS, SETTINGS, access, agent_stopped, at_roots, delete_secrets, expect_access, expect_no_leak,
+                       plant, plant_secrets, plant_settings, private, protect, public, wipe)
+from case import ROWS, Failure, await_that, row, rows
 from znodes import OPEN, Tree
 
-DIGEST = {"digest": "env:LOGIN"}
-URIS = {"copy": DIGEST | {"acls": "copy"}, "login": DIGEST, "open": DIGEST | {"acls": "open"},
-        "no_inherit": DIGEST | {"inherit_acls": "no"}, "no_login": {}}
-LINES_BESIDE = 4
-ABOUT_OTHER_ACLS = re.compile("target drops the ACL|If that warns")  # of the route's own copies, and of a rejoin
+
+def commands_in(screen):
+    return [shlex.split(command) for command in re.findall(r"kvmirror (sync .*)", screen) if "--dry-run" not in command]
 
 
-class Loss(typing.NamedTuple):
-    screens: dict  # by name; the first one must have the command
-    primary: Tree  # where the command writes
-    has_acls: bool = False  # the values have, so nothing may warn
-
-    def command(self):
-        return first_command(next(iter(self.screens.values())))
-
-
-def acls_of(case):
-    """For the settings and for the secrets. Without a login, kvmirror can only work on an open tree."""
-    return (public(), private()) if "digest" in case.old.options else (OPEN, OPEN)
-
-
-def plant(case, options):
-    case.old.options, case.new.options = dict(options), dict(options)
-    plant_settings(case.old, acls_of(case)[0])
-    plant_secrets(case.old, acls_of(case)[1])
-
-
-# ---- pasting a command ----
-
-def command_in(line):
-    found = re.search(r"kvmirror (sync .*)", line)
-    return found and found[1]
-
-
-def first_command(screen):
-    commands = [command for command in map(command_in, screen.splitlines()) if command and "--dry-run" not in command]
-    if not commands:
+def lose_secrets(case, lose):
+    screen, primary = lose(case)
+    if not commands_in(screen):
         raise Failure(f"no command is printed: {screen}")
-    return shlex.split(commands[0])
+    return commands_in(screen)[0], primary
 
 
-def warns(stderr):
-    return any("warning" in line for line in acl_lines(stderr))
+def healthy(case, lose):
+    plant(case.old)
+    rights = access(case.old)
+    words, primary = lose_secrets(case, lose)
+    case.run(*words, program="KVMIRROR")
+    expect_access(case, primary, rights)
 
 
-def is_write(request):
-    """Does it create, delete or set one of the tree's keys, alone or in a transaction?"""
-    return int.from_bytes(request[8:12], "big") in (1, 2, 5, 14, 15) and re.search(rb"/(secret|vault|setting)", request)
-
-
-def paste(case, words, tree, must_warn):
-    """Runs the dry run, and then the command. A relay looks at the command's output before it passes on each write."""
-    dry_run = case.run(*words, "--dry-run", program="KVMIRROR").stderr
-    case.expect(warns(dry_run) == must_warn, f"the dry run {'is silent' if must_warn else 'warns'}: {words}: {dry_run}")
-
-    errors, before_writes, relay = case.folder / "pasted.err", [], Relay(tree.address)
-    relay.before_each_request = lambda request: is_write(request) and before_writes.append(errors.read_text())
-    words = [word.replace(f"//{tree.address}", f"//{relay.address}") for word in words]
-    with errors.open("w") as file:
-        code = case.spawn("KVMIRROR", words, file).wait(PATIENCE_S)
-    if code != 0 or not before_writes:
-        raise Failure(f"{words} has {'failed' if code else 'written nothing'}: {errors.read_text()}")
-    if must_warn:
-        case.expect(warns(before_writes[0]), f"no warning comes before the first write: {words}: {errors.read_text()}")
-    else:
-        case.expect(not warns(errors.read_text()), f"the command warns: {words}: {errors.read_text()}")
-
-
-def expect_warning_beside_commands(case, name, screen, must_warn):
-    lines = [line for line in screen.splitlines() if command_in(line) or not ABOUT_OTHER_ACLS.search(line)]
-    for number, line in enumerate(lines):
-        if command_in(line):
-            around = "\n".join(lines[max(0, number - LINES_BESIDE):number + LINES_BESIDE + 1])
-            if bool(acl_lines(around)) != must_warn:
-                case.expect(False, f"{name} has {'no' if must_warn else 'a'} warning beside the command:\n{around}")
-                return
-
-
-def bring_back(case, lose, options):
-    plant(case, options)
-    before = access(case.old)
-    loss = lose(case)
-    must_warn = "digest" in options and not loss.has_acls
-    for name, screen in loss.screens.items():
-        expect_warning_beside_commands(case, name, screen, must_warn)
-    paste(case, loss.command(), loss.primary, must_warn)
-    case.expect(all(map(loss.primary.has, ("/secret", "/vault/key"))), "the secrets are not back")
-    damage = harm(before, access(loss.primary))
-    case.expect(bool(damage) == must_warn, f"the secrets are {'still' if must_warn else 'no longer'} protected: {damage}")
-
-
-def bring_back_to_root(case, lose):
+def root(case, lose):
     with at_roots(case):
-        bring_back(case, lose, URIS["copy"])
+        healthy(case, lose)
 
 
-def way(*uris, root=False):
-    """Adds a row for each kind of URI: those that are named, and the three usual ones."""
+def rights_of_new_tree(case):
+    model = Tree(case.old.server, f"{case.old.prefix}-model")
+    plant(model)
+    return access(model)
+
+
+def login_replaced(case, lose):
+    """The command refuses, and names the settings that decide."""
+    plant(case.old, FORMER_APP)
+    words, primary = lose_secrets(case, lose)
+    for key in filter(primary.has, ["", *SETTINGS]):
+        primary.set_acl(key, public(APP))
+    refusal = case.run(*words, program="KVMIRROR", codes=(1,))
+    expect_no_leak(case, primary, rights_of_new_tree(case))
+    case.expect_words(refusal.stdout + refusal.stderr, "acls=copy")
+    case.run(*(f"{word}&acls=copy" if word == primary.uri() else word for word in words), program="KVMIRROR")
+    case.expect_acl(primary, "/secret", private(FORMER_APP))
+
+
+def way(*situations):
     def add(lose):
-        for name in "copy", "login", "no_login", *uris:
-            ROWS[f"{lose.__name__}-{name}"] = bring_back, (lose, URIS[name])
-        if root:
-            ROWS[f"{lose.__name__}-root"] = bring_back_to_root, (lose,)
+        for situation in healthy, *situations:
+            ROWS[f"{lose.__name__}-{situation.__name__}"] = situation, (lose,)
         return lose
     return add
 
 
-def screens(case):
-    """Each variant of `status`, and each record of the log."""
-    found = {"status in a pipe": case.command("status", "app", codes=range(3))}
-    for variant in "status", "status app", "status --verbose", "status app --list replaced":
-        found[variant] = on_terminal(case, *variant.split(), codes=range(3))
-    return found | {f"log record {number}": line for number, line in enumerate(case.agent.log.read_text().splitlines())}
+def status(case):
+    return case.command("status", "app", codes=range(3))
 
 
 # ---- files that a route saves ----
 
 def restore_older_source(case):
     """A prefix that was created again while kvmirror was not looking counts as a restore."""
+    acl = case.old.acl("")
     wipe(case.old)
-    plant_settings(case.old, acls_of(case)[0])
+    plant_settings(case.old, acl)
 
 
-@way("open", "no_inherit")
+@way(login_replaced)
 def rollback(case):
     case.settings |= {"rollback": "follow", "max_delete": "100%"}
     case.start()
     with agent_stopped(case):
         restore_older_source(case)
     case.wait()
-    return Loss(screens(case), case.old)
-
-
-@way()
-def rollback_without_agent(case):
-    rollback(case)
-    case.agent.stop()
-    return Loss(screens(case), case.old)
+    return status(case), case.old
 
 
 @way()
 def rollback_and_failover(case):
     rollback(case)
     case.command("failover", "app", "--force")
-    return Loss(screens(case), case.new)
+    return status(case), case.new
 
 
-@way(root=True)
+@way(root, login_replaced)
 def conflict(case):
     case.start()
     for key in "/secret", "/vault/key":
@@ -167,16 +101,15 @@ def conflict(case):
     case.reconcile()
     delete_secrets(case.old)
     case.wait()
-    return Loss(screens(case), case.old)
+    return status(case), case.old
 
 
 @way()
 def conflict_and_cutover(case):
     conflict(case)
     case.cutover()
-    found = screens(case)
-    file = re.search(r"\S+-replaced\.sqlite", found["status app --list replaced"])[0]
-    return Loss({name: screen.replace("sqlite:FILE", f"sqlite:{file}") for name, screen in found.items()}, case.new)
+    file = re.search(r"\S+-replaced\.sqlite", case.command("status", "app", "--list", "replaced"))[0]
+    return status(case).replace("sqlite:FILE", f"sqlite:{file}"), case.new
 
 
 @way()
@@ -186,22 +119,21 @@ def routine_save(case):
     case.start()
     delete_secrets(case.old)
     case.wait()
-    plant_secrets(case.old, acls_of(case)[1], b"default")
+    plant_secrets(case.old, private(), b"default")
     case.wait()
     delete_secrets(case.old)
-    return Loss(screens(case), case.old)
+    return status(case), case.old
 
 
-@way()
+@way(login_replaced)
 def released_hold(case):
     case.start()
     with agent_stopped(case):
         restore_older_source(case)
-    await_hold(case)
-    release = re.search(r"kvmirror (ctl release .*)", case.command("status", "app", codes=range(3)))[1]
-    released = case.run(*shlex.split(release)).stdout
+    case.await_hold()
+    case.release()
     case.wait()
-    return Loss(screens(case) | {"ctl release": released}, case.old)
+    return status(case), case.old
 
 
 @way()
@@ -211,130 +143,139 @@ def held_deletes(case):
     case.start()
     with agent_stopped(case):
         wipe(case.old)
-        case.old.create("", acl=acls_of(case)[0])
-        case.old.create(SETTINGS[0], b"value", acls_of(case)[0])
-        plant_secrets(case.old, acls_of(case)[1], b"older")
-    await_hold(case)
+        case.old.create("", acl=public())
+        case.old.create(SETTINGS[0], b"value", public())
+        plant_secrets(case.old, private(), b"older")
+    case.await_hold()
     await_that("the secrets are replaced", lambda: case.new.value("/secret") == case.new.value("/vault/key") == b"older")
-    found = screens(case)
+    screen = status(case)
     delete_secrets(case.old)
-    return Loss(found, case.old)
+    return screen, case.old
 
 
 # ---- files that a command saves ----
 
-@way("open", root=True)
+@way(root, login_replaced)
 def rejoin_file(case):
+    acl = case.old.acl("/secret")
     delete_secrets(case.old)
     case.start()
     case.command("failover", "app", "--force")
-    plant_secrets(case.old, acls_of(case)[1])
+    plant_secrets(case.old, acl)
     result = case.command("failover", "app", "--rejoin")
     case.wait("app-back")
-    return Loss({"the rejoin": result} | screens(case), case.new)
+    return result, case.new
 
 
-@way("open")
+@way(login_replaced)
 def refill_undo(case):
+    acl = case.old.acl("/secret")
     delete_secrets(case.old)
     case.start()
     with agent_stopped(case):
         restore_older_source(case)
         case.old.set(SETTINGS[0], b"older")
-        plant_secrets(case.old, acls_of(case)[1])
-    await_hold(case)
+        plant_secrets(case.old, acl)
+    case.await_hold()
     result = case.command("refill", "app", "--delete", "all")
     case.wait()
-    return Loss({"the refill": result} | screens(case), case.old)
-
-
-@way("open", "no_inherit")
-def sync_file(case):
-    """The secrets were the target's own."""
-    delete_secrets(case.old)
-    plant_settings(case.new, acls_of(case)[0])
-    plant_secrets(case.new, acls_of(case)[1])
-    return Loss({"sync": case.sync(case.old.uri(), case.new.uri(), "--delete", "all", "--max-delete", "100%")}, case.new)
+    return result, case.old
 
 
 @way()
+def sync_file(case):
+    """The secrets were the target's own."""
+    delete_secrets(case.old)
+    plant(case.new)
+    return case.sync(case.old.uri(), case.new.uri(), "--delete", "all", "--max-delete", "100%"), case.new
+
+
+@way(login_replaced)
 def sync_rollback(case):
     case.settings |= {"rollback": "follow", "max_delete": "100%"}
     case.sync(case.old.uri(), case.new.uri())
     restore_older_source(case)
-    return Loss({"sync": case.sync(case.old.uri(), case.new.uri())}, case.old)
+    return case.sync(case.old.uri(), case.new.uri()), case.old
 
 
 # ---- histories and targets ----
 
-def copies_acls(case):
-    return case.old.options.get("acls") == "copy"
+BACKUP, NEWEST = "sqlite:backup.db?history=1d", "sqlite:backup.db?at=0s"
 
 
-@way("open", "no_inherit", root=True)
+@way(root, login_replaced)
 def history(case):
-    words = case.old.uri(), "sqlite:backup.db?history=1d", "--state", "backup.state"
-    case.sync(*words)
+    case.sync(case.old.uri(), BACKUP)
     delete_secrets(case.old)
-    case.sync(*words)
+    case.sync(case.old.uri(), BACKUP)
     screen = case.run("store", "history", "sqlite:backup.db").stderr
-    filled_in = re.sub(r" --include \S+", "", screen).replace("at=MOMENT", "at=r1")
-    return Loss({"store history": filled_in}, case.old, copies_acls(case))
+    return re.sub(r" --include \S+", "", screen).replace("at=MOMENT", "at=r1"), case.old
 
 
-@way("open")
+@way()
 def delete_never(case):
     case.settings["delete"] = "never"
-    case.old.create_all((f"/vault/{number}", b"password", acls_of(case)[1]) for number in range(100))
+    case.old.create_all((f"/vault/{number}", b"password", private()) for number in range(100))
     case.start()
     delete_secrets(case.old)
-    await_that("status offers to copy back", lambda: command_in(case.command("status", "app", codes=range(3))))
-    return Loss(screens(case), case.old, copies_acls(case))
+    await_that("status offers to copy back", lambda: commands_in(status(case)))
+    return status(case), case.old
 
 
 @way()
 def sync_copy_back(case):
     """A single `sync` has no agent that could refill the source."""
-    words = case.old.uri(), case.new.uri()
-    case.sync(*words)
+    case.sync(case.old.uri(), case.new.uri())
     restore_older_source(case)
-    return Loss({"sync": case.sync(*words, codes=(1,))}, case.old, copies_acls(case))
+    return case.sync(case.old.uri(), case.new.uri(), codes=(1,)), case.old
 
 
 # ---- commands that a person types ----
 
-@row
+def export_tree(case):
+    (case.folder / "export.json").write_text(case.run("store", "tree", case.old.uri(), "--json").stdout)
+
+
+@way(login_replaced)
 def export(case):
-    plant(case, URIS["login"])
-    (case.folder / "export.json").write_text(case.run("store", "tree", case.old.uri(), "--format", "consul").stdout)
+    export_tree(case)
     delete_secrets(case.old)
-    paste(case, ["sync", "file:export.json", case.old.uri()], case.old, must_warn=True)
+    return f"kvmirror sync file:export.json '{case.old.uri()}'", case.old
 
 
-@rows(missing_keys=["--delete", "never", "--conflict", "target-wins"], ordinary_mirror=[])
-def typed_copy(case, options):
-    """The source is open, so the route has no dropped ACLs to warn of."""
-    plant(case, URIS["no_login"])
-    case.new.options = DIGEST
-    paste(case, ["sync", case.old.uri(), case.new.uri(), *options], case.new, must_warn=bool(options))
+@way()
+def export_to_new_store(case):
+    export_tree(case)
+    return f"kvmirror sync file:export.json '{case.new.uri()}'", case.new
 
 
-# ---- --quiet ----
+@row
+def restore_over_replaced_login(case):
+    """The znodes exist, and have the new login."""
+    plant(case.old, FORMER_APP)
+    case.sync(case.old.uri(), BACKUP)
+    protect(case.old)
+    case.old.set("/secret", b"newer")
+    rights = access(case.old)
+    case.expect_words(case.refused_sync(NEWEST, case.old.uri()), "acls=copy", "inherit_acls=yes")
+    expect_access(case, case.old, rights)
 
-@rows(saved_values=(conflict, True), history=(history, True), delete_never=(delete_never, False))
-def quiet_create(case, variant):
-    lose, must_warn = variant
-    plant(case, URIS["login"])
-    loss = lose(case)
-    paste(case, [*loss.command(), "--quiet"], loss.primary, must_warn)
+    case.old.options["inherit_acls"] = "yes"
+    case.sync(NEWEST, case.old.uri())
+    case.expect(case.old.value("/secret") == b"password", "the secret is not restored")
+    expect_access(case, case.old, rights)
 
 
-@rows(saved_values=conflict, history=history)
-def quiet_overwrite(case, lose):
-    """The secrets exist again, so they keep their ACLs."""
-    plant(case, URIS["login"])
-    before = access(case.old)
-    words = [word for word in lose(case).command() if word not in ("--conflict", "target-wins")]
-    plant_secrets(case.old, private(), b"default")
-    paste(case, [*words, "--quiet"], case.old, must_warn=False)
-    case.expect(access(case.old) == before, f"the command has changed who may do what: {harm(before, access(case.old))}")
+@rows(inherit=({"inherit_acls": "yes"}, private()), open=({"acls": "open"}, OPEN))
+def restore_without_acls(case, variant):
+    """Nothing shows how protected the znodes were, so none is created until the URI chooses."""
+    options, acl = variant
+    plant(case.old)
+    case.sync(f"{case.old.uri()}&acls=open", BACKUP)
+    case.new.create("", acl=private())
+    case.expect_words(case.refused_sync(NEWEST, case.new.uri()), "inherit_acls=yes", "acls=open")
+    case.expect(case.new.keys() == [""], f"the restore has created {case.new.keys()}")
+    case.new.options |= options
+    case.sync(NEWEST, case.new.uri())
+    for key in SECRETS:
+        case.expect_acl(case.new, key, acl)

@@ -5,13 +5,15 @@ A method named expect* notes what is wrong, and lets the row go on. A Failure en
 import json
 import os
 import pathlib
+import re
+import shlex
 import subprocess
 import time
 
 from znodes import PASSWORD, Tree, describe
 
 PATIENCE_S = 90
-SECRETS = {"LOGIN": f"kvmirror:{PASSWORD}", "SECOND_LOGIN": f"second:{PASSWORD}", "PASSWORD": PASSWORD}
+SECRETS = {"LOGIN": f"kvmirror:{PASSWORD}", "SECOND_LOGIN": f"second:{PASSWORD}", "PASSWORD": PASSWORD, "ETCD_PASSWORD": "mpw"}
 ROWS = {}  # name -> (function, its arguments after the case)
 
 
@@ -33,11 +35,11 @@ def rows(**variants):
     return add
 
 
-def await_that(what, condition):
-    deadline, pause = time.monotonic() + PATIENCE_S, 0.05
+def await_that(what, condition, patience_s=PATIENCE_S):
+    deadline, pause = time.monotonic() + patience_s, 0.05
     while not (result := condition()):
         if time.monotonic() > deadline:
-            raise Failure(f"waited {PATIENCE_S} s in vain until {what}")
+            raise Failure(f"waited {patience_s} s in vain until {what}")
         time.sleep(pause)
         pause = min(1, pause * 1.5)
     return result
@@ -46,8 +48,12 @@ def await_that(what, condition):
 class Agent:
     def __init__(self, case, name, settings):
         self.case, self.conf, self.log = case, case.folder / f"{name}.yaml", case.folder / f"{name}.out"
-        self.conf.write_text(json.dumps({"state": f"{name}.state", **settings}, indent=1))
-        self.process = None
+        self.settings, self.process = {"state": f"{name}.state"}, None
+        self.configure(**settings)
+
+    def configure(self, **settings):
+        self.settings |= settings
+        self.conf.write_text(json.dumps(self.settings, indent=1))
 
     def start(self):
         with self.log.open("a") as log:
@@ -106,6 +112,13 @@ class Case:
         done = self.run("sync", source, target, "--meta-prefix", self.meta_prefix, *words, codes=codes, program="KVMIRROR")
         return done.stdout + done.stderr
 
+    def refused_sync(self, source, target):
+        """Also returns the quarantine, if `sync` refers to it."""
+        printed = self.sync(source, target, codes=(1, 3))
+        for words in re.findall(r"kvmirror (status .* --list quarantine)", printed):
+            printed += self.run(*shlex.split(words), codes=range(3)).stdout
+        return printed
+
     def route(self, name, source, target):
         return {"name": name, "source": source, "target": target, "meta_prefix": self.meta_prefix,
                 **self.settings}
@@ -121,6 +134,12 @@ class Case:
         self.launch(*routes, **top_level)
         self.wait()
 
+    def restart(self):
+        """The agent keeps its state file. The route gets the present URIs and settings."""
+        self.agent.stop()
+        self.agent.configure(routes=[self.route("app", self.old.uri(), self.new.uri())])
+        self.agent.start()
+
     def command(self, *words, codes=(0,)):
         done = self.run(*words, "-c", self.agent.conf, codes=codes)
         return done.stdout + done.stderr
@@ -132,11 +151,27 @@ class Case:
         self.command("ctl", "reconcile", route)
         self.wait(route)
 
-    def cutover(self, *words):
-        return self.command("cutover", "app", "--freeze", "true", "--quiet", "200ms", *words)
+    def cutover(self, *words, codes=(0,)):
+        return self.command("cutover", "app", "--freeze", "true", "--quiet", "200ms", *words, codes=codes)
 
     def status(self, route="app"):
         return self.agent.statuses()[route]
+
+    def listed(self, route="app"):
+        """The reasons of the quarantine, by key."""
+        lines = self.run("status", route, "--list", "quarantine", "-c", self.agent.conf, codes=range(3)).stdout.splitlines()
+        return dict(line.split("\t", 1) for line in lines)
+
+    def await_listed(self, key, route="app"):
+        return await_that(f"{key} is listed", lambda: self.listed(route).get(key))
+
+    def await_hold(self):
+        await_that("the route is held", lambda: (status := self.status())["phase"] == "HELD" or status["held_keys"])
+
+    def release(self):
+        """With the command that `status` offers."""
+        offered = re.search(r"kvmirror (ctl release .*)", self.command("status", "app", codes=range(3)))
+        self.run(*shlex.split(offered[1]))
 
     def await_znode(self, tree, key):
         await_that(f"{tree.prefix}{key} exists", lambda: tree.has(key))
@@ -146,6 +181,10 @@ class Case:
     def expect(self, is_right, fault):
         if not is_right and fault not in self.faults:
             self.faults.append(fault)
+
+    def expect_words(self, text, *words):
+        missing = [word for word in words if word not in text]
+        self.expect(not missing, f"{missing} is not in: {text}")
 
     def expect_acl(self, tree, key, acl):
         found = tree.acl(key)

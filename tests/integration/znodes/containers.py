@@ -1,15 +1,16 @@
 """After a switch, the ZooKeeper that the application has left removes an empty container, which it still uses at the other one."""
 from case import await_that, row, rows
-from relay import Relay
+from relay import behind_relay
 from znodes import OPEN, own_acl
 
 QUEUE, JOB, NEXT_JOB, KEY = "/queue", "/queue/job", "/queue/next", "/key"
-ACLS = {"protected": "copy", "open": "open"}
+ACLS = {"protected": {}, "open": {"acls": "open"}}  # options of both URIs
 
 
 def drain_after_cutover(case, acls):
     case.settings["conflict"] = "stop"
-    case.old.options["acls"] = case.new.options["acls"] = acls
+    for tree in case.old, case.new:
+        tree.options |= acls
     case.old.create("")
     case.old.create(KEY, b"value")
     case.old.create_container(QUEUE)
@@ -45,7 +46,7 @@ def expect_no_report(case):
 def switch_back(case, acls):
     case.cutover("--back")
     case.expect(case.old.value(QUEUE) == b"", f"the container has become {case.old.value(QUEUE)}")
-    case.expect_acl(case.old, QUEUE, own_acl(QUEUE) if acls == "copy" else OPEN)
+    case.expect_acl(case.old, QUEUE, OPEN if acls else own_acl(QUEUE))
 
 
 @rows(**ACLS)
@@ -75,14 +76,19 @@ def container_returns_just_before_switch(case, acls):
 @row
 def container_returns_during_look(case):
     """The job comes just before the comparison, which then races with the route's second copy of the container."""
-    relay = Relay(case.new.address, case.new.prefix + KEY)
-    case.new.address = relay.address
-    drain_after_cutover(case, "copy")
+    relay = behind_relay(case.new)
+    drain_after_cutover(case, {})
     expect_no_report(case)
-    relay.before_next_request = lambda: case.new.create(NEXT_JOB, b"job")
+
+    def add_job_once(request):
+        if (case.new.prefix + KEY).encode() in request:
+            relay.before_each_request = None
+            case.new.create(NEXT_JOB, b"job")
+
+    relay.before_each_request = add_job_once
     case.command("cutover", "app", "--back", "--dry-run")
     case.expect(case.new.has(NEXT_JOB), "the dry run has not read the key at the primary")
-    switch_back(case, "copy")
+    switch_back(case, {})
 
 
 @rows(**ACLS)
@@ -94,26 +100,19 @@ def value_is_deleted(case, acls):
 
 @row
 def primary_is_down(case):
-    """Only the primary can show that a missing znode was empty. The other keys are judged without it."""
-    relay = Relay(case.new.address, "/")
-    case.new.address = relay.address
+    """The ledger alone shows that the missing znode was empty."""
+    relay = behind_relay(case.new)
     case.new.options |= {"timeout_ms": 2000}
-    drain_after_cutover(case, "copy")
+    drain_after_cutover(case, {})
     case.agent.stop()
     relay.is_down = True
     case.agent.start()
-    case.old.set(KEY, b"edited")
-    await_that("the edit is reported", lambda: reported_keys(case) == [KEY])
-    case.expect("primary" in str(case.status()["old_store"]["unchecked"]), "status does not say what is unchecked")
-
-    relay.is_down = False
-    await_that("the container is judged", lambda: case.status()["old_store"]["unchecked"] is None)
-    case.expect(reported_keys(case) == [KEY], f"status reports {reported_keys(case)}")
+    expect_no_report(case)
 
 
 @rows(value=b"a client's", null=None)
 def container_is_written(case, data):
-    drain_after_cutover(case, "copy")
+    drain_after_cutover(case, {})
     add_job(case)
     await_empty_data(case)
     case.old.set(QUEUE, data)
@@ -158,7 +157,8 @@ def verify_finds_what_no_server_removes(case, acls):
 
 def drain_after_switch_back(case, acls, **top_level):
     case.settings["conflict"] = "stop"
-    case.old.options["acls"] = case.new.options["acls"] = acls
+    for tree in case.old, case.new:
+        tree.options |= acls
     case.old.create("")
     case.old.create(KEY, b"value")
     case.start(**top_level)
@@ -179,7 +179,7 @@ def switch_again(case, acls):
     case.expect_fine()
     case.cutover()
     case.expect(case.new.value(QUEUE) == b"", f"the container has become {case.new.value(QUEUE)}")
-    case.expect_acl(case.new, QUEUE, own_acl(QUEUE) if acls == "copy" else OPEN)
+    case.expect_acl(case.new, QUEUE, OPEN if acls else own_acl(QUEUE))
 
 
 @rows(**ACLS)
@@ -210,10 +210,10 @@ def second_cutover_after_another_job(case, acls):
 @row
 def second_cutover_by_other_agent(case):
     """It has no state file, and learns of the switch back from the mark."""
-    drain_after_switch_back(case, "copy", ha={"ttl": "10s"})
+    drain_after_switch_back(case, {}, ha={"ttl": "10s"})
     case.agent.stop()
     case.start(ha={"ttl": "10s"})
-    switch_again(case, "copy")
+    switch_again(case, {})
 
 
 @rows(**ACLS)

@@ -1,20 +1,19 @@
 """When a following route passes counters on, which ones, and at what cost."""
 import concurrent.futures
 import copy as copying
-import json
 import time
 
 from kazoo.protocol.serialization import Create, Delete
 
 from case import await_that, row, rows
-from drawing import (OLD_PARENTS, PARENTS, READERS, SLOW_READ_S, UNCHANGING, Backup, Standby, Style, await_read, backup, behind_relay,
+from drawing import (CLOCK, LOCK, OLD_PARENTS, PARENTS, PROTECTED, READERS, SLOW_READ_S, UNCHANGING, Backup, Standby, await_read, backup,
                      create_parents, draw, draw_everywhere, expect_arrival, expect_new_numbers, follow, kill, prepare,
                      slow_down_readings, standby)
-from znodes import OPEN, grant
+from relay import behind_relay
+from znodes import OPEN
 
-LOCK, CLOCK = "/table/lock", "/table/clock"
 each_copy = rows(**{f"{kind.__name__}_{name}": (kind, style) for kind in (standby, backup) for name, style in READERS.items()})
-each_backup = rows(**READERS, **{f"{name}_acls": style._replace(copies_acls=True) for name, style in READERS.items()})
+each_backup = rows(**READERS, protected=PROTECTED)
 
 
 def start(case, variant, parents=OLD_PARENTS):
@@ -96,30 +95,15 @@ def target_is_cut_off(case, style):
 
 
 @row
-def refusal_is_logged(case):
-    copy, _ = start(case, (standby, Style()), [LOCK, CLOCK])
-    let_counters_pass(case, copy)
-    case.new.set_acl(LOCK, grant("world", "anyone", "rw"))
-    draw(case.old, [LOCK])
-    await_that("the log names the parent", lambda: f"{LOCK}: no permission" in case.agent.log.read_text())
-    failover = case.command("failover", "app", "--force", "--dry-run")
-    case.expect(f"{LOCK}: no permission" in failover, f"the failover does not name the counter: {failover}")
-
-
-@row
-def transient_parent_is_not_raised_far(case):
-    """Each job would cost as many steps as the queue has ever had jobs."""
-    queue, child = "/table/queue-null", "/table/queue-null/job"
-    prepare(case, Style(), [queue, CLOCK])
+def transient_parent_is_not_created(case):
+    """With `data`, nothing would delete the copy of an empty parent. So a following route leaves out one that has had few children."""
+    queue = "/table/queue-null"
+    prepare(case, READERS["fast"], [queue, CLOCK])
     case.old.options |= {"data": "nonempty"}
-    case.old.commit(2000 * [Create(case.old.prefix + child, b"", OPEN, flags=0), Delete(case.old.prefix + child, version=-1)])
     copy, _ = follow(case, standby)
+    draw(case.old, [queue])
     let_counters_pass(case, copy)
-    case.old.create(child, b"job", OPEN)
-    case.await_znode(case.new, child)
-    let_counters_pass(case, copy)
-    case.expect(copy.counter(queue) == 1, f"the queue's counter was raised to {copy.counter(queue)}")
-    case.expect("`data`" in case.command("failover", "app", "--force", "--dry-run"), "the failover does not mention the option")
+    case.expect_gone(case.new, queue)
 
 
 # ---- two routes with the same source URI share one store ----
@@ -141,9 +125,7 @@ def start_two(case, variant):
 
 
 def remove_route(case, name):
-    settings = json.loads(case.agent.conf.read_text())
-    settings["routes"] = [route for route in settings["routes"] if route["name"] != name]
-    case.agent.conf.write_text(json.dumps(settings))
+    case.agent.configure(routes=[route for route in case.agent.settings["routes"] if route["name"] != name])
     case.command("ctl", "reload")
     await_that(f"{name} is removed", lambda: case.status(name)["phase"] == "UNCONFIGURED")
 
@@ -214,7 +196,7 @@ def empty_queue_at_cutover(case, style):
 def excluded_parent(case, filters):
     case.settings |= filters
     case.new.client.ensure_path(case.new.prefix + LOCK)
-    copy, _ = start(case, (standby, Style()), [LOCK, CLOCK])
+    copy, _ = start(case, (standby, READERS["fast"]), [LOCK, CLOCK])
     draw(case.old, [LOCK])
     let_counters_pass(case, copy)
     case.cutover()
@@ -351,7 +333,7 @@ def cost_of_locks(case, variant):
     """Both routes see each step by itself, so the load of the machine does not decide how many events one read covers."""
     style, lock = variant
     prepare(case, style, [lock, CLOCK])
-    plain, keeping = MeteredRoute(case, sibling(case.new)), MeteredRoute(case, case.new, counters="keep")
+    plain, keeping = MeteredRoute(case, sibling(case.new), counters="drop"), MeteredRoute(case, case.new)
     began = time.monotonic()
     raises = []
     plain.relays[1].before_each_request = lambda request: b"kvmirror-counter" in request and raises.append(request)
@@ -373,7 +355,7 @@ def cost_of_locks(case, variant):
     case.expect(at_source < LOCKS / 4, f"{LOCKS} locks cost the source {at_source} more requests")
     # The manual promises three requests a second, however many locks are taken.
     case.expect(at_target < 3 * seconds + LOCKS / 4, f"{LOCKS} locks in {seconds:.0f} s cost the target {at_target} more requests")
-    case.expect(not raises and plain.target.stat(lock).cversion == 0, "the route without `counters: keep` has raised a counter")
+    case.expect(not raises and plain.target.stat(lock).cversion == 0, "the route with `counters: drop` has raised a counter")
 
 
 @rows(**READERS)
@@ -388,8 +370,9 @@ def idle_parent_is_left_alone(case, style):
 
 @each_copy
 def rate_limit_does_not_apply(case, variant):
-    """At that rate, the skipped numbers would take much longer than the row waits for them."""
-    case.settings |= {"limit": "all"}
+    """At that rate, the skipped numbers would take much longer than the row waits for them. A standby obeys only `limit: all`."""
+    if variant[0] is backup:
+        case.settings |= {"limit": "all"}
     copy, _ = start(case, variant, [LOCK])
     case.command("ctl", "limit", "app", "--max-writes", "1")
     child, numbers = f"{case.old.prefix}{LOCK}/child", 500

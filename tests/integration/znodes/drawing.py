@@ -4,42 +4,42 @@ A whole reading of the source refreshes every counter, and would hide that the r
 a row neither runs `kvmirror wait` nor restarts a route that can reach its source. It awaits the counter in the copy instead.
 """
 import contextlib
-import os
 import sqlite3
 import time
 import typing
 
 from case import await_that
-from relay import Relay
+from relay import behind_relay
 from znodes import OPEN, own_acl
 
 ARRIVAL_S = 30  # a counter takes about a second
 SLOW_READ_S = 0.5  # a backup rests 100 times as long as a reading has taken, so longer than ARRIVAL_S
 UNCHANGING = "/unchanging"  # only a whole reading asks for this znode
-FAST = "auto" if os.environ.get("KVTEST_ZK") == "3.4" else "fast"
 
 # A null parent with a persistent child is a directory. The others are keys, at least while they are empty.
 SHAPES = {"valued": b"value", "null": None, "directory": None}
 KINDS = "ephemeral", "persistent"
 OLD_PARENTS, NEW_PARENTS = ([f"/table/{age}-{shape}-{kind}" for shape in SHAPES for kind in KINDS] for age in ("old", "new"))
+LOCK, CLOCK = "/table/lock", "/table/clock"
 PARENTS = ["", *OLD_PARENTS, *NEW_PARENTS]
 
 
 class Style(typing.NamedTuple):
-    reader: str = FAST
-    skips_leases: bool = True
-    copies_acls: bool = False
+    options: dict = {}  # of both URIs
+    skips_leases: bool = False
 
 
-READERS = {"fast": Style(), "general": Style("general")}
-STYLES = {name + suffix: style._replace(skips_leases=bool(suffix)) for name, style in READERS.items() for suffix in ("", "_skip")}
-BACKUP_STYLES = STYLES | {f"{name}_acls": style._replace(copies_acls=True) for name, style in STYLES.items()}
+# A route that skips leased keys does not raise a counter by copying them.
+READERS = {"fast": Style({}, True), "general": Style({"reader": "general"}, True)}
+PROTECTED = Style({"digest": "env:LOGIN"}, True)
+STYLES = {"default": Style(), "general": Style({"reader": "general"}), "protected": PROTECTED,
+          **{f"{name}_skip": style for name, style in READERS.items()}}
 
 
 # ---- the application ----
 
 def acl_for(tree, key):
-    return own_acl(key) if "acls" in tree.options else OPEN
+    return own_acl(key) if "digest" in tree.options else OPEN
 
 
 def create_parents(tree, parents):
@@ -112,16 +112,10 @@ class Backup:
 
 # ---- setting a row up ----
 
-def behind_relay(tree):
-    relay = Relay(tree.address)
-    tree.address = relay.address
-    return relay
-
-
 def prepare(case, style, parents=OLD_PARENTS):
     """Fills the old tree. Each parent has given out numbers already."""
     for tree in case.old, case.new:
-        tree.options = (tree.options if style.copies_acls else {}) | {"reader": style.reader}
+        tree.options = dict(style.options)
     if style.skips_leases:
         case.settings |= {"leases": "skip"}
     case.old.create("", acl=acl_for(case.old, ""))
@@ -129,8 +123,13 @@ def prepare(case, style, parents=OLD_PARENTS):
     draw(case.old, ["", *parents])
 
 
+def age(case, relay, parent, steps):
+    """Through the relay, the old parent seems to have had so many more children. Returns the last number that it would have given out."""
+    relay.fake_cversion(case.old.stat(parent), lambda cversion, children: cversion + 2 * steps)
+    return next_number(case.old.stat(parent)) + steps - 1
+
+
 def standby(case):
-    case.settings |= {"counters": "keep"}
     return Standby(case.new)
 
 

@@ -11,17 +11,18 @@ from kazoo.exceptions import ConnectionLoss
 from kazoo.protocol.serialization import Create, Delete
 
 from case import await_that, row
-from drawing import (Backup, Standby, Style, await_read, create_parents, draw_one, expect_arrival, expect_new_numbers, next_number, prepare,
-                     standby)
+from drawing import (READERS, Backup, Standby, await_read, create_parents, draw_one, expect_arrival, expect_new_numbers, follow,
+                     next_number, prepare, standby)
 from znodes import OPEN
 
 SAMPLE = []
+NOT_ON_3_4 = "burst"  # it would need a watch for each parent
 
 
-# ---- a burst over more parents than a route keeps in memory ----
+# ---- a burst over many parents ----
 
 BURST_PARENTS = 100_000
-BURST_PATIENCE_S = 600  # a whole reading takes the overflow, and begins after about a minute
+BURST_PATIENCE_S = 600
 MOST_GROWTH_MB = 16
 
 
@@ -45,14 +46,43 @@ def draw_in_bulk(tree, parents, number):
             Delete(f"{tree.prefix}{parent}/n-{number:010}", version=-1)))
 
 
-@row
-def burst(case):
-    """Changes keep arriving, the agent needs little more memory than for its first copy, and no counter is lost."""
+def create_many_parents(case, count):
     groups = [f"/table/group-{number}" for number in range(100)]
-    parents = [f"{group}/parent-{number}" for group in groups for number in range(BURST_PARENTS // len(groups))]
-    prepare(case, Style(), groups)
+    parents = [f"{group}/parent-{number}" for group in groups for number in range(count // len(groups))]
+    prepare(case, READERS["fast"], groups)
     for chunk in chunks(parents):
         create_parents(case.old, chunk)
+    return parents
+
+
+def await_counters(tree, parents, number):
+    """Like await_that, with more patience. Returns whether all have arrived."""
+    deadline, behind = time.monotonic() + BURST_PATIENCE_S, chunks(parents)
+    while behind and time.monotonic() < deadline:
+        if all_have_reached(tree, behind[-1], number):
+            behind.pop()
+        else:
+            time.sleep(0.5)
+    return not behind
+
+
+@row
+def burst_before_failover(case):
+    """The source dies as soon as the route has read the burst, so no listing can make up for a counter that it has dropped."""
+    parents = create_many_parents(case, 20_000)
+    copy, relay = follow(case, standby)
+    draw_in_bulk(case.old, parents, 0)
+    await_read(case.old, copy)
+    relay.cut()
+    case.expect(await_counters(case.new, parents, 1), "some counters have not arrived")
+    case.command("failover", "app", "--force")
+    expect_new_numbers(case, case.new, dict.fromkeys(parents[::1000], 0))
+
+
+@row
+def burst_memory(case):
+    """Changes keep arriving, the agent needs little more memory than for its first copy, and no counter is lost."""
+    parents = create_many_parents(case, BURST_PARENTS)
     copy = standby(case)
     case.start()
     peaks, rounds = [peak_mb(case.agent)], 3
@@ -61,15 +91,10 @@ def burst(case):
         await_read(case.old, copy)
         peaks.append(peak_mb(case.agent))
 
-    began, behind = time.monotonic(), chunks(parents)
-    while behind and time.monotonic() < began + BURST_PATIENCE_S:
-        if all_have_reached(case.new, behind[-1], rounds):
-            behind.pop()
-        else:
-            time.sleep(0.5)  # like await_that, with more patience
+    began = time.monotonic()
+    case.expect(await_counters(case.new, parents, rounds), "some counters have not arrived")
     peaks.append(peak_mb(case.agent))
     print(f"# burst: the counters took {time.monotonic() - began:.0f} s; peak memory in MB before, after each burst, and at last: {peaks}")
-    case.expect(not behind, "some counters have not arrived")
     case.expect(peaks[-1] - peaks[0] < MOST_GROWTH_MB, f"the agent's memory grows: {peaks}")
     expect_new_numbers(case, case.new, dict.fromkeys(parents[::1000], rounds - 1))
 
@@ -100,7 +125,7 @@ def despite_elections(function, *arguments):
 def elections(case):
     """The leader of each ensemble dies. Each parent is used only once, so no later number makes up for one that a route has missed."""
     parents = [f"/table/parent-{number}" for number in range(300)]
-    prepare(case, Style(), parents)
+    prepare(case, READERS["fast"], parents)
     general, second = copying.copy(case.old), copying.copy(case.new)
     general.options, second.prefix = {"reader": "general"}, f"{second.prefix}-2"
     file = Backup(case)

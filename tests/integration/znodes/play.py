@@ -1,4 +1,7 @@
-"""play.py TABLE PATTERN: runs rows side by side. TABLE is a module that adds them, and names a SAMPLE of them."""
+"""play.py TABLE PATTERN: runs rows side by side.
+
+TABLE is a module that adds them. It names a SAMPLE of them, and has a pattern for those that are NOT_ON_3_4.
+"""
 import concurrent.futures
 import contextlib
 import importlib
@@ -44,6 +47,8 @@ def main():
         sys.exit(f"no row matches {pattern}")
     if not pattern and not os.environ.get("KVTEST_LONG"):
         names = table.SAMPLE
+    if os.environ.get("KVTEST_ZK") == "3.4":
+        names = [name for name in names if not re.search(table.NOT_ON_3_4, name)]
     servers = Server("old"), Server("new")
     cases = {name: Case(name, number, *servers) for number, name in enumerate(names)}
     with concurrent.futures.ThreadPoolExecutor(ROWS_AT_ONCE) as pool:

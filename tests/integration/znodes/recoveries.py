@@ -4,9 +4,10 @@ Every row draws below all PARENTS while the route follows, and draws once more a
 """
 import json
 
-from case import await_that, row, rows
-from drawing import (BACKUP_STYLES, PARENTS, STYLES, Standby, Style, acl_for, await_read, backup, behind_relay, draw, draw_everywhere,
-                     expect_arrival, expect_new_numbers, follow, kill, prepare, recover, standby)
+from case import await_that, rows
+from drawing import (PARENTS, STYLES, Standby, acl_for, await_read, backup, draw, draw_everywhere, expect_arrival, expect_new_numbers,
+                     follow, kill, prepare, recover, standby)
+from relay import behind_relay
 
 
 def follow_and_draw(case, style, make_copy=standby, **top_level):
@@ -15,8 +16,8 @@ def follow_and_draw(case, style, make_copy=standby, **top_level):
     return copy, relay, draw_everywhere(case.old)
 
 
-def fail_over(case, *words, caveats=1):
-    recover(case, case.command, "failover", "app", "--force", *words, caveats=caveats)
+def fail_over(case, *words):
+    recover(case, case.command, "failover", "app", "--force", *words)
 
 
 # ---- switches ----
@@ -135,7 +136,7 @@ def ha_after_takeover(case, style):
 
 # ---- refills ----
 
-def lose_and_refill(case, relay, reason, caveats=1):
+def lose_and_refill(case, relay, reason):
     """While the route cannot see it, the source is wiped. It went back if it has an older value afterwards."""
     relay.cut()
     case.old.delete("")
@@ -146,7 +147,7 @@ def lose_and_refill(case, relay, reason, caveats=1):
     await_that("the route is held", lambda: case.status()["phase"] == "HELD")
     found = json.loads(case.run("refill", "app", "--dry-run", "--json", "-c", case.agent.conf).stdout)["reason"]
     case.expect(found == reason, f"the refill's reason is {found}")
-    recover(case, case.command, "refill", "app", caveats=caveats)
+    recover(case, case.command, "refill", "app")
 
 
 def refill(case, style, make_copy, reason):
@@ -166,12 +167,12 @@ def refill_standby_went_back(case, style):
     refill(case, style, standby, "source_went_back")
 
 
-@rows(**BACKUP_STYLES)
+@rows(**STYLES)
 def refill_backup_deletes_held(case, style):
     refill(case, style, backup, "deletes_held")
 
 
-@rows(**BACKUP_STYLES)
+@rows(**STYLES)
 def refill_backup_went_back(case, style):
     refill(case, style, backup, "source_went_back")
 
@@ -186,7 +187,7 @@ def restore(case, source, tree, last, *words):
     expect_new_numbers(case, tree, last)
 
 
-@rows(**BACKUP_STYLES)
+@rows(**STYLES)
 def restore_all(case, style):
     copy, _, last = follow_and_draw(case, style, backup)
     expect_arrival(case, copy, last)
@@ -194,7 +195,7 @@ def restore_all(case, style):
     restore(case, copy.uri("at=0s"), case.new, last)
 
 
-@rows(**BACKUP_STYLES)
+@rows(**STYLES)
 def restore_tree(case, style):
     """As in getting-keys-back.md."""
     copy, _, last = follow_and_draw(case, style, backup)
@@ -204,24 +205,3 @@ def restore_tree(case, style):
     case.old.delete("/table")
     case.wait()
     restore(case, copy.uri(f"at=r{moment}.."), case.old, last, "--include", "/table/**", "--include", "/table", "--conflict", "target-wins")
-
-
-# ---- without `counters: keep`, kvmirror promises nothing about the last numbers ----
-
-def plain_standby(case):
-    return Standby(case.new)
-
-
-@row
-def failover_without_keep(case):
-    _, relay, _ = follow_and_draw(case, Style(), plain_standby)
-    case.wait()
-    relay.cut()
-    fail_over(case, caveats=0)
-
-
-@rows(deletes_held="deletes_held", went_back="source_went_back")
-def refill_without_keep(case, reason):
-    _, relay, _ = follow_and_draw(case, Style(), plain_standby)
-    case.wait()
-    lose_and_refill(case, relay, reason, caveats=0)

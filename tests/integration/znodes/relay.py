@@ -1,11 +1,13 @@
-"""A relay in front of ZooKeeper. A row can cut the link, count kvmirror's requests, or step in before one of them."""
+"""A relay in front of ZooKeeper. A row can cut the link, count kvmirror's requests, step in before one of them, or fake a counter."""
 import collections
 import contextlib
+import re
 import socket
 import struct
 import threading
 
 GET_ACL, PING = 6, 11
+CVERSION_AT, CHILDREN_AT = 36, 56  # in a Stat
 
 
 def in_background(function, *arguments):
@@ -32,6 +34,8 @@ class Relay:
         self.is_down = False  # it closes new connections
         self.before_next_request = None  # a function
         self.before_each_request = None  # a function that gets the request's bytes
+        self.aliases = {}  # bytes in a request -> as many other bytes
+        self.cversions = {}  # the first bytes of a Stat -> a function, see fake_cversion()
         self.lock = threading.Lock()  # for the next two
         self.connections, self.opcodes = [], collections.Counter()
         self.listener = socket.create_server(("127.0.0.1", 0))
@@ -48,6 +52,13 @@ class Relay:
     def mend(self):
         self.is_down = False
 
+    def fake_cversion(self, stat, function):
+        """Answers show function(cversion, number of children) for that znode, until its value changes.
+
+        That also applies to the znodes that were created in the same transaction.
+        """
+        self.cversions = self.cversions | {struct.pack(">qqq", stat.czxid, stat.mzxid, stat.ctime): function}
+
     def counts(self):
         """The number of requests so far by opcode, without pings."""
         with self.lock:
@@ -63,7 +74,7 @@ class Relay:
                 server = socket.create_connection(self.server_address)
                 self.connections += client, server
             in_background(self.forward, self.requests(client), server)
-            in_background(self.forward, frames(server), client)
+            in_background(self.forward, self.answers(server), client)
 
     def requests(self, client):
         """ZooKeeper answers in order, so a connection gets no further answers once one is withheld."""
@@ -79,8 +90,18 @@ class Relay:
                 if action:
                     action()
                 is_stalled |= self.withholds
+            for name, alias in self.aliases.items():
+                frame = frame.replace(name, alias)
             if not is_stalled:
                 yield frame
+
+    def answers(self, server):
+        for frame in map(bytearray, frames(server)):
+            for start, function in self.cversions.items():
+                for stat in [found.start() for found in re.finditer(re.escape(start), frame)]:
+                    cversion, children = (struct.unpack_from(">i", frame, stat + at)[0] for at in (CVERSION_AT, CHILDREN_AT))
+                    struct.pack_into(">i", frame, stat + CVERSION_AT, function(cversion, children))
+            yield frame
 
     @staticmethod
     def forward(messages, receiver):
@@ -89,3 +110,9 @@ class Relay:
             for message in messages:
                 receiver.sendall(message)
         hang_up(receiver)
+
+
+def behind_relay(tree):
+    relay = Relay(tree.address)
+    tree.address = relay.address
+    return relay

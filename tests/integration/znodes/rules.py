@@ -1,6 +1,4 @@
 """A row for each rule about the ACL of a parent. A row is named after its function and its variant, such as login-read_only."""
-import json
-import re
 import typing
 
 from case import await_that, row, rows
@@ -9,7 +7,7 @@ from ways import BACKUP, INCLUDE, LEAVES, NONEMPTY, SHAPES, back_up, expect_tree
 from znodes import LOGIN, OPEN, grant, own_acl, user
 
 PARENT, CHILD = "/parent", "/parent/key"
-LOCAL, OFFICE = grant("ip", "127.0.0.1"), grant("ip", "192.0.2.1")
+LOCAL = grant("ip", "127.0.0.1")
 READERS = grant("ip", "192.0.2.0/24", "r")
 
 
@@ -35,9 +33,6 @@ def copy_family(case, acls):
     for key in "", PARENT:
         case.expect_acl(case.new, key, acls.expected)
     case.expect_acl(case.new, CHILD, acls.child)
-
-    if sorted(acls.expected) == sorted(acls.parent + LOGIN):
-        expect_outdated(case, [])
 
     # kvmirror has not locked itself out.
     case.old.create("/key", b"value", acls.child)
@@ -73,25 +68,32 @@ SASL = grant("sasl", "kvmirror")
 @rows(granted=Acls(LOGIN + SASL, LOGIN + SASL, LOGIN + SASL + TEAM),
       added=Acls(LOGIN + READERS, LOGIN + READERS + SASL, LOGIN + SASL + TEAM))
 def sasl_at_target(case, acls):
-    case.new.options = {"acls": "copy", "sasl": "digest-md5", "user": "kvmirror", "password": "env:PASSWORD"}
-    copy_family(case, acls)
-
-
-@rows(granted=Acls(LOCAL + READERS, LOCAL + READERS, LOCAL),
-      granted_to_fewer=Acls(LOCAL + READERS, LOCAL + OFFICE, LOCAL + OFFICE),
-      not_granted=Acls(LOGIN + OFFICE, LOCAL + READERS, LOCAL + READERS))
-def no_login_at_target(case, acls):
-    del case.new.options["digest"]
+    case.new.options = {"sasl": "digest-md5", "user": "kvmirror", "password": "env:PASSWORD"}
     copy_family(case, acls)
 
 
 @row
-def no_login_prefers_protected_key(case):
+def no_login_at_target(case):
     del case.new.options["digest"]
-    prepare_family(case, LOGIN, OPEN)
-    case.old.create(f"{CHILD}2", b"value", LOCAL)
-    case.start()
-    case.expect_acl(case.new, PARENT, LOCAL)
+    copy_family(case, Acls(LOCAL + READERS, LOCAL + READERS, LOCAL))
+
+
+def expect_refusal(case, key, *words):
+    """The child is listed with these words, and the target lacks `key`. `status` does not advise a right that would not help."""
+    case.expect_words(case.await_listed(CHILD), *words)
+    case.expect_gone(case.new, key)
+    case.command("wait", "app", "--timeout", "10s", codes=(0, 1))
+    error = str(case.status()["error"])
+    case.expect("right to write" not in error, f"the route's error is: {error}")
+
+
+@rows(parent=(LOGIN + READERS, LOCAL), child=(LOCAL, LOGIN + READERS), open_child=(LOGIN, OPEN))
+def no_login_is_refused(case, acls):
+    """One of the ACLs would lock kvmirror out."""
+    del case.new.options["digest"]
+    prepare_family(case, *acls)
+    case.launch()
+    expect_refusal(case, CHILD, "login")
 
 
 @row
@@ -99,28 +101,26 @@ def unknown_scheme(case):
     """Only the old server knows x509."""
     prepare_family(case, LOGIN + grant("x509", "CN=ops"))
     case.launch()
-    await_that("the key is quarantined", lambda: case.status()["quarantine"] == 1)
-    reason = case.command("status", "app", "--list", "quarantine")
-    case.expect(f"parent {case.new.prefix}," in reason, f"the reason does not name the prefix: {reason}")
+    expect_refusal(case, "", f"{case.new.prefix} ", "scheme")
     for key in "", PARENT:
         case.new.create(key)
-    case.await_znode(case.new, CHILD)
+    case.reconcile()
+    case.expect_acl(case.new, CHILD, own_acl(CHILD))
 
 
 PARTLY_HIDDEN = user("kvmirror", "r") + TEAM + READERS  # without `a`, the server hides the digests
 
 
-def expect_visible_entries(case, key):
-    case.expect_acl(case.new, key, READERS + LOGIN)
-    case.expect(re.search(r'"warn".*ACL', case.agent.log.read_text()), "the log has no warning")
-
-
 @row
 def hidden_digests_of_prefix(case):
-    case.old.create("", acl=PARTLY_HIDDEN)
-    case.old.create("/key", b"value")
-    case.start()
-    expect_visible_entries(case, "")
+    prepare_family(case)
+    case.old.set_acl("", PARTLY_HIDDEN)
+    case.launch()
+    expect_refusal(case, "", "`a`")
+    case.old.set_acl("", own_acl(""))
+    case.reconcile()
+    for key in "", PARENT, CHILD:
+        case.expect_acl(case.new, key, own_acl(key))
     case.expect_fine()
 
 
@@ -136,6 +136,7 @@ def above_prefix(case):
 
 @rows(open=OPEN, protected=LOGIN + TEAM)
 def existing_parent(case, acl):
+    """An open one gets the source's ACL, and a protected one keeps the administrator's."""
     prepare_family(case)
     for key in "", PARENT:
         case.new.create(key, acl=acl)
@@ -144,24 +145,21 @@ def existing_parent(case, acl):
     case.old.delete(CHILD)
     case.wait()
     for key in "", PARENT:
-        case.expect_acl(case.new, key, acl)
+        case.expect_acl(case.new, key, own_acl(key) if acl == OPEN else acl)
     case.expect_fine()
 
 
-@row
-def changed_acl(case):
-    """The ACL is read for each create, but a later change is not copied."""
+@rows(granted=own_acl(PARENT) + TEAM, revoked=LOGIN, opened=OPEN)
+def changed_acl(case, acl):
+    """The prefix follows each change, but another parent is never opened."""
     prepare_family(case)
-    case.old.create("/key", b"value")
     case.start()
-    case.old.set_acl(PARENT, LOGIN + TEAM)
+    for key in "", PARENT:
+        case.old.set_acl(key, acl)
     case.reconcile()
-    case.expect_acl(case.new, PARENT, own_acl(PARENT))
-    case.old.delete(CHILD)
-    case.wait()
-    case.old.create(CHILD, b"again")
-    case.wait()
-    case.expect_acl(case.new, PARENT, LOGIN + TEAM)
+    case.expect_acl(case.new, "", acl)
+    case.expect_acl(case.new, PARENT, own_acl(PARENT) if acl == OPEN else acl)
+    case.expect_fine()
 
 
 @row
@@ -175,14 +173,19 @@ def many_parents(case):
         case.expect_acl(case.new, key, own_acl(key))
 
 
-@rows(default={}, open={"acls": "open"})
-def without_acls_copy(case, options):
-    case.old.options = case.new.options = {"digest": "env:LOGIN", **options}
+@rows(open_at_source=({"acls": "open"}, {}, OPEN), open_at_target=({}, {"acls": "open"}, OPEN),
+      copy_at_source=({"acls": "copy"}, {}, None), inherit=({}, {"inherit_acls": "yes"}, LOGIN + TEAM))
+def written_option(case, variant):
+    source, target, acl = variant
+    case.old.options |= source
+    case.new.options |= target
     prepare_family(case)
+    case.new.create("", acl=LOGIN + TEAM)
     case.start()
-    for key in "", PARENT, CHILD:
-        case.expect_acl(case.new, key, OPEN)
-    expect_open_parents(case, [])
+    case.expect_acl(case.new, "", LOGIN + TEAM)
+    for key in PARENT, CHILD:
+        case.expect_acl(case.new, key, acl or own_acl(key))
+    case.expect_fine()
 
 
 # ---- other reasons why a parent is missing ----
@@ -251,7 +254,6 @@ def skipped_child(case, variant):
 
 @row
 def raised_counter(case):
-    case.settings["counters"] = "keep"
     prepare_family(case)
     for _ in range(5):
         case.old.create(f"{PARENT}/done-", sequence=True)
@@ -264,12 +266,12 @@ def raised_counter(case):
 
 @row
 def ha_journal_below_prefix(case):
-    """A limit: the lock needs the prefix before any key does, and creates it open."""
+    """The lock needs the prefix before any key does."""
     prepare(case, SHAPES["same_prefix"])
     case.meta_prefix = f"{case.new.prefix}/.kvmirror"
     case.start(ha=True)
-    case.expect_acl(case.new, "/first", own_acl("/first"))
-    expect_open_parents(case, [""])
+    expect_trees(case, "/first")
+    case.expect_fine()
 
 
 @row
@@ -308,8 +310,7 @@ def source_hides_digests(case):
     relay = start_behind_relay(case)
     relay.before_next_request = lambda: case.old.set_acl(PARENT, PARTLY_HIDDEN)
     case.old.create(CHILD, b"value")
-    case.await_znode(case.new, CHILD)
-    expect_visible_entries(case, PARENT)
+    expect_refusal(case, PARENT, "`a`")
 
 
 @row
@@ -423,13 +424,13 @@ def emptied_reverse(case, options):
 def emptied_key_returns(case, options):
     start_with_key(case, *options)
     stop_being_key(case)
-    case.old.set_acl(PARENT, OPEN)
+    case.old.set_acl(PARENT, LOGIN + TEAM)
     case.old.set(PARENT, b"again")
     case.wait()
     case.old.delete(CHILD)
     case.wait()
     case.expect(case.new.value(PARENT) == b"again", "the key has not returned")
-    case.expect_acl(case.new, PARENT, OPEN)
+    case.expect_acl(case.new, PARENT, LOGIN + TEAM)
     case.expect_fine()
 
 
@@ -538,7 +539,7 @@ def emptied_prefix(case, sets_acl):
     expect_trees(case, "/first")
 
 
-# ---- what the user is told ----
+# ---- parents that exist at the target ----
 
 @rows(at="", below="/second")
 def shared_prefix(case, rest):
@@ -552,27 +553,6 @@ def shared_prefix(case, rest):
     case.old.create("/key-second", b"value", user("second"))
     output = case.sync(case.old.uri(), case.new.uri(), codes=(1, 3))
     case.expect("create shared prefixes first" in output, f"the error gives no advice: {output}")
-
-
-def expect_advice(case, command, output, keys):
-    case.expect(("setAcl" in output) == bool(keys), f"{command} should {'' if keys else 'not '}mention setAcl: {output}")
-    if keys:
-        named = set(re.findall(rf"(?<!\d){case.new.prefix}([\w/-]*)", output))  # but not in a URI
-        case.expect(named == set(keys), f"{command} names {sorted(named)} instead of {keys}")
-
-
-def expect_verify_names(case, route, keys):
-    verify = "ctl", "verify", route, "--wait"
-    answer = json.loads(case.run(*verify, "--json", "-c", case.agent.conf).stdout)
-    found = answer["verify"].get("open_parents") or {"count": 0, "paths": []}
-    paths = [case.new.prefix + key for key in keys]
-    case.expect((found["count"], sorted(found["paths"])) == (len(paths), paths), f"open_parents is {found}, not {paths}")
-    expect_advice(case, "verify", case.command(*verify), keys)
-
-
-def expect_open_parents(case, keys):
-    expect_verify_names(case, "app", keys)
-    expect_advice(case, "the dry run", case.command("cutover", "app", "--dry-run"), keys)
 
 
 LEFT_OPEN = ["", "/first", "/first/inner"]
@@ -593,101 +573,32 @@ def start_over_open_parents(case, shape):
 @rows(**UPGRADED)
 def open_parents(case, shape):
     start_over_open_parents(case, shape)
-    expect_open_parents(case, LEFT_OPEN)
+    expect_trees(case, "/first", "/later")
     case.expect_fine()
-    expect_advice(case, "the cutover", case.cutover(), LEFT_OPEN)
-    case.wait("app-back")
-    expect_verify_names(case, "app-back", LEFT_OPEN)
-    for key in LEFT_OPEN:
-        case.expect_acl(case.new, key, OPEN)
-        case.expect_acl(case.old, key, own_acl(key))
 
 
 @rows(**UPGRADED)
-def open_parents_closed(case, shape):
-    start_over_open_parents(case, shape)
-    expect_open_parents(case, LEFT_OPEN)
-    for key in LEFT_OPEN:
-        case.new.set_acl(key, own_acl(key))
-    expect_open_parents(case, [])
-    expect_advice(case, "the cutover", case.cutover(), [])
-    case.cutover("--back")
-
-
-@rows(**UPGRADED)
-def open_parents_closed_after_cutover(case, shape):
+def open_parents_after_cutover(case, shape):
+    """A parent whose ACL was set, by the route or by hand, is still no key."""
     start_over_open_parents(case, shape)
     case.cutover()
-    for key in LEFT_OPEN:
-        case.new.set_acl(key, own_acl(key))
+    case.new.set_acl("/first", own_acl("/first"))
     case.reconcile("app-back")
     for key in LEFT_OPEN:
         case.expect(case.old.value(key) == shape.parent_value, f"{case.old.prefix}{key} has become {case.old.value(key)}")
-    expect_verify_names(case, "app-back", [])
     case.cutover("--back")
+    expect_trees(case, "/first", "/later")
 
 
 @row
 def open_parents_among_many_keys(case):
-    """Each is named once, although the comparison takes several pages."""
+    """The ledger has several pages."""
     case.settings |= INCLUDE
     parents = ["", "/a", "/a-b"]
     for parent in parents:
         case.old.create(parent)
         case.new.create_open_parent(parent)
-        case.old.create_all((f"{parent}/key{number}", b"value", LOGIN) for number in range(2000))
+        case.old.create_all((f"{parent}/key{number}", b"value", LOGIN) for number in range(2600))
     case.start()
-    expect_open_parents(case, parents)
-
-
-@row
-def open_at_both_ends(case):
-    prepare_family(case, OPEN)
-    case.start()
-    expect_open_parents(case, [])
-    expect_advice(case, "the cutover", case.cutover(), [])
-
-
-@row
-def open_parents_in_log(case):
-    """Nobody has asked for a verify."""
-    start_over_open_parents(case, SHAPES["include"])
-    await_that("the log warns", lambda: "3 parents have the open ACL" in case.agent.log.read_text())
-    case.agent.stop()
-    case.agent.log.unlink()
-    case.agent.start()
-    await_that("it warns after a restart", lambda: "3 parents have the open ACL" in case.agent.log.read_text())
-
-
-# ---- parents whose ACL is outdated ----
-
-def expect_outdated(case, keys):
-    result = json.loads(case.command("ctl", "verify", "app", "--wait", "--json"))
-    paths = (result["verify"]["outdated_parents"] or {"paths": []})["paths"]
-    case.expect(paths == [case.new.prefix + key for key in keys], f"verify calls {paths} outdated")
-
-
-@rows(granted=LOGIN + TEAM + own_acl(""), revoked=LOGIN, opened=OPEN, hidden=PARTLY_HIDDEN)
-def outdated_prefix(case, acl):
-    prepare(case, SHAPES["plain"])
-    case.start()
-    expect_outdated(case, [])
-    case.old.set_acl("", acl)
-    expect_outdated(case, [""])
-    case.expect_fine()
-    dry_run = case.command("cutover", "app", "--dry-run", codes=(0, 1) if acl == PARTLY_HIDDEN else (0,))
-    case.expect("outdated or incomplete ACL" in dry_run, f"the dry run does not warn: {dry_run}")
-    case.new.set_acl("", LOGIN + TEAM)  # whatever an administrator chooses
-    expect_outdated(case, [])
-
-
-# ---- saved values ----
-
-@row
-def saved_values_lack_acls(case):
-    prepare_family(case)
-    for key in "", PARENT, CHILD:
-        case.new.create(key, b"replaced")
-    case.start()
-    screen = case.command("status", "app")
-    case.expect("comes back with its parent's ACL" in screen, f"status does not warn: {screen}")
+    for parent in parents:
+        case.expect_acl(case.new, parent, own_acl(parent))

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# test_acls.sh: with acls=copy, no znode that kvmirror creates is more open than the
+# test_acls.sh: without any option, no znode that kvmirror creates is more open than the
 # same znode at the source. ways.py, rules.py and containers.py have the rows.
 #
 # It runs a fixed sample of the rows, and all with KVTEST_LONG=1. An argument, or

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # test_numbers.sh: a recovered ZooKeeper gives out no sequential number twice.
-# recoveries.py and counters.py have the rows, and drawing.py has what they share.
+# recoveries.py, counters.py and gaps.py have the rows, and drawing.py has what they share.
 #
 # It runs a fixed sample of the rows, and all with KVTEST_LONG=1. An argument, or
 # KVTEST_ROWS, selects among all by a regular expression. KVTEST_ZK selects other
@@ -9,7 +9,8 @@
 #   KVTEST_ROWS=failover KVTEST_ZK=3.4 tests/run.sh -R integration/test_numbers
 #
 # The rows of ordeals.py would disturb the others, so each gets its own servers.
-# They run with KVTEST_LONG=1, or by their names: burst and elections.
+# They run with KVTEST_LONG=1, or by their names: burst_before_failover, burst_memory
+# and elections.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 SCRIPT=$(realpath "$0")
 . "$(dirname "$0")/znode_table.bash"
@@ -27,15 +28,16 @@ on_own_servers() {
 PATTERN=${1:-${KVTEST_ROWS:-}}
 TABLE=sequences
 case $PATTERN in
-burst) TABLE=ordeals KVMIRROR=$KVMIRROR_RELEASE ;; # sanitizers keep freed memory
+burst*) TABLE=ordeals KVMIRROR=$KVMIRROR_RELEASE ;; # sanitizers keep freed memory
 elections) TABLE=ordeals KVTEST_ZK=ensemble ;;
 esac
 start_old_and_new_zk
 play_znode_table "$TABLE" "$PATTERN"
 
 if [ -n "${KVTEST_LONG:-}" ] && [ -z "$PATTERN" ]; then
-	on_own_servers single burst
+	on_own_servers single burst_before_failover
+	on_own_servers single burst_memory
 	on_own_servers ensemble elections
-	on_own_servers ensemble '^(back|failover_agent_lost|restore_all)-(fast|general)_skip$'
-	on_own_servers 3.4 '^(back|failover_agent_alive|refill_standby_went_back|restore_all)-general'
+	on_own_servers ensemble '^(back|failover_agent_lost|restore_all)-(fast|general)_skip$|^(too_far|went_back-|gap_is_awaited)'
+	on_own_servers 3.4 '^(back|failover_agent_alive|refill_standby_went_back|restore_all)-general|^(too_far|went_back-|gap_is_awaited)'
 fi

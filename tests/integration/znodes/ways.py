@@ -31,7 +31,6 @@ SHAPES = {
     "nonempty_both": Shape(source=NONEMPTY, target=NONEMPTY, parent_value=b""),
     "prefix_value": Shape({"prefix_value": "copy"}, parent_value=b"value"),
     "prefix_null": Shape({"prefix_value": "copy"}),
-    "counters": Shape(INCLUDE | {"counters": "keep"}),
     "general_reader": Shape(INCLUDE, {"reader": "general"}, {"reader": "general"}),
     "same_prefix": Shape(INCLUDE, has_same_prefix=True),
 }
@@ -137,7 +136,7 @@ def refill(case, shape):
     case.agent.stop()
     case.old.delete("")
     case.agent.start()
-    await_that("the route is held", lambda: case.status()["phase"] == "HELD" or case.status()["held_keys"])
+    case.await_hold()
     case.command("refill", "app")
     case.wait()
     expect_trees(case, "/first")

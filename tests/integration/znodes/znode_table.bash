@@ -11,6 +11,7 @@ PYTHON=/usr/bin/python3 # another one in PATH may not see Debian's modules
 HERE=$(cd "$(dirname "$0")" && pwd)
 cd "$T" || exit 1
 SUPERUSER=super:secret
+SUPERUSER_SETTING=DigestAuthenticationProvider.superDigest=super:$(printf %s "$SUPERUSER" | openssl dgst -binary -sha1 | base64)
 
 # Prints the class path of ZooKeeper 3.4, of Debian 11. As zk_server.c does.
 zk_3_4_jars() {
@@ -21,7 +22,7 @@ zk_3_4_jars() {
 }
 
 start_old_and_new_zk() {
-	local digest server node nodes class_path=
+	local server node nodes class_path=
 	local -A only_at=([old]=authProvider.2=org.apache.zookeeper.server.auth.X509AuthenticationProvider [new]='')
 
 	case ${KVTEST_ZK:-single} in
@@ -32,7 +33,6 @@ start_old_and_new_zk() {
 		;;
 	*) fail "KVTEST_ZK must be single, ensemble or 3.4" ;;
 	esac
-	digest=$(printf %s "$SUPERUSER" | openssl dgst -binary -sha1 | base64)
 	cat >jaas.conf <<-END
 		Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_kvmirror="secret"; };
 	END
@@ -40,8 +40,7 @@ start_old_and_new_zk() {
 	for server in old new; do
 		nodes=$server
 		[ "${KVTEST_ZK:-}" != ensemble ] || nodes="${server}1 ${server}2 ${server}3"
-		zk_plan "$server" "$nodes" maxSessionTimeout=120000 \
-			"DigestAuthenticationProvider.superDigest=super:$digest" \
+		zk_plan "$server" "$nodes" maxSessionTimeout=120000 "$SUPERUSER_SETTING" \
 			authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider "${only_at[$server]}"
 		for node in $nodes; do
 			# shellcheck disable=SC2034 # zk_launch reads it

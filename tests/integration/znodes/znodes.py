@@ -52,8 +52,9 @@ class Tree:
     """One end of a route. A key is a path below the prefix, and the key "" is the prefix itself."""
 
     def __init__(self, server, prefix):
-        self.client, self.address, self.prefix = server.client, server.address, prefix
-        self.options = {"acls": "copy", "digest": "env:LOGIN"}
+        self.server, self.client, self.prefix = server, server.client, prefix
+        self.address = server.address  # for kvmirror; it may become a relay's
+        self.options = {"digest": "env:LOGIN"}
 
     def uri(self):
         options = "&".join(f"{name}={value}" for name, value in self.options.items())
@@ -98,22 +99,29 @@ class Tree:
         if any(isinstance(result, Exception) for result in results):
             raise RuntimeError(f"a transaction has failed: {results}")
 
+    def fresh(self, client=None):
+        """In an ensemble, a client's server may lack what another client has just written."""
+        client = client or self.client
+        if len(client.hosts) > 1:
+            client.sync("/")
+        return client
+
     def keys(self, top=""):
-        children = sorted(self.client.get_children(self.prefix + top))
+        children = sorted(self.fresh().get_children(self.prefix + top))
         return [top, *(key for child in children for key in self.keys(f"{top}/{child}"))]
 
     def stat(self, key):
-        return self.client.exists(self.prefix + key)
+        return self.fresh().exists(self.prefix + key)
 
     def has(self, key):
         return self.stat(key) is not None
 
     def value(self, key):
-        return self.client.get(self.prefix + key)[0]
+        return self.fresh().get(self.prefix + key)[0]
 
     def acl(self, key):
         """Empty if the znode is missing."""
         try:
-            return self.client.get_acls(self.prefix + key)[0]
+            return self.fresh().get_acls(self.prefix + key)[0]
         except NoNodeError:
             return []
