@@ -95,12 +95,12 @@ const struct conf_setting conf_settings[] = {
 		 "default), skip or copy (always)"},
 	{"counters", "counters", CONF_CHOICE, AT(counters), .words = counters,
 	 .flags = CONF_SYNC_ONLY, .arg = "HOW",
-	 	 .help = "the counters of sequential znodes at the target: auto (keep, if "
+	 .help = "the counters of sequential znodes at the target: auto (keep, if "
 		 "the source is a ZooKeeper or its backup; default), keep (continue "
 		 "them, with up to 10,000,000 steps), all (whatever it costs), drop "
 		 "(numbers may repeat) or names (continue above the copied names; "
 		 "not with --follow)"},
-{"prefer", NULL, CONF_CHOICE, AT(prefer), .words = prefers},
+	{"prefer", NULL, CONF_CHOICE, AT(prefer), .words = prefers},
 	{"cut", NULL, CONF_CHOICE, AT(cut), .words = no_yes},
 	{"meta_prefix", "meta-prefix", CONF_PREFIX, AT(meta_prefix),
 	 .arg = "PREFIX",

@@ -129,7 +129,8 @@ static const struct cli_command commands[] = {
 	 "Compares keys and values, and prints one line for each key that differs:\n"
 	 "  missing KEY      the key is only in SOURCE\n"
 	 "  extra KEY        the key is only in TARGET\n"
-	 "  changed KEY      the values differ\n"
+	 "  changed KEY      the values differ, or a copy lacks its znode's ACL\n"
+	 "  behind KEY       its counter of sequential names is lower in TARGET\n"
 	 "  unreadable KEY   one of the stores denies access to the key\n",
 	 .exit_codes =
 	 "  0  the stores are equal, or --repair succeeded\n"

@@ -2,6 +2,7 @@
 #include "agent/context/position.h"
 
 #include "agent/rules/filter.h"
+#include "store/internal/directories.h"
 #include "store/internal/page_nodes.h"
 
 struct acl_policy env_acl_policy(const struct route_env *env)
@@ -53,6 +54,16 @@ void env_note_parents(struct route_env *env, const struct store_page *page)
 		}
 	}
 	env_note_counters(env, page);
+}
+
+void env_note_shared_directory(struct route_env *env,
+			       const struct store_pair *source,
+			       const struct store_pair *target)
+{
+	if (store_is_plain_directory(env->source, source) && target != NULL &&
+	    !target->directory) {
+		env->parents.sum += source->acl_stamp;
+	}
 }
 
 void env_listing_ends(struct route_env *env)

@@ -11,7 +11,6 @@
 #include "store/internal/page_nodes.h"
 #include "store/internal/prefix_key.h"
 #include "store/internal/unreadable.h"
-#include "store/internal/znode_acl.h"
 
 /* Where an API server keeps its objects by default. */
 #define KUBERNETES_PREFIX "/registry"
@@ -146,9 +145,6 @@ static void add_pair(struct forecast *f, const struct store_pair *p)
 	outline_add_key(&f->outline, p->key, p->value.n, is_leased);
 	if (f->inventory != NULL) {
 		add_to_inventory(f, p);
-	}
-	if (znode_acl_is_set(p->attrs)) {
-		add_attribute(f, p->key, true);
 	}
 	if (is_leased) {
 		finding_add_key(&f->seen[FINDING_LEASES], p->key);

@@ -152,7 +152,6 @@ struct route_status {
 	bool judges_deletes;  /* `held` may be out of date */
 	bool source_is_empty; /* the last scan found no key to copy */
 	struct verify_status verify;
-	bool keeps_counters;	     /* of another ZooKeeper */
 	const char *counters_behind; /* see counters.summary */
 	uint64_t reconciled_ms; /* when the last reconcile ended; 0: unknown */
 	uint64_t scanned;	/* keys that the reconcile has compared */

@@ -226,8 +226,6 @@ void route_status(const struct route *r, struct route_status *out)
 	out->past = store_past(r->env.source);
 	out->restored = restore_result(&r->files.restore);
 	out->dropped = r->env.pos.cp.dropped;
-	out->keeps_counters =
-	    env_keeps_counters(&r->env) && !store_keeps_backups(r->env.source);
 	out->is_session_overfull = session_is_overfull(&r->env.session);
 	out->lease_warning = lease_warning_text(&r->env.lease_warning);
 	out->replaced = r->env.pos.cp.replaced;

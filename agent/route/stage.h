@@ -27,7 +27,7 @@
  *                                                  +-> RESTORE -------------+
  *                                                  `-> PARENTS -> COUNTERS -+-> RELEASE -> DONE
  *
-*   any stage, canceled -> WAIT, HELD or DONE
+ *   any stage, canceled -> WAIT, HELD or DONE
  */
 /* clang-format on */
 #ifndef KV_STAGE_H

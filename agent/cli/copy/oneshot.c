@@ -170,7 +170,6 @@ static int report_restore(const struct oneshot *o)
 	    .status = st,
 	    .puts = o->planned_puts + st->copied.put,
 	    .deletes = o->planned_deletes + st->counters.deletes,
-	    .copies_counters_back = o->args->is_stateless && st->keeps_counters,
 	    .allows_empty = o->conf.allow_empty == CONF_ALLOW_EMPTY_YES,
 	    .undeleted = o->deletes_all ? st->foreign : 0};
 

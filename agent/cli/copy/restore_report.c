@@ -129,7 +129,6 @@ static void tell_missing_attributes(const struct restore_report *r)
 	}
 }
 
-/* A backup has counters, and so has a standby that is copied back. */
 static void warn_of_last_numbers(const struct restore_report *r)
 {
 	if (!r->args->quiet && r->status->held == NULL) {
@@ -209,9 +208,6 @@ int restore_report(const struct restore_report *r)
 	const struct restore_result *restored = &st->restored;
 	int code = CLI_OK;
 
-	if (r->copies_counters_back) {
-		warn_of_last_numbers(r);
-	}
 	if (!restored->is_on) {
 		return CLI_OK;
 	}
@@ -232,7 +228,7 @@ int restore_report(const struct restore_report *r)
 		    "only ** matches a /, or accept that with --allow-empty",
 		    r->command, st->past.revision);
 	}
-	if (restored->has_counters) {
+	if (restored->has_counters && restored->is_backup) {
 		warn_of_last_numbers(r);
 	}
 	if (st->held == NULL && !r->args->quiet) {

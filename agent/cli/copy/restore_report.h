@@ -11,7 +11,6 @@ struct restore_report {
 	const struct cli_args *args;
 	const struct route_status *status; /* the last one */
 	uint64_t puts, deletes;		   /* done, or planned by a dry run */
-	bool copies_counters_back;	   /* from a ZooKeeper */
 	bool allows_empty;
 	uint64_t undeleted; /* in spite of --delete all */
 };

@@ -30,7 +30,7 @@ void status_print_entry(struct out *o, const char *list, const json_t *entry)
 	} else if (strcmp(list, "quarantine") == 0) {
 		out_text(o, "\t%s%s", word(entry, "reason"),
 			 json_flag_of(entry, "stale")
-			     ? "\tthe target holds an older value"
+			     ? "\tthe target holds an older copy"
 			     : "");
 	} else if (strcmp(list, "differences") == 0) {
 		out_text(o, "\t%s", word(entry, "kind"));

@@ -61,10 +61,9 @@ static void limit_acls(struct guard *g, const struct parent_acls_result *result)
 	    !store_says(env->target, "acls", "copy")) {
 		limits.rules.no_other_logins =
 		    "its saved ACL names a login that its parent lacks, and "
-		    "which "
-		    "may have been revoked; accept that ACL with acls=copy in "
-		    "the "
-		    "target's URI, or take the parent's with inherit_acls=yes";
+		    "which may have been revoked; accept that ACL with "
+		    "acls=copy in the target's URI, or take the parent's with "
+		    "inherit_acls=yes";
 	}
 	env_limit_acls(env, limits);
 }

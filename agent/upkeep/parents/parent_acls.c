@@ -222,7 +222,8 @@ static void leave_alone(struct search *s, size_t i, const char *refused)
 	if (d.verdict != ACL_REFUSE) {
 		return;
 	}
-	if (refused != NULL && !znode_acl_is_hidden(original->attrs)) {
+	if (refused != NULL &&
+	    store_why_acl_is_unfit(s->env->target, original->attrs) == NULL) {
 		why = kv_asprintf(
 		    "this parent cannot get the source's ACL (%s); grant "
 		    "kvmirror cdrwa there, or set the ACL with setAcl",

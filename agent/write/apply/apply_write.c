@@ -177,7 +177,7 @@ static void op_refused(struct apply *a, struct batch_item *it, int status)
 		cause = STATE_CAUSE_NO_RIGHT;
 		what =
 		    kv_err_has(err, KV_TAG_REMEDY) ? ENV_REFUSED : ENV_NO_RIGHT;
-		a->env->acls.denial = *err;
+		a->env->denial = *err;
 	}
 	(void)kv_fail(&reason, status, "%s%s%s", what == NULL ? "" : what,
 		      what == NULL ? "" : ": ", text);

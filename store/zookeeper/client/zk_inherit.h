@@ -25,8 +25,8 @@ bool zk_acl_may_lock_creator_out(const struct zk_attrs *acl);
 int zk_acl_inherit(struct arena *a, const struct zk_attrs *parent,
 		   struct zk_heir heir, struct zk_attrs *out,
 		   bool *is_whole) KV_MUSTCHECK;
-/* For a lock: logs that a part of this znode's ACL is hidden, unless *told is
- * set. */
+/* For kvmirror's own znodes: logs that a part of this znode's ACL is hidden,
+ * unless *told is set. */
 void zk_acl_warn_hidden(struct slice parent, bool *told);
 /* The error for any other znode below it. */
 void zk_acl_refuse_hidden(struct slice parent, struct kv_err *err);

@@ -118,6 +118,19 @@ static bool inherit_acl(struct lane *l, const struct zk_reply *reply)
 	return is_whole;
 }
 
+/* Refuses the parent for a reason of ours, unless that is NULL. */
+static bool refuses(struct lane *l, const char *why)
+{
+	struct store_backup *req = l->r->req;
+
+	l->parent->refusal = why;
+	if (why != NULL && req->refused++ == 0) {
+		(void)kv_fail(&req->refusal, KV_DENIED, "%.*s: %s",
+			      (int)l->path.n, (const char *)l->path.p, why);
+	}
+	return why != NULL;
+}
+
 /* Sets l->acl to that of the attrs, with our login if it needs that. False: the
  * request has failed, or the ACL is refused. */
 static bool admit_acl(struct lane *l, struct slice attrs)
@@ -129,13 +142,7 @@ static bool admit_acl(struct lane *l, struct slice attrs)
 	if (zk_attrs_decode(&l->arena, attrs, &wanted, &req->err) != KV_OK) {
 		return false;
 	}
-	l->parent->refusal = zk_why_acl_is_unfit(s, &wanted);
-	if (l->parent->refusal != NULL) {
-		if (req->refused++ == 0) {
-			(void)kv_fail(&req->refusal, KV_DENIED, "%.*s: %s",
-				      (int)l->path.n, (const char *)l->path.p,
-				      l->parent->refusal);
-		}
+	if (refuses(l, zk_why_acl_is_unfit(s, &wanted))) {
 		return false;
 	}
 	if (zk_acl_admit(s, &l->arena, &wanted, &l->acl) != KV_OK) {
@@ -179,10 +186,18 @@ static void create_next(struct lane *l)
 
 static void create_if_missing(struct lane *l, const struct zk_reply *reply)
 {
+	const struct zk *zk = l->r->zk;
+	const struct store_acl_rules *rules = zk->st->acl_rules;
+
 	if (reply->error == ZK_NO_NODE && l->at.n > 1) {
 		read_acl(l, zk_parent_of(l->at));
-	} else if (l->at.n < l->path.n &&
-		   (!l->r->zk->inherits_acls || inherit_acl(l, reply))) {
+		return;
+	}
+	if (l->at.n == l->path.n ||
+	    (rules != NULL && refuses(l, rules->no_creates))) {
+		return;
+	}
+	if (!zk->inherits_acls || inherit_acl(l, reply)) {
 		create_next(l);
 	}
 }

@@ -55,8 +55,8 @@ while_ha_runs() { inherited new /lock/ /head /log/s /log/w; }
 scenario
 inherited old /notices/ /log/s /log/w
 
-note "instead of /.kvmirror, the user gets the permissions to create it, and to see the root's ACL"
-zk_do new <<<$'delall /.kvmirror\nleave / ca' || fail "the ACL of the root"
+note "instead of /.kvmirror, the user gets the permission to create it"
+zk_do new <<<$'delall /.kvmirror\nleave / c' || fail "the ACL of the root"
 switch_with_rights failover app --force
 new_is_protected
 equal "what other users can read" "" "$(ZK_LOGIN[new]='' && zk_do new <<<'dump /.kvmirror' 2>/dev/null)"

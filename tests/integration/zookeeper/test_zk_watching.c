@@ -291,51 +291,6 @@ static void attrs_come_with_the_values(void **state)
 	}
 }
 
-/* With an ACL to be copied it is a key, and told as one once. */
-static void a_directory_with_an_acl_is_a_key(void **state)
-{
-	struct zw w;
-	struct store *st;
-	struct store_watch *wa;
-	struct mirror m;
-	struct kv_err err;
-
-	(void)state;
-	for (size_t i = 0; i < KV_COUNT(zw_readers); i++) {
-		zw_open(&w, server, zw_readers[i]);
-		CHECK(setenv("ZK_DIGEST", "m:mpw", 1) == 0);
-		st = zw_store_at(&w, NULL, COPIES, STORE_ATTRS);
-		mirror_open(&m, &w, true);
-		wa = watch_open(&m, st);
-		CHECK(pull(&m, &w, wa, 0, &err));
-		zk_hand_put(w.hand, "/t/d", NULL, 0);
-		zk_hand_close_off(w.hand, "/t/d");
-		zk_hand_put_text(w.hand, "/t/d/a", "1");
-		catch_up(&m, &w, st, wa);
-		CHECK_ALL(&w, st, "/d= /d/a=1 ");
-		check_same(&m, &w, st);
-		check_attrs(&w, st, &m, "/d", true);
-		CHECK(m.puts == 2 && m.deletes == 0);
-		/* Children come and go: it stays as it is. */
-		zk_hand_put_text(w.hand, "/t/d/b", "1");
-		catch_up(&m, &w, st, wa);
-		zk_hand_delete_all(w.hand, "/t/d/a");
-		zk_hand_delete_all(w.hand, "/t/d/b");
-		catch_up(&m, &w, st, wa);
-		CHECK_ALL(&w, st, "/d= ");
-		check_same(&m, &w, st);
-		CHECK(m.puts == 3 && m.deletes == 2);
-		zk_hand_put_text(w.hand, "/t/d/c", "1");
-		catch_up(&m, &w, st, wa);
-		check_same(&m, &w, st);
-		CHECK(m.puts == 4 && m.deletes == 2);
-		store_watch_close(wa);
-		mirror_close(&m);
-		ew_shut(&w.e, st);
-		zw_close(&w);
-	}
-}
-
 /* ---- one key ------------------------------------------------------------- */
 
 static void expect_one(struct zw *w, struct store_watch *wa, uint64_t want,
@@ -777,7 +732,6 @@ int main(int argc, char **argv)
 	    cmocka_unit_test(fast_at_random),
 	    cmocka_unit_test(general_at_random),
 	    cmocka_unit_test(attrs_come_with_the_values),
-	    cmocka_unit_test(a_directory_with_an_acl_is_a_key),
 	    cmocka_unit_test(one_key_is_watched),
 	    cmocka_unit_test(memory_may_be_out_anywhere),
 	    cmocka_unit_test(nothing_is_missed_while_others_write),
