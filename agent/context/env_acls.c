@@ -11,6 +11,7 @@ struct acl_policy env_acl_policy(const struct route_env *env)
 	    acl_policy_between(env->source, env->target, env->conf->is_once);
 
 	policy.never_opens = env->conf->way_back || env->rejoins;
+	policy.rejoins = env->rejoins;
 	policy.is_pair = env->pair.active;
 	policy.prefers_source = env->pair.prefer_source;
 	policy.has_new_store = env_has_replaced_store(env);

@@ -26,6 +26,16 @@ bool env_keeps_counters(const struct route_env *env)
 
 /* ---- witnesses ---- */
 
+/* Has the target counters from which the source could get its own back? */
+static bool has_witnesses(const struct route_env *env)
+{
+	return env_keeps_counters(env) ||
+	       (store_keeps_backups(env->target) &&
+		store_kept_has_parents(store_kept(env->target)) &&
+		!store_keeps_backups(env->source) &&
+		env->conf->counters != CONF_COUNTERS_DROP);
+}
+
 static uint64_t hash_of(struct slice key)
 {
 	uint64_t hash;
@@ -84,6 +94,13 @@ static void add_witness(struct route_env *env, struct slice key, uint64_t index,
 	}
 	if (index > place->index && env->counters.went_back[0] == '\0') {
 		*place = (struct state_witness){hash, index, counter};
+	}
+}
+
+void env_add_witness(struct route_env *env, const struct store_parent *parent)
+{
+	if (has_witnesses(env)) {
+		add_witness(env, parent->key, parent->index, parent->counter);
 	}
 }
 
@@ -156,7 +173,7 @@ bool env_may_be_behind(struct route_env *env, struct store_parent *parent)
 		return false;
 	}
 	parent->is_bare = parent->is_needed && is_bare_parent(env, parent->key);
-	add_witness(env, parent->key, parent->index, parent->counter);
+	env_add_witness(env, parent);
 	return true;
 }
 
@@ -174,7 +191,7 @@ static void note_node(struct route_env *env, const struct store_node *node)
 	}
 	compare_with_witness(env, node);
 	if (node->counter > 0 && node->index >= c->checked_to &&
-	    env_may_be_behind(env, &parent)) {
+	    env_may_be_behind(env, &parent) && env_keeps_counters(env)) {
 		parent_set_add(&c->found, &parent);
 	}
 }
@@ -183,7 +200,7 @@ void env_note_counters(struct route_env *env, const struct store_page *page)
 {
 	struct env_counters *c = &env->counters;
 
-	if (!env_keeps_counters(env)) {
+	if (!has_witnesses(env)) {
 		return;
 	}
 	for (const struct store_node *n = page->nodes; n != NULL; n = n->next) {

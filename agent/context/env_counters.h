@@ -35,6 +35,8 @@ bool counters_are_kept(const struct conf_route *conf,
 		       const struct store *source, const struct store *target);
 bool env_keeps_counters(const struct route_env *env);
 
+/* Notes a parent whose children have changed. */
+void env_add_witness(struct route_env *env, const struct store_parent *parent);
 /* Call this when the source may have been restored unseen. */
 void env_recall_witnesses(struct route_env *env);
 /* The source has another history, and a person or a setting has accepted it. */

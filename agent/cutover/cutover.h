@@ -131,7 +131,8 @@ struct failover_facts {
 	/* The store has all that the old one had up to here; 0: unknown. */
 	uint64_t index, ms;
 	struct cutover_keys held, quarantined;
-	struct cutover_keys expiring; /* on kvmirror's own lease */
+	char counters_behind[KV_ERR_TEXT_MAX]; /* a warning, or "" */
+	struct cutover_keys expiring;	       /* on kvmirror's own lease */
 };
 
 /* What decides the fate of the keys that differ, after --forget. */

@@ -439,7 +439,7 @@ static enum acl_verdict judge_parent(const struct acl_policy *policy,
 
 		return is_changed && !loses ? ACL_WRITE : ACL_KEEP;
 	}
-	if (is_changed || is_open) {
+	if (is_changed || is_open || policy->rejoins) {
 		return ACL_WRITE;
 	}
 	return copy->has_own_acl && !has_record && !policy->doubts_logins

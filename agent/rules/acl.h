@@ -26,6 +26,7 @@ struct acl_policy {
 	const struct store *target;
 	bool is_exact;	  /* the target is a file, which nobody administers */
 	bool never_opens; /* it is the old store of a switch */
+	bool rejoins;	  /* and has missed the primary's changes */
 	bool is_pair;
 	bool prefers_source; /* in a pair, if both ACLs have changed */
 	bool has_new_store;  /* so equal stamps prove nothing */

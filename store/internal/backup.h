@@ -49,7 +49,7 @@ struct store_parent {
 	struct slice key;   /* "/" is the prefix */
 	struct slice attrs; /* its ACL; empty: open, or not kept */
 	uint64_t counter;   /* the number in its next sequential name */
-	uint64_t index;	    /* from a watch: when its children last changed */
+	uint64_t index;	    /* from a server: when its children last changed */
 	/* It has null data, and is created if no key restores it. Whether such
 	 * a znode is a key changes with its last child. */
 	bool is_directory;

@@ -276,8 +276,10 @@ static void set_root(struct opener *o)
 static void take_acls_from(struct store *copy, struct store_original original)
 {
 	struct zk *zk = zk_of(copy);
+	bool is_export = (original.store->flags & STORE_SHOWS_ACLS) != 0 &&
+			 strcmp(store_backend(original.store), "file") == 0;
 
-	if (zk->copy_acls) {
+	if (zk->copy_acls || is_export) {
 		zk->original = original;
 	}
 }

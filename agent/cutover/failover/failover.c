@@ -6,6 +6,7 @@
 #include "agent/cutover/cutover_int.h"
 #include "agent/cutover/failover/route_relation.h"
 #include "agent/rules/switch/doubt.h"
+#include "agent/upkeep/parents/counters.h"
 #include "state/summary.h"
 #include "store/base/text/shell_word.h"
 
@@ -241,6 +242,28 @@ static int list_leased(struct state *st, int64_t route,
 	return status;
 }
 
+/* These entries of the quarantine are no keys. */
+static int list_counters(struct state *st, const struct state_summary *s,
+			 struct arena *arena, struct failover_facts *f,
+			 struct kv_err *err)
+{
+	struct state_quarantined *rows;
+	size_t n;
+	int status = state_quarantine_by_cause(
+	    st, s->route, STATE_CAUSE_COUNTER, arena, &rows, &n, err);
+
+	if (status == KV_OK && n > 0) {
+		char *text = counters_describe_behind(
+		    n, listing_parent_of(rows->key), rows->source_index);
+
+		(void)snprintf(f->counters_behind, sizeof f->counters_behind,
+			       "%s", text);
+		kv_free(text);
+		f->quarantined.n -= KV_MIN(n, f->quarantined.n);
+	}
+	return status;
+}
+
 static int list_facts(struct state *st, const struct state_summary *s,
 		      struct arena *arena, struct failover_facts *f,
 		      struct kv_err *err)
@@ -260,7 +283,10 @@ static int list_facts(struct state *st, const struct state_summary *s,
 					       &quarantined, &n, err);
 	}
 	for (size_t i = 0; status == KV_OK && i < n; i++) {
-		cutover_add_key(&f->quarantined, quarantined[i].key, NULL);
+		if (quarantined[i].cause != STATE_CAUSE_COUNTER) {
+			cutover_add_key(&f->quarantined, quarantined[i].key,
+					NULL);
+		}
 	}
 	if (status == KV_OK && s->leased > 0) {
 		status = list_leased(st, s->route, &f->expiring, err);
@@ -268,7 +294,7 @@ static int list_facts(struct state *st, const struct state_summary *s,
 	f->held.n = s->held;
 	f->quarantined.n = s->quarantine;
 	f->expiring.n = s->leased;
-	return status;
+	return status == KV_OK ? list_counters(st, s, arena, f, err) : status;
 }
 
 /* A damaged state must not prevent a failover: then less is known. */

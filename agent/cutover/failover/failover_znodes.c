@@ -112,19 +112,22 @@ void failover_begin_counters(struct cutover *c)
 			  upkeep_cancel_request, &req->req);
 }
 
-/* Names cannot show this: the parent of a lock is usually empty. */
+/* Names cannot show this: the parent of a lock is usually empty. A running
+ * route may know more than its state file. */
 static void warn_of_known_behind(struct cutover *c)
 {
 	const struct agent_route *live = agent_find(c->agent, c->st.from);
-	struct route_status st;
+	struct route_status st = {};
+	const char *text = c->st.facts.counters_behind;
 
-	if (live == NULL) {
-		return;
+	if (live != NULL) {
+		agent_status(live, &st);
 	}
-	agent_status(live, &st);
 	if (st.counters_behind != NULL) {
-		cutover_add_finding(c, FINDING_COUNTERS_LOST, 1,
-				    st.counters_behind);
+		text = st.counters_behind;
+	}
+	if (text[0] != '\0') {
+		cutover_add_finding(c, FINDING_COUNTERS_LOST, 1, text);
 	}
 }
 

@@ -70,6 +70,9 @@ static void report_cb(struct store_counter_listener *l,
 	if (!is_wanted(w, &parent)) {
 		return;
 	}
+	if (parent.is_needed) {
+		env_add_witness(w->u->env, &parent);
+	}
 	if (parent.is_directory) {
 		remember(&w->directories, parent.key);
 	}

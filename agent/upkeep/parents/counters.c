@@ -26,22 +26,27 @@ static void due_cb(void *ctx)
 
 /* ---- the list ---- */
 
+char *counters_describe_behind(size_t n, struct slice parent, uint64_t counter)
+{
+	char key[SLICE_PRINT_MAX];
+
+	return kv_asprintf(
+	    "the route has not raised %zu %s, such as that of %s to %" PRIu64
+	    ", so numbers there can repeat: point the application at a new "
+	    "parent",
+	    n, plural(n, "counter", "counters"),
+	    slice_print(parent, key, sizeof key), counter);
+}
+
 static void summarize(struct counters *c)
 {
 	const struct store_parents *list = &c->behind.list;
-	char key[SLICE_PRINT_MAX];
 
 	kv_free(c->summary);
-	c->summary = NULL;
-	if (list->n > 0) {
-		c->summary = kv_asprintf(
-		    "the route has not raised %zu %s, such as that of %s to "
-		    "%" PRIu64 ", so numbers there can repeat: point the "
-		    "application at a new parent",
-		    list->n, plural(list->n, "counter", "counters"),
-		    slice_print(list->items->key, key, sizeof key),
-		    list->items->counter);
-	}
+	c->summary = list->n == 0
+			 ? NULL
+			 : counters_describe_behind(list->n, list->items->key,
+						    list->items->counter);
 }
 
 static void add_behind(struct counters *c, struct store_parent parent,

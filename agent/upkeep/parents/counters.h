@@ -89,5 +89,7 @@ bool counters_are_level(const struct counters *c);
 /* See route_raise_counters. */
 int counters_raise(struct counters *c, struct route_raise *raise,
 		   struct kv_err *err) KV_MUSTCHECK;
+/* The warning for `n` listed counters, with one as the example. Free it. */
+char *counters_describe_behind(size_t n, struct slice parent, uint64_t counter);
 
 #endif /* KV_UPKEEP_COUNTERS_H */

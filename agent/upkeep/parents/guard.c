@@ -2,6 +2,7 @@
 #include "agent/upkeep/parents/guard.h"
 
 #include "agent/context/position.h"
+#include "agent/read/follow/follow.h"
 #include "agent/upkeep/parents/parent_acls.h"
 #include "state/saved_files.h"
 #include "store/internal/page_nodes.h"
@@ -25,10 +26,26 @@ static bool is_saved_file(const struct store *source)
 	return path != NULL && saved_file_has_name(path);
 }
 
+static bool is_backup_without_acls(const struct guard *g)
+{
+	const struct store_peek *file = &g->restore->file;
+	enum store_kept kept = store_kept(g->u->env->source);
+
+	/* A file has no attributes as long as all are the defaults. */
+	for (size_t i = 0; kept == STORE_KEPT_NONE && i < file->n_manifests;
+	     i++) {
+		if (file->manifests[i].kept == STORE_KEPT_ZNODES) {
+			return true;
+		}
+	}
+	return kept == STORE_KEPT_ZNODES;
+}
+
 /* Would znodes come back from a file that lacks the ACLs that they had? A route
  * that is exempt has no other values to give the applications. */
-static bool lacks_acls(const struct route_env *env)
+static bool lacks_acls(const struct guard *g)
 {
+	const struct route_env *env = g->u->env;
 	const struct uri *target = store_uri(env->target);
 	bool has_chosen = uri_option(target, "acls") != NULL ||
 			  uri_option(target, "inherit_acls") != NULL;
@@ -37,7 +54,31 @@ static bool lacks_acls(const struct route_env *env)
 	    !store_has_login(env->target) || open_target_is_exempt(env)) {
 		return false;
 	}
-	return store_kept(env->source) == STORE_KEPT_ZNODES;
+	return is_backup_without_acls(g);
+}
+
+/* May the ACLs in the source's file name a login that has been revoked? In an
+ * empty tree, and where the prefix has kept its logins, nothing suggests that.
+ * But the prefix is no evidence for keys that were deleted long ago. */
+static bool doubts_logins(const struct guard *g,
+			  const struct parent_acls_result *result)
+{
+	const struct route_env *env = g->u->env;
+	const struct restore *restore = g->restore;
+	uint64_t servers_own = store_uri(env->target)->prefix_n == 0 ? 1 : 0;
+
+	if (!env->conf->is_once || store_uri(env->source)->path == NULL ||
+	    store_says(env->target, "acls", "copy")) {
+		return false;
+	}
+	if (is_saved_file(env->source)) {
+		return true;
+	}
+	if (store_prefix_node(env->target).children <= servers_own) {
+		return false;
+	}
+	return !restore->result.has_file || restore->file.undoes_after != 0 ||
+	       result->has_lost_login;
 }
 
 static void limit_acls(struct guard *g, const struct parent_acls_result *result)
@@ -50,15 +91,13 @@ static void limit_acls(struct guard *g, const struct parent_acls_result *result)
 		limits.rules.no_creates = "the target's prefix is open, and "
 					  "the source's is not; see the "
 					  "entry /. of this list";
-	} else if (lacks_acls(env)) {
-		limits.rules.no_creates = "the file lacks its ACL, so it may "
-					  "have been protected; add "
-					  "inherit_acls=yes to the target's "
-					  "URI to give it its parent's "
-					  "ACL, or acls=open";
+	} else if (lacks_acls(g)) {
+		limits.rules.no_creates =
+		    "the file lacks its ACL, so it may have been protected; "
+		    "add inherit_acls=yes to the target's URI to give it its "
+		    "parent's ACL, or acls=open";
 	}
-	if (guard_applies(env) && is_saved_file(env->source) &&
-	    !store_says(env->target, "acls", "copy")) {
+	if (doubts_logins(g, result)) {
 		limits.rules.no_other_logins =
 		    "its saved ACL names a login that its parent lacks, and "
 		    "which may have been revoked; accept that ACL with "
@@ -116,11 +155,11 @@ static void searched_cb(void *ctx, struct parent_acls_result *result)
 	}
 	acls->prefix = result->record;
 	acls->are_lacking |= result->shows_lack;
-	g->postpones = result->postpones;
+	g->postponed = result->postponed;
 	limit_acls(g, result);
 	if (g->has_all) {
 		acls->parents =
-		    result->listed.n == 0 && !g->postpones ? g->sum : 0;
+		    result->listed.n == 0 && g->postponed == 0 ? g->sum : 0;
 	}
 	if (result->listed.n > 0) {
 		spare_listed_prefix(g);
@@ -140,11 +179,14 @@ static void searched_cb(void *ctx, struct parent_acls_result *result)
 	scope_wake(g->u->run);
 }
 
-/* The source may be open only because it was wiped. That is known when its keys
- * have been compared. */
-static bool may_open(const struct guard *g)
+/* The source may be open only because it was wiped. That is known when the
+ * route has judged the deletes of its children. */
+static uint64_t opens_before(const struct guard *g)
 {
-	return g->u->mode >= UPKEEP_RECONCILES && g->u->env->lists.held == 0;
+	if (g->u->mode < UPKEEP_RECONCILES || g->u->env->lists.held > 0) {
+		return 0;
+	}
+	return g->is_stage ? UINT64_MAX : follow_reached(g->u->stream) + 1;
 }
 
 /* Can any parent but the prefix need another ACL? */
@@ -175,7 +217,7 @@ static void search(struct guard *g)
 	    .restored =
 		g->restore->result.has_file ? &g->restore->file.parents : NULL,
 	    .only_prefix = !g->has_all,
-	    .may_open = may_open(g),
+	    .opens_before = opens_before(g),
 	    .done = searched_cb,
 	    .ctx = g});
 }
@@ -218,7 +260,8 @@ static bool has_news(const struct guard *g)
 {
 	const struct route_env *env = g->u->env;
 
-	if (g->is_due || (g->postpones && may_open(g))) {
+	if (g->is_due ||
+	    (g->postponed != 0 && opens_before(g) >= g->postponed)) {
 		return true;
 	}
 	return g->source_stamp != store_prefix_node(env->source).acl_stamp ||

@@ -23,8 +23,8 @@ struct guard {
 	bool is_stage; /* the route waits for it */
 	bool has_all;  /* the search is not only for the prefix */
 	bool is_due;
-	bool postpones;	 /* see parent_acls_params.may_open */
-	bool has_failed; /* the timer repeats the search */
+	uint64_t postponed; /* see parent_acls_result */
+	bool has_failed;    /* the timer repeats the search */
 	uint64_t source_stamp, target_stamp,
 	    sum; /* when the last search began */
 	struct scope_timer timer;

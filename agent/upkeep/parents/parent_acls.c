@@ -458,9 +458,12 @@ static bool needs_acl(struct search *s, const struct store_parent *original,
 	d = acl_decide_parent(&s->policy, original, copy,
 			      record_of(s, original));
 	s->result.shows_lack |= d.shows_lack;
-	if (d.verdict == ACL_WRITE && !s->p.may_open &&
+	s->result.has_lost_login |=
+	    is_prefix(copy) && d.verdict != ACL_WRITE &&
+	    !znode_acl_has_logins(copy->attrs, original->attrs);
+	if (d.verdict == ACL_WRITE && original->index >= s->p.opens_before &&
 	    znode_acl_opens(copy->attrs, original->attrs)) {
-		s->result.postpones = true;
+		s->result.postponed = original->index + 1;
 		return false;
 	}
 	keep_record(s, original, d.record);

@@ -22,8 +22,10 @@ struct parent_acls_result {
 	struct state_acl record;     /* of the prefix */
 	bool is_prefix_open;	     /* and listed */
 	bool closes_prefix;	     /* a dry run would have */
-	bool postpones;		     /* see `may_open` */
-	bool shows_lack;	     /* see acl_decision */
+	/* 0, or the value of `opens_before` that a postponed change needs. */
+	uint64_t postponed;
+	bool has_lost_login; /* the prefix lacks one that the original has */
+	bool shows_lack;     /* see acl_decision */
 };
 
 struct parent_acls_params {
@@ -31,8 +33,9 @@ struct parent_acls_params {
 	/* In a restore: the parents that it restores. Otherwise NULL. */
 	const struct store_parents *restored;
 	bool only_prefix;
-	/* Otherwise a change that would open a parent is left for later. */
-	bool may_open;
+	/* A change that would open a parent is postponed, unless the original's
+	 * children have last changed before this index. */
+	uint64_t opens_before;
 	/* It is called once, later, and may take result->listed. If the route
 	 * restarts, the error is KV_CANCELED. */
 	void (*done)(void *ctx, struct parent_acls_result *result);

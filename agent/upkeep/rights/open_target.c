@@ -7,10 +7,8 @@
 #define OR_ACCEPT ", or accept that with acls=open in the target's URI"
 #define ONLY_SOURCE_ASKS                                                      \
 	"the source turns away clients without a login, and the target does " \
-	"not, "                                                               \
-	"so everybody could read the copies whose ACL is open; make the "     \
-	"target "                                                             \
-	"require a login" OR_ACCEPT
+	"not, so everybody could read the copies whose ACL is open; make "    \
+	"the target require a login" OR_ACCEPT
 
 static bool is_backend(const struct store *st, const char *name)
 {
@@ -22,9 +20,11 @@ static bool applies(const struct store *source, const struct store *target)
 	bool is_accepted = store_says(target, "acls", "open") ||
 			   (is_backend(source, "zookeeper") &&
 			    store_says(source, "acls", "open"));
+	/* In a dry run, "empty" stands for a file that does not exist yet. */
+	bool is_server =
+	    store_uri(target)->n_endpoints > 0 && !is_backend(target, "empty");
 
-	return store_has_login(source) && store_uri(target)->n_endpoints > 0 &&
-	       !is_accepted;
+	return store_has_login(source) && is_server && !is_accepted;
 }
 
 static int refuse(const struct store *target, const char *why,

@@ -30,6 +30,21 @@ bool zk_acl_may_lock_creator_out(const struct zk_attrs *acl)
 	return false;
 }
 
+bool zk_acl_has_other_logins(const struct zk_attrs *acl,
+			     const struct zk_attrs *parent)
+{
+	for (size_t i = 0; i < acl->n; i++) {
+		const struct zk_acl *entry = &acl->acls[i];
+		bool is_login = !slice_eq(entry->scheme, slice_str("world")) &&
+				!slice_eq(entry->scheme, zk_acl_login().scheme);
+
+		if (is_login && !zk_acl_names(parent, entry)) {
+			return zk_acl_is_custom(parent->acls, parent->n);
+		}
+	}
+	return false;
+}
+
 int zk_acl_inherit(struct arena *a, const struct zk_attrs *parent,
 		   struct zk_heir heir, struct zk_attrs *out, bool *is_whole)
 {

@@ -16,6 +16,11 @@ struct zk_heir {
 /* Might a client that creates a child with this ACL lose its access to it? */
 bool zk_acl_may_lock_creator_out(const struct zk_attrs *acl);
 
+/* Is the parent protected, and does `acl` name a login that it lacks? Our own
+ * does not count. */
+bool zk_acl_has_other_logins(const struct zk_attrs *acl,
+			     const struct zk_attrs *parent);
+
 /* Makes the ACL in the arena. `parent` is NULL if its ACL may not be read.
  *
  * Servers hide the hashes of digest entries from a user without the ADMIN

@@ -185,6 +185,9 @@ void zk_session_probe_failed(struct zk_session *s, const struct kv_err *why)
 	sched_timer_start(s->sched, &s->retry, LEAVE_MS);
 }
 
+/* Only ClickHouse Keeper has this znode. */
+#define KEEPER_PATH "/keeper/api_version"
+
 static void fast_answered(struct zk_session *s, const struct zk_call *c)
 {
 	const struct net_server *e = zk_session_server(s);
@@ -243,7 +246,7 @@ static void maybe_probe_fast(struct zk_session *s)
 	if (may_send && c->op == 0 && wants_multi_read(s)) {
 		zk_call_begin(c, ZK_OP_MULTI_READ);
 		zk_put_multi_read(&c->frame, ZK_OP_GET_DATA,
-				  slice_str("/keeper/api_version"));
+				  slice_str(KEEPER_PATH));
 		zk_put_multi_end(&c->frame);
 		start_probe(s, ZK_PROBE_FAST, probe_cb);
 	}
@@ -311,6 +314,27 @@ void zk_session_probe_done(struct zk_session *s)
 	}
 }
 
+static void keeper_cb(struct zk_call *c)
+{
+	struct zk_session *s = c->data;
+
+	if (!zk_call_is_lost(c)) {
+		s->is_clickhouse = c->err.status == KV_OK && c->error == ZK_OK;
+		s->probing--;
+		zk_session_probe_done(s);
+	}
+}
+
+/* Its counters differ, so it must be recognized without a multiRead too. */
+static void probe_for_keeper(struct zk_session *s)
+{
+	struct zk_call *c = &s->probes[ZK_PROBE_KEEPER];
+
+	zk_call_begin(c, ZK_OP_EXISTS);
+	zk_put_path_watch(&c->frame, slice_str(KEEPER_PATH), false);
+	start_probe(s, ZK_PROBE_KEEPER, keeper_cb);
+}
+
 static void up_cb(void *ctx)
 {
 	struct zk_session *s = ctx;
@@ -327,6 +351,9 @@ static void up_cb(void *ctx)
 	start_probe(s, ZK_PROBE_SYNC, probe_cb);
 	s->syncs++;
 	zk_roots_probe(s);
+	if (s->way == ZK_WAY_GENERAL) {
+		probe_for_keeper(s);
+	}
 	maybe_probe_fast(s);
 }
 

@@ -122,7 +122,7 @@ struct zk_session {
 	struct roster_watch roster;
 	size_t cur; /* the server in use, or to be tried next */
 	enum zk_phase phase;
-	struct zk_call probes[3];
+	struct zk_call probes[4];
 	unsigned probing;    /* probes not yet answered */
 	bool probe_removed;  /* the last unanswered probe was taken back */
 	bool any_zxid;	     /* connected without the condition on zxid */

@@ -9,7 +9,7 @@
 
 #include "store/zookeeper/client/zk_session.h"
 
-enum { ZK_PROBE_SYNC, ZK_PROBE_FAST, ZK_PROBE_EPOCH };
+enum { ZK_PROBE_SYNC, ZK_PROBE_FAST, ZK_PROBE_EPOCH, ZK_PROBE_KEEPER };
 
 static inline struct net_server *zk_session_server(const struct zk_session *s)
 {

@@ -59,7 +59,7 @@ void zk_name_key(const struct store *st, struct kv_err *err)
 
 void zk_advise_on_prefix(const struct zk *zk, struct kv_err *err)
 {
-	if (zk->original.store != NULL) {
+	if (zk->copy_acls && zk->original.store != NULL) {
 		kv_append(err, "; grant this URI's login cdrwa there. A new "
 			       "prefix gets the source's ACL, "
 			       "so create shared prefixes first, with an ACL "

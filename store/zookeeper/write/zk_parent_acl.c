@@ -301,9 +301,11 @@ bool zk_writing_find_parent_acls(struct zk_writing *x)
 	if (x->w->zk->original.store == NULL) {
 		return true;
 	}
-	/* If a parent has to take a key's ACL, a protected key is preferred. */
-	n = find_above_keys(x, true);
-	n += find_above_keys(x, false);
+	/* If a parent has to take a key's ACL, a protected key is preferred.
+	 * But the open keys of an export inherit, so that would close them too.
+	 */
+	n = find_above_keys(x, x->w->zk->copy_acls);
+	n += find_above_keys(x, !x->w->zk->copy_acls);
 	if (n == 0) {
 		return true;
 	}

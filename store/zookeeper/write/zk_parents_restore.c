@@ -184,20 +184,34 @@ static void create_next(struct lane *l)
 	send_query(l);
 }
 
+/* Why the route's rules forbid the parent below that znode, or NULL. */
+static const char *why_forbidden(struct lane *l, const struct zk_reply *reply)
+{
+	const struct store_acl_rules *rules = l->r->zk->st->acl_rules;
+	struct zk_attrs above, wanted;
+
+	if (rules == NULL || rules->no_creates != NULL) {
+		return rules == NULL ? NULL : rules->no_creates;
+	}
+	if (reply->error != ZK_OK || !decode_acl(l, reply, &above) ||
+	    zk_attrs_decode(&l->arena, l->parent->attrs, &wanted,
+			    &l->r->req->err) != KV_OK) {
+		return NULL;
+	}
+	return zk_acl_has_other_logins(&wanted, &above) ? rules->no_other_logins
+							: NULL;
+}
+
 static void create_if_missing(struct lane *l, const struct zk_reply *reply)
 {
-	const struct zk *zk = l->r->zk;
-	const struct store_acl_rules *rules = zk->st->acl_rules;
-
 	if (reply->error == ZK_NO_NODE && l->at.n > 1) {
 		read_acl(l, zk_parent_of(l->at));
 		return;
 	}
-	if (l->at.n == l->path.n ||
-	    (rules != NULL && refuses(l, rules->no_creates))) {
+	if (l->at.n == l->path.n || refuses(l, why_forbidden(l, reply))) {
 		return;
 	}
-	if (!zk->inherits_acls || inherit_acl(l, reply)) {
+	if (!l->r->zk->inherits_acls || inherit_acl(l, reply)) {
 		create_next(l);
 	}
 }
@@ -257,6 +271,7 @@ static void note_acl(struct lane *l, const struct zk_reply *reply)
 		return;
 	}
 	parent->acl_stamp = zk_acl_stamp(&reply->data.stat);
+	parent->index = (uint64_t)reply->data.stat.pzxid;
 	parent->has_own_acl = zk_is_own_parent(&reply->data.stat);
 	if (zk_attrs_of(&req->parents->arena, false, reply->raw, &parent->attrs,
 			&req->err) == KV_OK &&
