@@ -22,7 +22,7 @@ static enum route_stage after_access(const struct stage_facts *f)
 
 static enum route_stage after_audit(const struct stage_facts *f)
 {
-	return f->adopts ? after_access(f) : STAGE_ACCESS;
+	return f->checks_access ? STAGE_ACCESS : after_access(f);
 }
 
 static enum route_stage after_check(const struct stage_facts *f)

@@ -3,13 +3,13 @@
 /*
  * The first start of a plain mirror (WATCH only if the source reports deletes):
  *
- *   WAIT -> LOAD -> CHECK -> ACCESS -> PREPARE -> RECOVER -> WATCH -> SEED -> QUIET -> BACKLOG -> FINISH -> FOLLOW
+ *   WAIT -> LOAD -> CHECK -> PREPARE -> RECOVER -> WATCH -> SEED -> QUIET -> BACKLOG -> FINISH -> FOLLOW
  *
  * A restart that resumes at the checkpoint:
  *
- *   WAIT -> LOAD -> CHECK -> ACCESS -> RECOVER -> FOLLOW
+ *   WAIT -> LOAD -> CHECK -> RECOVER -> FOLLOW
  *
- * With the special cases:
+ * With the special cases (ACCESS only with a login or a ZooKeeper target):
  *
  *   WAIT -> LOAD -+-> PAUSED -> WAIT
  *                 +-> LEASE -> PAUSED
@@ -95,6 +95,7 @@ struct stage_facts {
 	bool keeps_counters;
 	bool writes_backup;
 	bool restores_parents;
+	bool checks_access;
 	bool guards_parents;
 
 	bool has_new_address; /* the result of LOAD */

@@ -71,7 +71,7 @@ check etcd kv_inside store get "$ETCD?server_name=localhost." /ca
 note "copy, follow and reload"
 check "libzookeeper writes" kv_inside store put "zk://zk.test:${ZK_PORT[z]}/app" /größe $'\xff\x80'
 conf=(-c /tmp/app.yaml)
-kv_inside init "$ZK" "$ETCD" >"$R/tmp/app.yaml" || fail init
+kv_inside init "$ZK" "$ETCD?acls=open" >"$R/tmp/app.yaml" || fail init
 proc_start agent "${as_user[@]}" kvmirror run "${conf[@]}"
 check wait kv_inside wait main "${conf[@]}"
 check "the first copy" etcd_has /app/größe $'\xff\x80'

@@ -315,6 +315,9 @@ static void see(void *ctx, const char *name, const char *value, size_t n)
 {
 	struct history_view *v = ctx;
 
+	if (strstr(name, "/.kvmirror-counter") != nullptr) {
+		return; /* a step that raises a counter */
+	}
 	/* The first error stays in the view; what follows from it is noise. */
 	if (value == NULL) {
 		(void)(v->error[0] == '\0' && view_gone(v, name));

@@ -69,6 +69,9 @@ void suite_uri(struct suite *s, enum end end)
 	} else {
 		place_uri(s->place[end], s->prefix[end], uri);
 	}
+	if (end == TARGET) {
+		place_accept_open(s->kind[SOURCE], s->kind[TARGET], uri);
+	}
 	n = strlen(uri);
 	if (s->impatient && s->kind[end] != PLACE_DIR) {
 		(void)snprintf(uri + n, PLACE_URI_MAX - n, "%c%s",

@@ -240,6 +240,13 @@ static void access_cb(void *ctx, const struct kv_err *err)
 	}
 }
 
+bool guard_checks_access(const struct route_env *env)
+{
+	return store_has_login(env->source) ||
+	       store_has_counters(env->target, env->target) ||
+	       env->lists.classes[STATE_CLASS_PARENT] > 0;
+}
+
 void guard_begin_access(struct guard *g)
 {
 	g->is_stage = true;

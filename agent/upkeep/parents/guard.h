@@ -35,6 +35,8 @@ void guard_init(struct guard *g, const struct store_registry *registry);
 void guard_clear(struct guard *g);
 /* Does the route copy ACLs to a ZooKeeper? */
 bool guard_applies(const struct route_env *env);
+/* Has the stage ACCESS anything to do? */
+bool guard_checks_access(const struct route_env *env);
 void guard_begin_access(struct guard *g);
 void guard_begin_parents(struct guard *g);
 /* Call this when the route begins to follow. */

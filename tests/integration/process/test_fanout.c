@@ -227,6 +227,7 @@ static struct fan *fan_open(enum place_kind kind)
 		(void)snprintf(f.target_uris[i], PLACE_URI_MAX,
 			       "etcd://%s/t%zu",
 			       etcd_server_endpoints(f.targets[i / 4]), i);
+		place_accept_open(kind, PLACE_ETCD, f.target_uris[i]);
 	}
 	f.agent.path = program_path();
 	(void)snprintf(f.agent.state, sizeof f.agent.state, "%.200s/state.db",

@@ -192,7 +192,7 @@ KVTEST_TOKEN=$(token keys "$KEYS")
 export KVTEST_TOKEN
 S=$(session d)
 consul_call d PUT "/v1/kv/s/l1?acquire=$S" one >/dev/null
-mirror "$(consul_uri d '/s?token=env:KVTEST_TOKEN')" "$(etcd_uri e /d)"
+mirror "$(consul_uri d '/s?token=env:KVTEST_TOKEN')" "$(etcd_uri e '/d?acls=open')"
 refuse "sessions that cannot be read" 3 "$KVMIRROR" sync "$SOURCE" "$TARGET" \
 	--state "$STATE" --follow --leases keep
 grep -q "session:read" "$T/check.out" || fail "it does not say which right"

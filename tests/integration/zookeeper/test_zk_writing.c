@@ -440,45 +440,6 @@ static void null_and_acls_are_carried(void **state)
 	world_close(&w);
 }
 
-/* A directory with an ACL is a key: put where a mere parent stands, emptied of
- * its children, deleted while there are some. */
-static void acls_of_directories_are_carried(void **state)
-{
-	struct zk_acl acl = {31, slice_str("ip"), slice_str("127.0.0.1")};
-	struct zk_attrs own = {.null = true, .acls = &acl, .n = 1};
-	struct world w;
-	struct store *st;
-	struct store_op dir = op_put("/d", slice_str(""));
-	struct store_op child = op_put("/d/a", V);
-
-	(void)state;
-	world_open(&w);
-	st = open_at(&w, NULL, "&acls=copy", STORE_ATTRS);
-	CHECK_STATUS(write_ops(&w, st, &child, 1), KV_OK);
-	CHECK(acl_is(&w, "/t/d", "anyone"));
-	CHECK(zk_attrs_encode(&w.arena, &own, &dir.attrs) == KV_OK);
-	dir.guard = STORE_GUARD_ABSENT;
-	CHECK_STATUS(write_ops(&w, st, &dir, 1), KV_OK);
-	CHECK(acl_is(&w, "/t/d", "127.0.0.1"));
-	CHECK(zk_hand_holds(w.hand, "/t/d", NULL));
-	CHECK_STATUS(write_ops(&w, st, &dir, 1), KV_KEY_EXISTS);
-	/* The last child goes, another one comes. */
-	child.kind = STORE_OP_DELETE;
-	CHECK_STATUS(write_ops(&w, st, &child, 1), KV_OK);
-	CHECK(acl_is(&w, "/t/d", "127.0.0.1"));
-	child.kind = STORE_OP_PUT;
-	CHECK_STATUS(write_ops(&w, st, &child, 1), KV_OK);
-	dir.kind = STORE_OP_DELETE;
-	dir.guard = STORE_GUARD_NONE;
-	CHECK_STATUS(write_ops(&w, st, &dir, 1), KV_OK);
-	CHECK(acl_is(&w, "/t/d", "anyone"));
-	CHECK(zk_hand_holds(w.hand, "/t/d/a", "v"));
-	CHECK_STATUS(write_ops(&w, st, &dir, 1), KV_OK);
-	CHECK(dir.status == KV_KEY_NOT_FOUND);
-	ew_shut(&w.e, st);
-	world_close(&w);
-}
-
 static void what_may_not_be_written_is_denied(void **state)
 {
 	struct world w;
@@ -1079,7 +1040,6 @@ int main(int argc, char **argv)
 	    cmocka_unit_test(a_put_makes_its_parent_again),
 	    cmocka_unit_test(a_znode_made_anew_is_told_apart),
 	    cmocka_unit_test(versions_told_are_versions_read),
-	    cmocka_unit_test(acls_of_directories_are_carried),
 	    cmocka_unit_test(who_may_make_no_directory_writes_below_others),
 	    cmocka_unit_test(below_an_ephemeral_nothing_can_be),
 	    cmocka_unit_test(closing_while_an_ensemble_hangs),

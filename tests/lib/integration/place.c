@@ -127,6 +127,18 @@ void place_uri(const struct place *p, const char *prefix,
 	p->ops->uri(p, prefix, buf);
 }
 
+void place_accept_open(enum place_kind source, enum place_kind target,
+		       char uri[PLACE_URI_MAX])
+{
+	size_t n = strlen(uri);
+
+	if (source == PLACE_CONSUL &&
+	    (target == PLACE_ETCD || target == PLACE_ZK)) {
+		(void)snprintf(uri + n, PLACE_URI_MAX - n, "%cacls=open",
+			       strchr(uri, '?') == nullptr ? '?' : '&');
+	}
+}
+
 /* Behind the address in a URI of one server. */
 static char *port_in(char *uri)
 {

@@ -66,6 +66,10 @@ enum place_kind place_kind(const struct place *p);
 
 void place_uri(const struct place *p, const char *prefix,
 	       char buf[PLACE_URI_MAX]);
+/* Consul's URIs have a token, and the other servers ask for no login. So this
+ * adds acls=open to the URI of such a target. */
+void place_accept_open(enum place_kind source, enum place_kind target,
+		       char uri[PLACE_URI_MAX]);
 /* Of a server: the port that its URIs name; and the same URI by way of another
  * one, such as that of a line (tcp_proxy.h). */
 int place_port(const struct place *p);

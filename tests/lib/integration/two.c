@@ -219,6 +219,8 @@ struct two *two_open(enum place_kind left, enum place_kind right,
 	for (int side = LEFT; side <= RIGHT; side++) {
 		place_uri(t.place[side], prefixes[side], t.uri[side]);
 	}
+	place_accept_open(left, right, t.uri[RIGHT]);
+	place_accept_open(right, left, t.uri[LEFT]);
 	t.agent.path = program_path();
 	t.agent.source = t.uri[LEFT];
 	t.agent.target = t.uri[RIGHT];
@@ -238,6 +240,8 @@ void two_lay_line(struct two *t, enum two_side far, unsigned delay_ms)
 	tcp_proxy_start(&t->line, place_port(t->place[far]));
 	tcp_proxy_shape(&t->line, delay_ms, 0);
 	place_uri_by(t->place[far], t->line.port, prefixes[far], by);
+	place_accept_open(place_kind(t->place[far == LEFT ? RIGHT : LEFT]),
+			  place_kind(t->place[far]), by);
 	write_conf(t, far == LEFT ? by : t->uri[LEFT],
 		   far == RIGHT ? by : t->uri[RIGHT], "");
 }
