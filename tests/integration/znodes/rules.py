@@ -8,7 +8,7 @@ from znodes import LOGIN, OPEN, grant, own_acl, user
 
 PARENT, CHILD = "/parent", "/parent/key"
 LOCAL = grant("ip", "127.0.0.1")
-READERS = grant("ip", "192.0.2.0/24", "r")
+READERS = grant("ip", "192.0.2.1", "r")
 
 
 def prepare_family(case, parent_acl=None, child_acl=None):
