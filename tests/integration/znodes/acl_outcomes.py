@@ -12,7 +12,7 @@ SAMPLE = """
     rejoin_file-healthy upgrade_before_cutover upgrade_protected_by_hand-protected_source own_acl_stays-reconcile pair-login_replaced
     following-protected_later restart-login_replaced refill-open_prefix refill_from_backup-healthy restore-private
     stateless_sync-login_replaced rollback-login_replaced conflict-healthy refill_undo-healthy history-login_replaced
-    export_to_new_store-healthy restore_without_acls-inherit least_rights former_rights_at_source from_etcd
+    export_to_new_store restore_without_acls-inherit least_rights former_rights_at_source from_etcd
     refused_sync-etcd_without_login refused_sync-zookeeper_without_gate refused_sync-zookeeper_inherits_open_acl
     refused_route-etcd_ignores_login
 """.split()

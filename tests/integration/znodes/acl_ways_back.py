@@ -243,10 +243,16 @@ def export(case):
     return f"kvmirror sync file:export.json '{case.old.uri()}'", case.old
 
 
-@way()
+@row
 def export_to_new_store(case):
+    """An export has only keys. A new parent of protected keys gets the first one's ACL, so it can be tighter than its original."""
+    plant(case.old)
     export_tree(case)
-    return f"kvmirror sync file:export.json '{case.new.uri()}'", case.new
+    case.sync("file:export.json", case.new.uri())
+    listing = {(who, "read", "") for who in ("a stranger", "the revoked login")}
+    rights = access(case.old)
+    expect_no_leak(case, case.new, rights)
+    case.expect(rights - access(case.new) <= listing, f"these rights are lost: {rights - access(case.new)}")
 
 
 @row

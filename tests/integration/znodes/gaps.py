@@ -9,7 +9,7 @@ from case import await_that, row, rows
 from drawing import (CLOCK, LOCK, STYLES, Style, age, await_read, backup, create_parents, draw, expect_arrival,
                      expect_new_numbers, kill, prepare, standby)
 from relay import behind_relay
-from znodes import grant
+from znodes import grant, own_acl
 
 IDS = "/table/ids"
 TOO_FAR = 20_000_000  # the budget is half of that
@@ -232,7 +232,25 @@ def empty_parent(case, variant):
     case.old.options |= options
     way(case)
     expect_new_numbers(case, case.new, last)
-    case.expect_acl(case.new, QUEUE, case.old.acl(QUEUE))
+    case.expect_acl(case.new, QUEUE, own_acl(QUEUE))
+
+
+@rows(**REASONS)
+def empty_parent_and_back(case, reason):
+    """The reverse route copies a job and its delete."""
+    settings, options = reason
+    prepare_gaps(case, {QUEUE: 0}, STYLES["protected"])
+    case.settings |= settings
+    case.old.options |= options
+    by_cutover(case)
+    create_parents(case.new, [f"{QUEUE}/job"])
+    case.await_znode(case.old, f"{QUEUE}/job")
+    case.new.delete(f"{QUEUE}/job")
+    last = draw(case.new, [QUEUE])
+    case.wait("app-back")
+    case.cutover("--back")
+    expect_new_numbers(case, case.old, last)
+    case.expect_acl(case.old, QUEUE, own_acl(QUEUE))
 
 
 # ---- other sources and arrangements ----

@@ -5,8 +5,8 @@ Every row draws below all PARENTS while the route follows, and draws once more a
 import json
 
 from case import await_that, rows
-from drawing import (PARENTS, STYLES, Standby, acl_for, await_read, backup, draw, draw_everywhere, expect_arrival, expect_new_numbers,
-                     follow, kill, prepare, recover, standby)
+from drawing import (PARENTS, PROTECTED, STYLES, Standby, acl_for, await_read, backup, draw, draw_everywhere, expect_arrival,
+                     expect_new_numbers, follow, kill, prepare, recover, standby)
 from relay import behind_relay
 
 
@@ -204,4 +204,6 @@ def restore_tree(case, style):
     moment = copy.select("SELECT max(revision) FROM kv_log")
     case.old.delete("/table")
     case.wait()
+    if style is PROTECTED:
+        case.old.options["acls"] = "copy"  # each znode has a login that its parent lacks
     restore(case, copy.uri(f"at=r{moment}.."), case.old, last, "--include", "/table/**", "--include", "/table", "--conflict", "target-wins")
