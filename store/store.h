@@ -148,7 +148,11 @@ enum store_flag {
 	STORE_OPENS_ACLS = 1 << 18,
 	/* Attrs may have an ACL, although the store does not copy those of all
 	 * keys: after a scan `with_acls`, in an export, or in a put. */
-	STORE_SHOWS_ACLS = 1 << 19
+	STORE_SHOWS_ACLS = 1 << 19,
+	/* It has only kvmirror's own records. If a ZooKeeper hides a part of
+	 * the ACL that they inherit, the rest and kvmirror's login are enough.
+	 */
+	STORE_FOR_RECORDS = 1 << 20
 };
 
 /* Opens the store that `uri` names. Free it with store_close(). This does not

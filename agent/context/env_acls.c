@@ -2,6 +2,7 @@
 #include "agent/context/position.h"
 
 #include "agent/rules/filter.h"
+#include "store/counters.h"
 #include "store/internal/directories.h"
 #include "store/internal/page_nodes.h"
 
@@ -38,20 +39,33 @@ void env_note_acl(struct route_env *env, const struct acl_decision *d)
 void env_listing_begins(struct route_env *env)
 {
 	env->parents.sum = 0;
+	parent_set_clear(&env->parents.empty);
 	env->counters.first_at = env->counters.last_at = 0;
+}
+
+static void note_bare_parent(struct route_env *env,
+			     const struct store_node *node)
+{
+	env->parents.sum += node->acl_stamp;
+	if (node->counter > node->children && node->key.n > 0 &&
+	    counters_may_matter(env->conf, node->key)) {
+		parent_set_add(&env->parents.empty,
+			       &(struct store_parent){.key = node->key});
+	}
 }
 
 void env_note_parents(struct route_env *env, const struct store_page *page)
 {
-	bool hides = env_hides_empty_znodes(env);
+	bool hides = !store_has_directory_keys(env->source);
 	bool has_filters = env->conf->n_include + env->conf->n_exclude > 0;
-	bool has_bare_parents =
-	    store_copies_acls(env->target) && (hides || has_filters);
+	bool sets_acls =
+	    store_copies_acls(env->target) && !store_keeps_backups(env->target);
+	bool has_bare_parents = sets_acls && (hides || has_filters);
 
 	for (const struct store_node *node = page->nodes;
 	     has_bare_parents && node != NULL; node = node->next) {
 		if (hides || !filter_pass(env->conf, node->key)) {
-			env->parents.sum += node->acl_stamp;
+			note_bare_parent(env, node);
 		}
 	}
 	env_note_counters(env, page);
@@ -71,4 +85,30 @@ void env_listing_ends(struct route_env *env)
 {
 	env->parents.listed = env->parents.sum;
 	env->counters.is_complete = true;
+}
+
+void env_doubt_parents(struct route_env *env)
+{
+	if (env->parents.listed != 0 || env->pos.cp.acls.parents != 0) {
+		env->parents.doubts++;
+	}
+}
+
+/* A queue's items would crowd the others out. */
+void env_note_fresh_acl(struct route_env *env, struct slice key,
+			struct state_acl record)
+{
+	bool is_item;
+	uint64_t next;
+
+	if (!acl_was_public(record) || record.source == 0 ||
+	    env->pos.cp.hold.reconciling || !store_has_login(env->source) ||
+	    env->fresh.list.n >= ENV_FRESH_MAX) {
+		return;
+	}
+	if (!store_name_number(key, &next, &is_item) || !is_item) {
+		parent_set_add(&env->fresh,
+			       &(struct store_parent){
+				   .key = key, .acl_stamp = record.source});
+	}
 }

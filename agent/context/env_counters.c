@@ -229,3 +229,15 @@ void env_note_copy(struct route_env *env, struct slice source_key,
 		parent->counter = 0;
 	}
 }
+
+void env_note_new_parent(struct route_env *env, struct slice source_key,
+			 uint64_t counter)
+{
+	if (counter > 0 && env_keeps_counters(env) &&
+	    !slice_eq(source_key, slice_str(STORE_PREFIX_KEY)) &&
+	    counters_may_matter(env->conf, source_key)) {
+		parent_set_add(&env->counters.created,
+			       &(struct store_parent){.key = source_key,
+						      .counter = counter});
+	}
+}

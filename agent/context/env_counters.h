@@ -21,6 +21,7 @@ struct route_env;
 
 struct env_counters {
 	struct parent_set found;
+	struct parent_set created;  /* outside of a listing */
 	uint64_t first_at, last_at; /* the source's index during that listing */
 	bool is_complete;	    /* a listing of the whole tree has ended */
 	/* Regular listings skip the parents that have not changed since. */
@@ -47,6 +48,9 @@ void env_note_counters(struct route_env *env, const struct store_page *page);
 /* A listing of the target shows this copy of the source's key. */
 void env_note_copy(struct route_env *env, struct slice source_key,
 		   const struct store_pair *copy);
+/* The route has created the copy of a key whose counter it has read, or 0. */
+void env_note_new_parent(struct route_env *env, struct slice source_key,
+			 uint64_t counter);
 /* Notes a parent that the watch has reported. False: its copy cannot be behind.
  * It sets parent->is_bare if no key would create that copy. */
 bool env_may_be_behind(struct route_env *env, struct store_parent *parent);

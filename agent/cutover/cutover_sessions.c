@@ -48,7 +48,7 @@ static void try_lock(struct cutover *c, const struct conf_route *next)
 	char *uri = marks_uri(c->source, next->meta_prefix);
 	char *dir = journal_dir(next->meta_prefix, next->name, c->source);
 
-	if (open_store(c, t, uri, 0)) {
+	if (open_store(c, t, uri, STORE_FOR_RECORDS)) {
 		t->lock_key = kv_asprintf("%s/lock", dir);
 		t->ttl_ms = next->ha_ttl_ms;
 		session_trial_start(t, &c->scope);

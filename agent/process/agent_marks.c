@@ -7,8 +7,8 @@ static int open_marks(struct marks *m, enum mark_side side, struct kv_err *err)
 {
 	struct agent *a = kv_container_of(m, struct agent_marks, marks)->agent;
 	char *uri = marks_uri(m->tree[side], m->meta);
-	int status = sources_get(&a->sources, a->p.registry, a->p.sched, uri, 0,
-				 &m->store[side], err);
+	int status = sources_get(&a->sources, a->p.registry, a->p.sched, uri,
+				 STORE_FOR_RECORDS, &m->store[side], err);
 
 	kv_free(uri);
 	return status;

@@ -5,6 +5,7 @@
 #include "agent/read/diff.h"
 
 #include "agent/context/env_counters.h"
+#include "agent/read/diff_prefix.h"
 #include "agent/read/forecast.h"
 #include "agent/rules/backoff.h"
 #include "agent/rules/content.h"
@@ -18,6 +19,7 @@
 #include "store/internal/backup.h"
 #include "store/internal/directories.h"
 #include "store/internal/page_nodes.h"
+
 #include "store/internal/source.h"
 #include "store/internal/znode_acl.h"
 
@@ -30,6 +32,7 @@ enum stage {
 	STAGE_SOURCE, /* pending keys are read again at the source */
 	STAGE_TARGET,
 	STAGE_LISTED, /* owned: the quarantine is searched for them */
+	STAGE_PREFIX, /* at the end: see diff_prefix.h */
 	STAGE_PAUSED, /* reached() has returned false */
 	STAGE_ENDED
 };
@@ -50,6 +53,8 @@ struct diff {
 	size_t pending_max;
 	size_t pending_bytes;
 	struct named read;
+	struct diff_prefix prefix;
+	bool found_prefix; /* as a key */
 	struct worker_job job;
 	bool listed[DIFF_KEYS];
 	struct kv_err job_err;
@@ -244,6 +249,37 @@ static bool set_kind(struct diff_entry *e)
 static void read_side(struct diff *d, enum stage stage);
 static void maybe_closed(struct diff *d);
 
+static void prefix_cb(struct diff_prefix *prefix)
+{
+	struct diff *d = kv_container_of(prefix, struct diff, prefix);
+
+	if (d->closing || d->stage == STAGE_ENDED) {
+		maybe_closed(d);
+	} else if (prefix->err.status != KV_OK) {
+		retry_later(d, &prefix->err);
+	} else if (prefix->differs && !d->has_waited && !d->found_behind &&
+		   prefix->entry.kind == DIFF_BEHIND) {
+		d->has_waited = true;
+		sched_timer_start(d->p.sched, &d->retry, COUNTER_MS);
+	} else {
+		if (prefix->differs) {
+			(void)d->p.found(d->p.ctx, &prefix->entry);
+		}
+		end_ok(d);
+	}
+}
+
+static void end_keys(struct diff *d)
+{
+	if (d->p.with_unlisted && !d->found_prefix &&
+	    store_has_counters(d->p.target, d->p.source)) {
+		d->stage = STAGE_PREFIX;
+		diff_prefix_start(&d->prefix);
+	} else {
+		end_ok(d);
+	}
+}
+
 /* All differences up to d->at are reported. False: the caller wants a pause. */
 static bool report_reached(struct diff *d)
 {
@@ -267,6 +303,9 @@ static void report_pending(struct diff *d)
 		bool differs = set_kind(&d->pending[i]);
 
 		d->found_behind |= differs && d->pending[i].kind == DIFF_BEHIND;
+		d->found_prefix |=
+		    differs &&
+		    slice_eq(d->pending[i].key, slice_str(STORE_PREFIX_KEY));
 		if (!differs && d->pending[i].source.present) {
 			d->equal++;
 		}
@@ -280,7 +319,7 @@ static void report_pending(struct diff *d)
 	d->pending_bytes = 0;
 	d->has_waited = false;
 	if (d->merge_ended) {
-		end_ok(d);
+		end_keys(d);
 	} else if (report_reached(d)) {
 		d->stage = STAGE_MERGE;
 		arena_reset(&d->arena);
@@ -593,7 +632,7 @@ static void end_cb(void *ctx, const struct kv_err *err)
 	if (d->n_pending > 0) {
 		read_side(d, STAGE_SOURCE);
 	} else {
-		end_ok(d);
+		end_keys(d);
 	}
 }
 
@@ -605,6 +644,8 @@ static void retry_fire(struct sched_timer *timer)
 		merge_resume(d->merge);
 	} else if (d->stage == STAGE_LISTED) {
 		search_lists(d);
+	} else if (d->stage == STAGE_PREFIX) {
+		diff_prefix_start(&d->prefix);
 	} else {
 		read_side(d, d->stage);
 	}
@@ -654,6 +695,12 @@ struct diff *diff_open(const struct diff_params *p)
 	d->compares_counters = !p->owned && p->target != NULL &&
 			       store_has_counters(p->target, p->source) &&
 			       counters_are_kept(p->conf, p->source, p->target);
+	d->prefix =
+	    (struct diff_prefix){.source = p->source,
+				 .target = p->target,
+				 .acls = mp.acls,
+				 .compares_counters = d->compares_counters,
+				 .cb = prefix_cb};
 	d->retry.fire = retry_fire;
 	d->deadline.fire = deadline_fire;
 	mp.mapping = d->mapping;
@@ -720,7 +767,7 @@ bool diff_source_is_empty(const struct diff *d)
 static void maybe_closed(struct diff *d)
 {
 	if (!d->closing || !d->merge_closed || named_is_busy(&d->read) ||
-	    d->searching) {
+	    d->searching || d->prefix.is_busy) {
 		return;
 	}
 	d->closed(d->closed_ctx);
@@ -743,6 +790,7 @@ static void close_run(struct sched_task *task)
 	struct diff *d = kv_container_of(task, struct diff, close_task);
 
 	named_cancel(&d->read);
+	diff_prefix_cancel(&d->prefix);
 	merge_close(d->merge, merge_closed_cb, d);
 }
 

@@ -90,7 +90,8 @@ struct diff_params {
 	 * NULL. */
 	struct forecast *forecast;
 	/* Also report znodes of forecast_is_unlisted(), ahead of their turn,
-	 * and forecast_hides_wanted_keys() as the key "/" without a source key.
+	 * forecast_hides_wanted_keys() as the key "/" without a source key, and
+	 * the ACL or counter of a prefix.
 	 */
 	bool with_unlisted;
 	struct slice after; /* begin after this key; it is copied */

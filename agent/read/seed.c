@@ -331,6 +331,7 @@ static void on_merge_end(void *ctx, const struct kv_err *err)
 		return;
 	}
 	env_listing_ends(s->env);
+	env_doubt_parents(s->env);
 	filter_log_end(&s->filters);
 	dropped_log(&s->dropped);
 	s->merge_state = SEED_MERGE_OVER;

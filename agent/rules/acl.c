@@ -18,17 +18,19 @@
 	"accept that ACL with acls=copy in the target's URI, or keep the " \
 	"present one with inherit_acls=yes"
 
-#define SHARED_AND_OPEN                                                        \
-	"this parent is protected at the source, and open at the target, "     \
-	"where it "                                                            \
-	"has other children too; protect it with setAcl, including cdrwa for " \
-	"kvmirror, or accept open copies with acls=open in the target's URI"
+#define WOULD_OPEN_OLD_STORE                                                \
+	"its ACL at the primary has other logins, but would also open the " \
+	"old store's znode; set that znode's ACL with setAcl"
+
+#define SHARED_AND_OPEN                                                       \
+	"this parent is protected at the source, and open at the target, "    \
+	"where it has other children too; protect it with setAcl, including " \
+	"cdrwa for kvmirror, or accept open copies with acls=open in the "    \
+	"target's URI"
 #define SHARED_AND_OUTDATED                                                    \
 	"the ACL of this parent has changed at the source, but at the target " \
-	"it "                                                                  \
-	"has other children too; set its ACL there with setAcl, including "    \
-	"cdrwa "                                                               \
-	"for kvmirror"
+	"it has other children too; set its ACL there with setAcl, including " \
+	"cdrwa for kvmirror"
 
 /* ---- records ---- */
 
@@ -53,6 +55,11 @@ bool acl_is_hidden(struct state_acl record)
 bool acl_is_recorded(struct state_acl record, struct slice attrs)
 {
 	return record.hash == hash_of(attrs);
+}
+
+bool acl_was_public(struct state_acl record)
+{
+	return (record.hash & HASH_PUBLIC) != 0;
 }
 
 bool acl_was_protected(struct state_acl record)
@@ -178,8 +185,7 @@ bool acl_may_have_changed(const struct state_row *row,
 static bool may_be_refused(const struct acl_policy *policy,
 			   struct state_acl record)
 {
-	return policy->no_public_keys != NULL &&
-	       (record.hash & HASH_PUBLIC) != 0;
+	return policy->no_public_keys != NULL && acl_was_public(record);
 }
 
 /* A hidden ACL is read again, because the route may have another login. */
@@ -201,6 +207,52 @@ static bool has_changed(const struct store_pair *pair, uint64_t stamp,
 {
 	return hash != 0 ? hash_of(pair->attrs) != hash
 			 : pair->acl_stamp != stamp;
+}
+
+/* An entry that passes for kvmirror's added login may be one that the original
+ * has lost. So after a change, only an equal ACL is surely a copy. */
+static bool is_copy(const struct acl_policy *policy, struct slice copy,
+		    struct slice original, struct state_acl record)
+{
+	if ((record.hash & HASH_VALID) != 0 &&
+	    !acl_is_recorded(record, original)) {
+		return znode_acl_eq(copy, original);
+	}
+	return store_acl_is_copy(policy->target, copy, original);
+}
+
+static bool has_same_logins(const struct acl_policy *policy, struct slice copy,
+			    struct slice original)
+{
+	struct arena arena = {};
+	bool are_same = store_acl_is_copy(
+	    policy->target, znode_acl_without_world(&arena, copy),
+	    znode_acl_without_world(&arena, original));
+
+	arena_free(&arena);
+	return are_same;
+}
+
+/* The old store keeps an ACL that the primary's would open. But then it must
+ * not bring a revoked login back, or lock a new one out. */
+static bool keeps_other_logins(const struct acl_policy *policy,
+			       struct slice copy, struct slice original,
+			       bool is_changed)
+{
+	if (!policy->never_opens || !znode_acl_is_set(original) ||
+	    !znode_acl_opens(copy, original)) {
+		return false;
+	}
+	return (is_changed || policy->rejoins) &&
+	       !has_same_logins(policy, copy, original);
+}
+
+/* Only a primary that was filled without ACLs has the open one there. */
+static bool shows_lack(const struct acl_policy *policy, struct slice copy,
+		       struct slice original)
+{
+	return policy->never_opens && !znode_acl_is_set(original) &&
+	       znode_acl_opens(copy, original);
 }
 
 /* An ACL travels only from the side that has changed it. */
@@ -306,8 +358,7 @@ static void decide_difference(const struct acl_policy *policy,
 	bool has_record = is_our_copy && state_acl_is_set(f->row->acl);
 
 	d->verdict = judge(policy, f, is_our_copy);
-	d->shows_lack = policy->never_opens && !has_record &&
-			znode_acl_opens(copy, original);
+	d->shows_lack = !has_record && shows_lack(policy, copy, original);
 	if (d->verdict == ACL_LEAVE) {
 		d->record = has_record ? f->row->acl : (struct state_acl){0};
 	}
@@ -320,6 +371,11 @@ static void decide_difference(const struct acl_policy *policy,
 		   !has_record && znode_acl_is_set(copy) &&
 		   !znode_acl_has_logins(copy, original)) {
 		refuse(d, REPLACED_LOGIN);
+	} else if (keeps_other_logins(
+		       policy, copy, original,
+		       has_record && has_changed(f->source, f->row->acl.source,
+						 f->row->acl.hash))) {
+		refuse(d, WOULD_OPEN_OLD_STORE);
 	}
 }
 
@@ -340,14 +396,13 @@ static bool is_readable(const struct store_pair *pair)
 struct acl_decision acl_decide(const struct acl_policy *policy,
 			       const struct acl_facts *f)
 {
-	struct acl_decision d = {0};
+	struct state_acl before =
+	    state_row_is_ours(f->row) ? f->row->acl : (struct state_acl){};
+	struct acl_decision d = {.record = before};
 	const char *unfit;
 
 	if (policy->target == NULL) {
-		return d;
-	}
-	if (state_row_is_ours(f->row)) {
-		d.record = f->row->acl;
+		return (struct acl_decision){};
 	}
 	if (!is_readable(f->source) ||
 	    (f->target != NULL && f->target->unreadable)) {
@@ -367,8 +422,8 @@ struct acl_decision acl_decide(const struct acl_policy *policy,
 				      .target = d.target_stamp};
 	if (f->target == NULL) {
 		d.verdict = ACL_WRITE;
-	} else if (!store_acl_is_copy(policy->target, f->target->attrs,
-				      f->source->attrs)) {
+	} else if (!is_copy(policy, f->target->attrs, f->source->attrs,
+			    before)) {
 		decide_difference(policy, f, &d);
 	}
 	unfit = store_why_acl_is_unfit(policy->target, f->source->attrs);
@@ -386,7 +441,8 @@ struct acl_decision acl_decide_by_row(const struct acl_policy *policy,
 				      struct content put,
 				      const struct state_row *row)
 {
-	struct store_pair source = {.attrs = put.attrs,
+	struct store_pair source = {.value = put.value,
+				    .attrs = put.attrs,
 				    .acl_stamp = put.acl_stamp,
 				    .lacks_acl = put.lacks_acl};
 	struct acl_decision d = {.record = row->acl,
@@ -462,10 +518,17 @@ struct acl_decision acl_decide_parent(const struct acl_policy *policy,
 	if (acl_is_hidden(d.record) || acl_is_hidden(before)) {
 		before = (struct state_acl){0};
 	}
-	if (!store_acl_is_copy(policy->target, copy->attrs, original->attrs)) {
-		d.verdict = judge_parent(policy, original, copy, before);
-		d.shows_lack = policy->never_opens && before.hash == 0 &&
-			       znode_acl_opens(copy->attrs, original->attrs);
+	if (is_copy(policy, copy->attrs, original->attrs, before)) {
+		return d;
+	}
+	d.verdict = judge_parent(policy, original, copy, before);
+	d.shows_lack = before.hash == 0 &&
+		       shows_lack(policy, copy->attrs, original->attrs);
+	if (keeps_other_logins(policy, copy->attrs, original->attrs,
+			       before.hash != 0 &&
+				   before.hash != d.record.hash)) {
+		d.record = before;
+		refuse(&d, WOULD_OPEN_OLD_STORE);
 	}
 	return d;
 }

@@ -89,6 +89,8 @@ struct acl_decision acl_decide_shared(const struct store_parent *original,
 				      const struct state_acl *record);
 /* Had the original the ACL that is in these attrs? */
 bool acl_is_recorded(struct state_acl record, struct slice attrs);
+/* Does the record show that everybody could read the original? */
+bool acl_was_public(struct state_acl record);
 /* Does the record show that the original was protected? */
 bool acl_was_protected(struct state_acl record);
 

@@ -176,8 +176,8 @@ static void begin_lease(struct board *b)
 	b->lease.cb = lease_ended;
 	b->request = &b->lease.req;
 	if ((b->store == NULL &&
-	     store_open(b->p.registry, b->p.sched, b->p.uri, 0, &b->store,
-			&b->lease.err) != KV_OK) ||
+	     store_open(b->p.registry, b->p.sched, b->p.uri, STORE_FOR_RECORDS,
+			&b->store, &b->lease.err) != KV_OK) ||
 	    store_lease(b->store, &b->lease) != KV_OK) {
 		lease_ended(&b->lease);
 	}

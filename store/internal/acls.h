@@ -52,6 +52,8 @@ struct store_acl_rules {
 	/* Why a new key's ACL may name only logins that its parent has, if that
 	 * is protected; or NULL. */
 	const char *no_other_logins;
+	/* Why no key may inherit an ACL that lets everybody read; or NULL. */
+	const char *no_public_heirs;
 	/* A new znode inherits its ACL if its own would give everybody a right
 	 * that the parent does not. */
 	bool inherits_if_tighter;

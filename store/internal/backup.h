@@ -69,7 +69,7 @@ struct store_parent {
 	bool hides_acl;
 	/* The rest is set by STORE_READ_PARENTS. */
 	uint64_t acl_stamp; /* see store_pair */
-	bool has_own_acl;   /* kvmirror has made the znode, and chosen that */
+	bool has_own_acl;   /* no administrator has chosen it */
 	/* With store_backup.with_children: their names, in ascending order. */
 	struct slice *children;
 	size_t n_children;
@@ -189,6 +189,7 @@ struct store_backup {
 	 * save. */
 	bool doubts_source;
 	bool with_children; /* [in] READ */
+	bool with_counters; /* [in] READ */
 	bool only_adds;	    /* [in] SAVE: parents that are not listed stay */
 	/* [in] READ: in place of a missing znode, read the nearest one above
 	 * it.

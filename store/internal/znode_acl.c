@@ -170,8 +170,11 @@ struct slice znode_acl_replace(struct arena *arena, struct slice attrs,
 	return (struct slice){.p = bytes, .n = from.n};
 }
 
-struct slice znode_acl_without_owners(struct arena *arena, struct slice attrs,
-				      unsigned which)
+/* Leaves out the entries for which `matches` is true and the next bit of
+ * `which` is set. Returns the bits that remain in *which. */
+static struct slice without(struct arena *arena, struct slice attrs,
+			    bool (*matches)(const struct entry *e),
+			    unsigned *which)
 {
 	uint8_t *bytes = arena_alloc(arena, attrs.n + HEAD_SIZE);
 	size_t n = HEAD_SIZE;
@@ -180,20 +183,40 @@ struct slice znode_acl_without_owners(struct arena *arena, struct slice attrs,
 
 	for (struct slice rest = entries_of(attrs);
 	     bytes != NULL && take_entry(&rest, &e);) {
-		bool is_left_out = e.rights == ZNODE_ALL && (which & 1) != 0;
+		bool is_left_out = matches(&e) && (*which & 1) != 0;
 
-		which >>= e.rights == ZNODE_ALL ? 1 : 0;
+		*which >>= matches(&e) ? 1 : 0;
 		if (!is_left_out) {
 			memcpy(bytes + n, e.bytes.p, e.bytes.n);
 			n += e.bytes.n;
 			count++;
 		}
 	}
-	if (count == 0 || which != 0) {
+	if (count == 0) {
 		return slice_of(NULL, 0);
 	}
 	count = htobe32(count);
 	memcpy(bytes, attrs.p, FLAGS_SIZE);
 	memcpy(bytes + FLAGS_SIZE, &count, sizeof count);
 	return slice_of(bytes, n);
+}
+
+struct slice znode_acl_without_world(struct arena *arena, struct slice attrs)
+{
+	unsigned all = ~0U;
+
+	return without(arena, attrs, is_for_everybody, &all);
+}
+
+static bool is_owner(const struct entry *e)
+{
+	return e->rights == ZNODE_ALL;
+}
+
+struct slice znode_acl_without_owners(struct arena *arena, struct slice attrs,
+				      unsigned which)
+{
+	struct slice rest = without(arena, attrs, is_owner, &which);
+
+	return which == 0 ? rest : slice_of(NULL, 0);
 }

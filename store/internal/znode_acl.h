@@ -46,6 +46,9 @@ struct slice znode_acl_remove(struct slice attrs);
  * out. */
 struct slice znode_acl_replace(struct arena *arena, struct slice attrs,
 			       struct slice from);
+/* The same attrs without the entries for everybody. Empty: there are no others,
+ * or memory is out. */
+struct slice znode_acl_without_world(struct arena *arena, struct slice attrs);
 /* The same attrs without some of the entries that have all permissions: the
  * first of these if bit 0 of `which` is set, and so on. Empty: there are not so
  * many, none would be left, or memory is out. */

@@ -624,6 +624,12 @@ static void access_lists(struct suite *s)
 	assert_int_equal(setenv("KVTEST_DIGEST", "m:mpw", 1), 0);
 	(void)strncat(s->uri[SOURCE], "?digest=env:KVTEST_DIGEST",
 		      PLACE_URI_MAX - strlen(s->uri[SOURCE]) - 1);
+	if (place_has_server(s->kind[TARGET])) {
+		suite_once(s, s->kind[TARGET] == PLACE_ZK ? 1 : 3, NULL);
+		CHECK(s, suite_is(s, TARGET, "/mine", NULL));
+		(void)strncat(s->uri[SOURCE], "&acls=open",
+			      PLACE_URI_MAX - strlen(s->uri[SOURCE]) - 1);
+	}
 	suite_once(s, 0, NULL);
 	CHECK(s, suite_is(s, TARGET, "/mine", "v"));
 	zk_hand_open_up(hand, key);

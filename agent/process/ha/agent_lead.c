@@ -255,8 +255,8 @@ int agent_open_lead(struct agent_route *r, struct journal **journal,
 		return KV_OK;
 	}
 	uri = marks_uri(r->target, r->conf.meta_prefix);
-	status = sources_get(&a->sources, a->p.registry, a->p.sched, uri, 0,
-			     &store, err);
+	status = sources_get(&a->sources, a->p.registry, a->p.sched, uri,
+			     STORE_FOR_RECORDS, &store, err);
 	kv_free(uri);
 	if (status != KV_OK) {
 		blame_store(err, COUNT_TARGET);

@@ -90,8 +90,8 @@ static void list_round(struct counters *c, bool has_ended)
 				   !has_ended && parent.refusal == NULL);
 		} else if (listed != NULL && listed->counter > parent.counter &&
 			   !parent.is_gone) {
-			parent.counter =
-			    listed->counter; /* the watch has seen more */
+			/* The watch has seen more. */
+			parent.counter = listed->counter;
 			parent_set_add(&c->waiting, &parent);
 		}
 	}
@@ -177,6 +177,22 @@ static void fail_round(struct counters *c, struct kv_err err)
 	}
 }
 
+/* A parent that the target lacks may come later, without a change at the
+ * source.
+ */
+static uint64_t first_unchecked(const struct counters *c)
+{
+	uint64_t index = c->round_at;
+
+	for (size_t i = 0; i < c->round.n; i++) {
+		if (c->round.items[i].is_gone) {
+			index =
+			    KV_MIN(index, KV_MAX(c->round.items[i].index, 1));
+		}
+	}
+	return index;
+}
+
 static void end_round(struct counters *c, const struct kv_err *err)
 {
 	struct route_env *env = c->u->env;
@@ -187,7 +203,7 @@ static void end_round(struct counters *c, const struct kv_err *err)
 	} else {
 		list_round(c, true);
 		if (c->round_at != 0) {
-			env->counters.checked_to = c->round_at;
+			env->counters.checked_to = first_unchecked(c);
 			c->has_compared = true;
 			c->round_at = 0;
 		}
@@ -195,10 +211,9 @@ static void end_round(struct counters *c, const struct kv_err *err)
 	}
 	if (err->status == KV_OK && env->follows &&
 	    (c->behind.list.n > 0 || store_keeps_backups(env->source))) {
-		scope_timer_start(
-		    c->u->run, &c->timer,
-		    KV_MAX(AGAIN_MS, c->behind.list.n * AGAIN_MS_EACH), due_cb,
-		    c);
+		scope_timer_start(c->u->run, &c->timer,
+				  KV_MAX(AGAIN_MS, c->round.n * AGAIN_MS_EACH),
+				  due_cb, c);
 	}
 	store_parents_free(&c->round);
 	store_parents_free(&c->missing);
@@ -552,6 +567,8 @@ void counters_step(struct counters *c)
 	struct kv_err ok = {0};
 
 	maybe_report_loss(c);
+	add_all(&c->waiting, &c->u->env->counters.created.list);
+	parent_set_clear(&c->u->env->counters.created);
 	while (c->stage == COUNTERS_IDLE && !list_empty(&c->asked)) {
 		begin_walk(c, kv_container_of(list_pop_front(&c->asked),
 					      struct route_raise, link));

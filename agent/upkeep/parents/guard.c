@@ -87,6 +87,7 @@ static void limit_acls(struct guard *g, const struct parent_acls_result *result)
 	struct env_acls limits = {.closes_prefix = result->closes_prefix,
 				  .no_public_keys = g->access.no_public_keys};
 
+	limits.rules.no_public_heirs = g->access.no_public_heirs;
 	if (result->is_prefix_open) {
 		limits.rules.no_creates = "the target's prefix is open, and "
 					  "the source's is not; see the "
@@ -142,6 +143,26 @@ static void spare_listed_prefix(struct guard *g)
 	}
 }
 
+static uint64_t now_ms(const struct guard *g)
+{
+	return sched_now(g->u->env->sched);
+}
+
+static void note_search(struct guard *g, const struct store_parents *listed)
+{
+	if (g->has_all) {
+		g->whole.exists = true;
+		g->whole.sum = g->sum;
+		g->whole.doubts = g->doubts;
+		g->whole.ms = now_ms(g);
+	}
+	parent_set_clear(&g->listed);
+	for (size_t i = 0; i < listed->n; i++) {
+		parent_set_add(&g->listed, &(struct store_parent){
+					       .key = listed->items[i].key});
+	}
+}
+
 static void searched_cb(void *ctx, struct parent_acls_result *result)
 {
 	struct guard *g = ctx;
@@ -157,9 +178,9 @@ static void searched_cb(void *ctx, struct parent_acls_result *result)
 	acls->are_lacking |= result->shows_lack;
 	g->postponed = result->postponed;
 	limit_acls(g, result);
-	if (g->has_all) {
-		acls->parents =
-		    result->listed.n == 0 && g->postponed == 0 ? g->sum : 0;
+	note_search(g, &result->listed);
+	if (g->whole.exists) {
+		acls->parents = result->listed.n == 0 ? g->whole.sum : 0;
 	}
 	if (result->listed.n > 0) {
 		spare_listed_prefix(g);
@@ -189,7 +210,7 @@ static uint64_t opens_before(const struct guard *g)
 	return g->is_stage ? UINT64_MAX : follow_reached(g->u->stream) + 1;
 }
 
-/* Can any parent but the prefix need another ACL? */
+/* Can any parent but the prefix and the listed ones need another ACL? */
 static bool needs_all(const struct guard *g)
 {
 	const struct route_env *env = g->u->env;
@@ -197,8 +218,13 @@ static bool needs_all(const struct guard *g)
 	if (g->u->mode < UPKEEP_RECONCILES) {
 		return false;
 	}
-	return store_keeps_backups(env->source) ||
-	       env->parents.listed != env->pos.cp.acls.parents;
+	if (store_keeps_backups(env->source)) {
+		return !g->whole.exists ||
+		       now_ms(g) >= g->whole.ms + FILE_POLL_MS;
+	}
+	return env->parents.doubts != g->whole.doubts ||
+	       env->parents.listed !=
+		   (g->whole.exists ? g->whole.sum : env->pos.cp.acls.parents);
 }
 
 static void search(struct guard *g)
@@ -212,11 +238,13 @@ static void search(struct guard *g)
 	g->source_stamp = store_prefix_node(env->source).acl_stamp;
 	g->target_stamp = store_prefix_node(env->target).acl_stamp;
 	g->sum = env->parents.listed;
+	g->doubts = env->parents.doubts;
 	parent_acls_begin(&(struct parent_acls_params){
 	    .u = g->u,
 	    .restored =
 		g->restore->result.has_file ? &g->restore->file.parents : NULL,
 	    .only_prefix = !g->has_all,
+	    .also = g->has_all ? &env->parents.empty.list : &g->listed.list,
 	    .opens_before = opens_before(g),
 	    .done = searched_cb,
 	    .ctx = g});
@@ -247,8 +275,11 @@ bool guard_checks_access(const struct route_env *env)
 	       env->lists.classes[STATE_CLASS_PARENT] > 0;
 }
 
-void guard_begin_access(struct guard *g)
+void guard_begin_access(struct guard *g, bool reconciles)
 {
+	if (reconciles) {
+		g->access.has_passed = false; /* the target may be a new one */
+	}
 	g->is_stage = true;
 	g->has_all = false;
 	g->stage = GUARD_ACCESS;
@@ -273,7 +304,8 @@ static bool has_news(const struct guard *g)
 	}
 	return g->source_stamp != store_prefix_node(env->source).acl_stamp ||
 	       g->target_stamp != store_prefix_node(env->target).acl_stamp ||
-	       g->sum != env->parents.listed;
+	       g->sum != env->parents.listed ||
+	       g->doubts != env->parents.doubts;
 }
 
 void guard_follow(struct guard *g)
@@ -316,6 +348,7 @@ void guard_init(struct guard *g, const struct store_registry *registry)
 
 void guard_clear(struct guard *g)
 {
+	parent_set_clear(&g->listed);
 	listing_clear(&g->listing);
 	open_target_clear(&g->access);
 }

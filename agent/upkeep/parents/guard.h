@@ -6,10 +6,11 @@
  *   the stage PARENTS  all parents, after the keys of a one-shot
  *   while following    all parents: after a reconcile, when a listing or a
  *                      question for the latest index shows a new stamp, and
- *                      every few seconds while one is listed */
+ *                      in a cutover. The listed ones: every few seconds */
 #ifndef KV_UPKEEP_GUARD_H
 #define KV_UPKEEP_GUARD_H
 
+#include "agent/context/keys/parent_set.h"
 #include "agent/upkeep/backup/restore.h"
 #include "agent/upkeep/parents/listing.h"
 #include "agent/upkeep/rights/open_target.h"
@@ -25,8 +26,14 @@ struct guard {
 	bool is_due;
 	uint64_t postponed; /* see parent_acls_result */
 	bool has_failed;    /* the timer repeats the search */
-	uint64_t source_stamp, target_stamp,
-	    sum; /* when the last search began */
+			    /* When the last search began. */
+	uint64_t source_stamp, target_stamp, sum, doubts;
+	/* When the last search of all parents that has succeeded began. */
+	struct {
+		bool exists;
+		uint64_t sum, doubts, ms;
+	} whole;
+	struct parent_set listed;
 	struct scope_timer timer;
 };
 
@@ -37,7 +44,7 @@ void guard_clear(struct guard *g);
 bool guard_applies(const struct route_env *env);
 /* Has the stage ACCESS anything to do? */
 bool guard_checks_access(const struct route_env *env);
-void guard_begin_access(struct guard *g);
+void guard_begin_access(struct guard *g, bool reconciles);
 void guard_begin_parents(struct guard *g);
 /* Call this when the route begins to follow. */
 void guard_follow(struct guard *g);

@@ -16,6 +16,7 @@ struct search {
 	struct parent_acls_result result;
 	struct store_peek file; /* if the source is a backup */
 
+	struct key_table named; /* the parents that the first page has anyway */
 	struct scope_job job;
 	struct slice after; /* the last key of the ledger so far; in `place` */
 	struct arena place;
@@ -48,6 +49,7 @@ static void end_search(struct search *s)
 	store_parents_free(&s->copies);
 	store_parents_free(&s->changes);
 	store_peek_free(&s->file);
+	key_table_clear(&s->named);
 	arena_free(&s->place);
 	kv_free(s);
 }
@@ -107,8 +109,10 @@ static void submit(struct search *s, void (*work)(void *ctx),
 
 static void add_parent(struct search *s, struct slice key)
 {
-	(void)!store_parents_add(&s->originals,
-				 (struct store_parent){.key = key});
+	if (!key_table_has(&s->named, key)) {
+		(void)!store_parents_add(&s->originals,
+					 (struct store_parent){.key = key});
+	}
 }
 
 /* Adds the parents of the key that the key before it does not have. */
@@ -210,6 +214,14 @@ static void keep_record(struct search *s, const struct store_parent *parent,
 	}
 }
 
+static void list_parent(struct search *s, const struct store_parent *parent,
+			const char *why)
+{
+	(void)!store_parents_add(
+	    &s->result.listed,
+	    (struct store_parent){.key = parent->key, .refusal = why});
+}
+
 /* The copy keeps its ACL. `refused` is NULL if that is for its children. */
 static void leave_alone(struct search *s, size_t i, const char *refused)
 {
@@ -230,11 +242,7 @@ static void leave_alone(struct search *s, size_t i, const char *refused)
 		    refused);
 		refused = why;
 	}
-	(void)!store_parents_add(
-	    &s->result.listed,
-	    (struct store_parent){.key = original->key,
-				  .refusal =
-				      refused != NULL ? refused : d.refused});
+	list_parent(s, original, refused != NULL ? refused : d.refused);
 	s->result.is_prefix_open |=
 	    is_prefix(original) && !state_acl_is_set(d.record);
 	kv_free(why);
@@ -461,6 +469,9 @@ static bool needs_acl(struct search *s, const struct store_parent *original,
 	s->result.has_lost_login |=
 	    is_prefix(copy) && d.verdict != ACL_WRITE &&
 	    !znode_acl_has_logins(copy->attrs, original->attrs);
+	if (d.verdict == ACL_REFUSE) {
+		list_parent(s, original, d.refused);
+	}
 	if (d.verdict == ACL_WRITE && original->index >= s->p.opens_before &&
 	    znode_acl_opens(copy->attrs, original->attrs)) {
 		s->result.postponed = original->index + 1;
@@ -559,6 +570,11 @@ void parent_acls_begin(const struct parent_acls_params *p)
 			     .after = slice_str(""),
 			     .is_last_page = p->only_prefix};
 	add_parent(s, slice_str("/"));
+	(void)key_table_add(&s->named, slice_str("/"));
+	for (size_t i = 0; i < p->also->n; i++) {
+		add_parent(s, p->also->items[i].key);
+		(void)key_table_add(&s->named, p->also->items[i].key);
+	}
 	for (size_t i = 0; !p->only_prefix && i < env->conf->n_include; i++) {
 		add_parents_of_pattern(s, env->conf->include[i]);
 	}

@@ -3,8 +3,8 @@
  * anybody can replace the children of an open parent, and an outdated ACL can
  * lock the applications out.
  *
- * The names of these parents follow from the ledger and from `include`, so no
- * tree is read. For each page of the ledger:
+ * The names of these parents follow from the ledger, from `include` and from
+ * the last listing, so no tree is read. For each page of the ledger:
  *
  *   its parents --> read both ACLs --> some need another: read their children
  *                                        |-- some are another's --> list it
@@ -33,6 +33,8 @@ struct parent_acls_params {
 	/* In a restore: the parents that it restores. Otherwise NULL. */
 	const struct store_parents *restored;
 	bool only_prefix;
+	/* Further parents, in any case. They are copied. */
+	const struct store_parents *also;
 	/* A change that would open a parent is postponed, unless the original's
 	 * children have last changed before this index. */
 	uint64_t opens_before;

@@ -109,7 +109,7 @@ static void find_done(void *ctx)
 		m->refused = m->u->env->counts.no_room;
 	} else if (m->tried && !refills_session(m)) {
 		upkeep_want(m->u)->reconcile =
-		    "the target has free space again";
+		    "a refused key could be written, so all are tried again";
 	} else {
 		try_keys(m);
 	}

@@ -10,6 +10,11 @@
 	"not, so everybody could read the copies whose ACL is open; make "    \
 	"the target require a login" OR_ACCEPT
 
+#define WOULD_INHERIT_OPEN                                                  \
+	"the source needs a login, but the copy would inherit an ACL that " \
+	"lets everybody read it; protect its parent, with cdrwa for "       \
+	"kvmirror" OR_ACCEPT
+
 static bool is_backend(const struct store *st, const char *name)
 {
 	return strcmp(store_backend(st), name) == 0;
@@ -253,6 +258,9 @@ static enum answer judge_inherited_acls(struct open_target *o)
 			store_inherits_acls(target);
 	enum answer answer = inherits ? has_public_prefix(o, target) : YES;
 
+	if (answer == NO) {
+		o->no_public_heirs = WOULD_INHERIT_OPEN;
+	}
 	if (answer == YES) {
 		answer = admits_everybody(o, COUNT_TARGET);
 	}
@@ -326,7 +334,7 @@ void open_target_check(struct open_target *o,
 		return;
 	}
 	o->source = o->target = ADMITS_UNKNOWN;
-	o->no_public_keys = NULL;
+	o->no_public_keys = o->no_public_heirs = NULL;
 	store_parents_free(&o->prefix);
 	go_on(o);
 }

@@ -1,12 +1,12 @@
 /* open_target.h: refuses a route from a URI with a login to a server that lets
  * everybody read the copies.
  *
- *   the target                       is open if
- *   any server, without copied ACLs  its URI has no login
- *   etcd                             it admits a client without a login
- *   Consul                           likewise, and the source does not
- *   ZooKeeper, with inherited ACLs   likewise, and everybody may read the
- * prefix ZooKeeper, with copied ACLs      likewise, and the source does not
+ *   the target                   is open if
+ *   a server that gets no ACLs   its URI has no login
+ *   etcd                         it admits a client without a login
+ *   Consul                       likewise, and the source does not
+ *   ZooKeeper, inherited ACLs    likewise, and the prefix is public
+ *   ZooKeeper, copied ACLs       likewise, and the source does not
  *
  * To find that out, it reads one name without the URI's credentials. In the
  * last case, only the ACL of each key protects it. So if the source's prefix is
@@ -23,11 +23,12 @@ enum admits { ADMITS_UNKNOWN, ADMITS_EVERYBODY, ADMITS_LOGINS };
 struct open_target {
 	struct upkeep *u;
 	const struct store_registry *registry; /* NULL: no server is asked */
-	const char *no_public_keys;	       /* the result; see acl_policy */
+	/* The results: see acl_policy and store_acl_rules. */
+	const char *no_public_keys, *no_public_heirs;
 
 	void (*done)(void *ctx, const struct kv_err *err);
 	void *ctx;
-	bool has_passed; /* then it is not repeated */
+	bool has_passed; /* then only a reconcile repeats it */
 	enum admits source, target;
 	struct store_parents prefix; /* empty until it is read */
 

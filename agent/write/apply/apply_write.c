@@ -100,6 +100,10 @@ static void op_done(struct apply *a, struct batch_item *it,
 					     .leased = it->content.leased});
 		note_acl(it, op);
 	}
+	if (!it->is_delete && op->guard == STORE_GUARD_ABSENT) {
+		env_note_new_parent(a->env, it->source_key, it->counter);
+		env_note_fresh_acl(a->env, it->key, it->acl.record);
+	}
 	it->is_noted = a->note_is_conclusive && note_tells_version(op) &&
 		       state_acl_eq(it->row.acl, it->decided_by.acl);
 	batch_item_done(it);

@@ -34,8 +34,7 @@ bool decide_has_same_number(const struct route_env *env,
 			    const struct decide_read *read);
 #define DECIDE_SAME_NUMBER                                                 \
 	"both stores have given this sequential name to a znode of their " \
-	"own; "                                                            \
-	"delete one of them, and create such znodes at one side only"
+	"own; delete one of them, and create such znodes at one side only"
 
 /* pair == NULL: the store lacks the key as of the index `at`. */
 struct reconcile_side decide_side_of(const struct store_pair *pair,

@@ -76,19 +76,31 @@ static const char *store_to_write(const struct bring_back *b,
 	return way == BRING_BACK_TO_SOURCE ? b->source : b->target;
 }
 
-/* At a source, acls=open is meant for the route's copies, and must not open the
- * originals. */
-static char *uri_to_write(const char *store, enum bring_back_way way)
+static bool drops_acls(const struct bring_back *b)
 {
-	char *whole = command_uri(store), *shorter;
-
-	if (way != BRING_BACK_TO_SOURCE ||
-	    !command_uri_says(whole, "acls", "open")) {
-		return whole;
+	if (command_uri_says(b->target, "acls", "copy")) {
+		return false;
 	}
-	shorter = command_without_option(whole, "acls");
-	kv_free(whole);
-	return shorter;
+	return command_uri_says(b->source, "acls", "open") ||
+	       command_uri_says(b->target, "acls", "open") ||
+	       command_uri_says(b->target, "inherit_acls", "yes");
+}
+
+/* If the route does not copy ACLs, the file has only those of the copies, which
+ * must not open the originals. */
+static char *uri_to_write(const struct bring_back *b, enum bring_back_way way)
+{
+	const char *store = store_to_write(b, way);
+	char *shorter, *uri;
+
+	if (way != BRING_BACK_TO_SOURCE || !scheme_is_zookeeper(store) ||
+	    !drops_acls(b)) {
+		return command_uri(store);
+	}
+	shorter = command_without_option(store, "acls");
+	uri = command_with_option(shorter, "inherit_acls", "yes");
+	kv_free(shorter);
+	return uri;
 }
 
 char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
@@ -99,7 +111,7 @@ char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 					 scheme_is_zookeeper(b->target);
 	char *escaped = escape_bytes(slice_str(file));
 	char *uris[] = {kv_asprintf("sqlite:%s", escaped),
-			uri_to_write(store, way)};
+			uri_to_write(b, way)};
 	char *words[] = {command_word(uris[0]), command_word(uris[1])};
 	char *command = kv_asprintf("kvmirror sync %s %s%s%s", words[0],
 				    words[1], state_option(b, way),

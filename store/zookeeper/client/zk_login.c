@@ -17,7 +17,8 @@ static bool is_for_everybody(const struct zk_acl *entry)
 }
 
 /* The ID of "USER:PASSWORD" is "USER:" and the hash of that whole text. */
-static bool is_digest_of(struct slice id, const char *login)
+static bool is_digest_of(struct slice id, const char *login,
+			 const EVP_MD *function)
 {
 	size_t user_n = strcspn(login, ":") + 1;
 	uint8_t hash[EVP_MAX_MD_SIZE];
@@ -26,7 +27,7 @@ static bool is_digest_of(struct slice id, const char *login)
 	size_t text_n;
 
 	if (!slice_starts(id, slice_of(login, user_n)) ||
-	    EVP_Digest(login, strlen(login), hash, &hash_n, EVP_sha1(), NULL) !=
+	    EVP_Digest(login, strlen(login), hash, &hash_n, function, NULL) !=
 		1) {
 		return false;
 	}
@@ -43,7 +44,7 @@ static bool is_for_login(const struct zk_session *s, const struct zk_acl *entry)
 	}
 	if (slice_eq(entry->scheme, slice_str("digest"))) {
 		return s->digest.text != NULL &&
-		       is_digest_of(entry->id, s->digest.text);
+		       is_digest_of(entry->id, s->digest.text, EVP_sha1());
 	}
 	return slice_eq(entry->scheme, slice_str("sasl")) &&
 	       s->sasl.user.text != NULL &&
@@ -97,9 +98,16 @@ int zk_acl_admit(const struct zk_session *s, struct arena *a,
 	return KV_OK;
 }
 
+static bool has_any_digest_of(struct slice id, const char *login)
+{
+	return is_digest_of(id, login, EVP_sha1()) ||
+	       is_digest_of(id, login, EVP_sha256()) ||
+	       is_digest_of(id, login, EVP_sha3_256());
+}
+
 /* May the server have made this entry of zk_acl_login()? It has one for
- * each way in which the session has logged in, and may use another hash
- * function. */
+ * each way in which the session has logged in, and may use another of its hash
+ * functions. */
 static bool may_be_added_login(const struct zk_session *s,
 			       const struct zk_acl *entry)
 {
@@ -109,9 +117,7 @@ static bool may_be_added_login(const struct zk_session *s,
 		return false;
 	}
 	if (slice_eq(entry->scheme, slice_str("digest"))) {
-		return login != NULL &&
-		       slice_starts(entry->id,
-				    slice_of(login, strcspn(login, ":") + 1));
+		return login != NULL && has_any_digest_of(entry->id, login);
 	}
 	if (slice_eq(entry->scheme, slice_str("sasl"))) {
 		return s->sasl.mech == ZK_SASL_GSSAPI || is_for_login(s, entry);
@@ -120,19 +126,39 @@ static bool may_be_added_login(const struct zk_session *s,
 	       s->servers.tls.cert != NULL;
 }
 
+static bool has_scheme(const struct slice *schemes, size_t n,
+		       const struct zk_acl *entry)
+{
+	for (size_t i = 0; i < n; i++) {
+		if (slice_eq(schemes[i], entry->scheme)) {
+			return true;
+		}
+	}
+	return false;
+}
+
 bool zk_acl_is_copy(const struct zk_session *s, const struct zk_attrs *acl,
 		    const struct zk_attrs *original)
 {
+	struct slice added[3]; /* the schemes of the added entries */
+	size_t n_added = 0;
+
 	for (size_t i = 0; i < original->n; i++) {
 		if (!zk_acl_has(acl, &original->acls[i])) {
 			return false;
 		}
 	}
 	for (size_t i = 0; i < acl->n; i++) {
-		if (!zk_acl_has(original, &acl->acls[i]) &&
-		    !may_be_added_login(s, &acl->acls[i])) {
+		const struct zk_acl *entry = &acl->acls[i];
+
+		if (zk_acl_has(original, entry)) {
+			continue;
+		}
+		if (!may_be_added_login(s, entry) ||
+		    has_scheme(added, n_added, entry)) {
 			return false;
 		}
+		added[n_added++] = entry->scheme;
 	}
 	return true;
 }

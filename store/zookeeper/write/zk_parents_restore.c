@@ -3,8 +3,8 @@
  *
  *   create    getACL, upwards until a znode exists --> create, downwards
  *   protect   getACL --> setACL, if the znode is open
- *   set       getACL --> setACL, repeated until a tagged znode has its tag
- * again read      getACL --> getChildren, if they are wanted
+ *   set       getACL --> setACL, repeated until a tag is back
+ *   read      getACL --> getChildren, if they are wanted
  *
  * Each may be repeated. A refusal concerns one parent; any other error ends the
  * request.
@@ -216,6 +216,14 @@ static void create_if_missing(struct lane *l, const struct zk_reply *reply)
 	}
 }
 
+/* An administrator may have created the prefix with its ACL. Below it, only a
+ * setAcl counts as such a choice, as it does for keys. */
+static bool has_own_acl(const struct lane *l, const struct zk_stat *stat)
+{
+	return l->parent->key.n == 1 ? zk_is_own_parent(stat)
+				     : stat->aversion % ZK_TAG_MOD == 0;
+}
+
 static void send_acl(struct lane *l)
 {
 	zk_put_set_acl(begin_query(l, ZK_OP_SET_ACL), l->path, l->acl.acls,
@@ -251,7 +259,7 @@ static void maybe_set_acl(struct lane *l, const struct zk_reply *reply)
 		note_refusal(l, ZK_BAD_VERSION);
 	} else if (admit_acl(l, l->parent->attrs)) {
 		l->aversion = stat->aversion;
-		l->keeps_tag = zk_is_own_parent(stat);
+		l->keeps_tag = has_own_acl(l, stat);
 		send_acl(l);
 	}
 }
@@ -272,7 +280,10 @@ static void note_acl(struct lane *l, const struct zk_reply *reply)
 	}
 	parent->acl_stamp = zk_acl_stamp(&reply->data.stat);
 	parent->index = (uint64_t)reply->data.stat.pzxid;
-	parent->has_own_acl = zk_is_own_parent(&reply->data.stat);
+	parent->has_own_acl = has_own_acl(l, &reply->data.stat);
+	if (req->with_counters) {
+		parent->counter = zk_counter(l->r->zk, &reply->data.stat);
+	}
 	if (zk_attrs_of(&req->parents->arena, false, reply->raw, &parent->attrs,
 			&req->err) == KV_OK &&
 	    req->with_children) {

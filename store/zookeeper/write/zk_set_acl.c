@@ -129,7 +129,9 @@ static bool keeps_acl(const struct zk_writing *x,
 	if (node->attrs.n == 0) {
 		return !zk_acl_is_custom(now->acls, now->n);
 	}
-	return zk_acl_is_copy(x->w->zk->session, now, &node->attrs);
+	/* A further entry may only look like our login. */
+	return now->n == node->attrs.n &&
+	       zk_acl_is_copy(x->w->zk->session, now, &node->attrs);
 }
 
 static void tighten(struct zk_writing *x, struct zk_plan_node *node,

@@ -75,7 +75,7 @@ refuse "overlap" 2 inspect "$ZK" "$(zk_uri z /app/copy)"
 
 note "four commands, one list"
 ETCD=$(etcd_uri a /app)
-LOST='"counters_lost 2 /ids; dropped 1 /a/secret; leases 1 /live/1"'
+LOST='"counters_lost 2 /ids; leases 1 /live/1"'
 check "inspect" inspect "$ZK" "$ETCD" --json
 equal "inspect" "$LOST" "$(inspect_findings)"
 check "dry run" "$KVMIRROR" sync "$ZK" "$ETCD" --dry-run --json
@@ -95,7 +95,7 @@ done
 check "cutover" "$KVMIRROR" cutover zk -c c.yaml --dry-run --json
 equal "cutover" "$LOST" "$(inspect_findings)"
 check "failover" "$KVMIRROR" failover zk -c c.yaml --dry-run --json
-equal "failover" '"counters_lost 2 /ids; dropped 1 /a/secret; leases 1 /live/1"' "$(inspect_findings)"
+equal "failover" '"counters_lost 2 /ids; leases 1 /live/1"' "$(inspect_findings)"
 check "failover" "$KVMIRROR" failover etcd -c c.yaml --dry-run --json
 equal "a source without leases" '"revision 1 null"' "$(inspect_findings)"
 not_said kubelets

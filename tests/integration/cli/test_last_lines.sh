@@ -100,7 +100,7 @@ for how in piped at_terminal; do
 		$how 1 $command "$E/bare" "$E/none"
 		one_line_with "left out"
 	done
-	PASSWORD=unused $how 0 diff "$E/app?user=a&password=env:PASSWORD" "$E/$how-login" --repair
+	PASSWORD=unused $how 0 diff "$E/app?user=a&password=env:PASSWORD" "$E/$how-login?acls=open" --repair
 	one_line_with "has no authentication"
 	$how 3 sync "$E/app" sqlite:broken.db
 	one_line_with broken.db

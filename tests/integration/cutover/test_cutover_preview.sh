@@ -71,8 +71,8 @@ check "warnings" cutover_route app --dry-run --json
 equal "warnings" "warning revision 1 null; warning excluded 2 /tmp/1; warning foreign 1 /theirs;\
  warning stale 1 /gone" "$(preview_findings)"
 said_like "revision is $(server_revision a) in the old store and $(server_revision b) in the new one"
-check "closed znodes" cutover_route closed --dry-run --json
-equal "closed znodes" "warning dropped 1 /b" "$(preview_findings)"
+check "znodes that everybody may read" cutover_route closed --dry-run --json
+equal "their findings" "" "$(preview_findings)"
 equal "the dry run leaves no ledger" "" "$(kv_here status --json | jq -r '.routes[].name' | grep preview)"
 
 note "an acceptance holds for one cutover"

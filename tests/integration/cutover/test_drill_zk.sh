@@ -40,12 +40,11 @@ equal "the file's version" 3 "$(format_version zk.db)"
 
 note "the table kv is that of an old backup, which stays as it is"
 check "an old file" "$KVMIRROR" store put 'sqlite:old.db?history=1d' /empty ''
-check "backup" "$KVMIRROR" sync "$(digest_uri /app)&acls=copy" sqlite:old.db --leases skip
-said "attributes=keep"
+check "backup" "$KVMIRROR" sync "$(digest_uri /app)" sqlite:old.db --leases skip
 equal "its version" 2 "$(format_version old.db)"
 equal "rows" "$(sqlite3 old.db "SELECT * FROM kv WHERE key <> '/.kvmirror/prefix-value'")" "$(sqlite3 zk.db "SELECT substr(key, 5), value FROM kv WHERE key <> '/app'")"
 for file in sqlite:old.db "$FILE"; do
-	check "diff" "$KVMIRROR" diff "$(digest_uri /app)&acls=copy" "$file" --leases skip
+	check "diff" "$KVMIRROR" diff "$(digest_uri /app)" "$file" --leases skip
 done
 check "another kind of target" "$KVMIRROR" sync "$FILE" sqlite:plain.db
 equal "its rows" "$(sqlite3 old.db 'SELECT * FROM kv')" "$(sqlite3 plain.db 'SELECT * FROM kv')"
@@ -118,7 +117,7 @@ restore zk
 equal "its ACL" "$given" "$(acl_of /app/secret)"
 
 note "ACLs that were kept for only some keys open no others"
-check "backup" "$KVMIRROR" sync "$(digest_uri /app)&acls=copy" sqlite:once.db --include '/queue/**'
+check "backup" "$KVMIRROR" sync "$(digest_uri /app)" sqlite:once.db --include '/queue/**'
 refuse "restore" 2 "$KVMIRROR" sync sqlite:once.db "$(digest_uri /app)"
 said "attributes=drop"
 check "those keys" "$KVMIRROR" sync sqlite:once.db "$(digest_uri /app)" --include '/queue/**'
@@ -177,7 +176,7 @@ not_said "leave out"
 note "ACLs change while the backup follows"
 zk_lines "put /set top" "put /set/k v" "null /set/dir" "closeoff /set/dir"
 rm backup.state*
-agent_start backup sync "$(digest_uri /set)&acls=copy" 'sqlite:set.db?history=1d&prefix=/set' --prefix-value copy --follow --state backup.state
+agent_start backup sync "$(digest_uri /set)" 'sqlite:set.db?history=1d&prefix=/set' --prefix-value copy --follow --state backup.state
 backed_up
 zk_lines "put /set/dir/k v"
 backed_up
@@ -193,7 +192,7 @@ check "restore" "$KVMIRROR" sync "sqlite:set.db?at=$moment&prefix=/set" "$(diges
 equal "the directory's earlier ACL" digest:31 "$(acl_of /set3/dir)"
 
 note "a leaf does not get the ACL that it had later, as a directory"
-backup_of() { "$KVMIRROR" sync "$(digest_uri "/$1")&acls=copy" "sqlite:$1.db?history=1d" "${@:2}"; }
+backup_of() { "$KVMIRROR" sync "$(digest_uri "/$1")" "sqlite:$1.db?history=1d" "${@:2}"; }
 zk_lines "null /leaf/dir" "put /leaf/queue"
 check "backup" backup_of leaf
 moment=$(newest leaf.db)
@@ -235,7 +234,7 @@ equal "its ACL" digest:31 "$(acl_of /kafka/other)"
 note "a later backup without ACLs opens nothing, even if it is interrupted"
 zk_lines "put /less/in/a 1" "closeoff /less/in/a"
 for file in around killed; do
-	check "backup" "$KVMIRROR" sync "$(digest_uri /less/in)&acls=copy" "sqlite:$file.db?prefix=/in"
+	check "backup" "$KVMIRROR" sync "$(digest_uri /less/in)" "sqlite:$file.db?prefix=/in"
 done
 zk_lines "put /less/in/a 2" "fill /less/in 200 1"
 check "backup" "$KVMIRROR" sync "$(digest_uri /less)" sqlite:around.db
@@ -248,7 +247,7 @@ equal "the protected key" digest:31 "$(acl_of /less/in/a)"
 
 note "the keys are newer than the saved parents"
 zk_lines "put /dirs/open/k o" "put /dirs/data d" "null /dirs/lock/x" "del /dirs/lock/x" "closeoff /dirs" "closeoff /dirs/open/k"
-check "backup" "$KVMIRROR" sync "$(digest_uri /dirs)&acls=copy" sqlite:dirs.db
+check "backup" "$KVMIRROR" sync "$(digest_uri /dirs)" sqlite:dirs.db
 sqlite3 dirs.db "INSERT INTO kv VALUES('/new/a/k', 1), ('/new/b', 1), ('/data-2', 1), ('/data/k', 1), ('/open/k/new/k', 1);
 	DELETE FROM kv WHERE key = '/lock'"
 check "restore" "$KVMIRROR" sync sqlite:dirs.db "$(digest_uri /dirs2)"
@@ -258,15 +257,15 @@ equal "one below a key" digest:31 "$(acl_of /dirs2/open/k/new)"
 equal "an open directory" world:31 "$(acl_of /dirs2/open)"
 equal "the directory of a lock that was just taken" 1 "$(zk_lines "next /dirs2/lock")"
 zk_lines "delall /dirs"
-check "backup" "$KVMIRROR" sync "$(digest_uri /dirs)&acls=copy" sqlite:dirs.db --state lost.state --allow-empty
+check "backup" "$KVMIRROR" sync "$(digest_uri /dirs)" sqlite:dirs.db --state lost.state --allow-empty
 check "restore" "$KVMIRROR" sync sqlite:dirs.db "$(digest_uri /dirs)"
 equal "the prefix of keys that stayed in the file" digest:31 "$(acl_of /dirs)"
 
 note "a directory that the backup can no longer read, or that it now excludes"
 zk_lines "put /kept/dir/k v" "put /kept/dir/x v" "del /kept/dir/x" "put /kept/other v" "closeoff /kept/other"
-check "backup" "$KVMIRROR" sync "$(digest_uri /kept)&acls=copy" sqlite:kept.db
+check "backup" "$KVMIRROR" sync "$(digest_uri /kept)" sqlite:kept.db
 "$ZKHAND" "$SERVER" other:example <<<"closeoff /kept/dir"
-refuse "backup" 1 "$KVMIRROR" sync "$(digest_uri /kept)&acls=copy" sqlite:kept.db --exclude /other
+refuse "backup" 1 "$KVMIRROR" sync "$(digest_uri /kept)" sqlite:kept.db --exclude /other
 refuse "restore" 1 "$KVMIRROR" sync sqlite:kept.db "$(digest_uri /kept2)"
 said "1 key is outside"
 equal "the excluded key" digest:31 "$(acl_of /kept2/other)"

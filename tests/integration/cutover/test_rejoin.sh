@@ -37,22 +37,9 @@ command_for_app status --list quarantine
 said_like /large/k0
 said_like /large/k1
 
-note "a protected tree is rebuilt"
-command_for_app failover --force
-at_old_store "delall /app"
-command_for_app status
-said_like "kvmirror failover app --rejoin --dry-run"
-command_for_app failover --rejoin --dry-run
-said_like "everybody can read.*first create /app "
-command_for_app failover --rejoin
-said_like "everybody can read.*setAcl -R /app"
-
-note "the advice protects it"
-command_for_app cutover --back --quiet 100ms
+note "new znodes at the old store inherit its prefix's ACL"
 command_for_app failover --force
 at_old_store "delall /app" "null /app" "closeoff /app"
 command_for_app failover --rejoin
-said_like "parent's ACL"
-! grep everybody check.out || fail "the prefix is protected"
 equal "the ACL" "/app/secret/a digest:31" "$(at_old_store "acls /app/secret/a")"
 stop_agent

@@ -58,6 +58,8 @@ class Case:
         route["name"] = self.id + route.get("name", "")
         for end, store in self.stores.items():
             route[end] = store.uri(self.uris[when] if self.side in (end, "both") else "", self.id + end)
+        if re.search("[?&](user|token|digest|cert)=", route["source"]) and "://" in route["target"]:
+            route["target"] += "&acls=open" if "?" in route["target"] else "?acls=open"  # no server here checks a login
         return route
 
     def routes(self, when):

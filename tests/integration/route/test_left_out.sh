@@ -496,30 +496,7 @@ for run in 1 2; do
 	dropped_is $((2 - run)) || fail "after run $run: $(status_of)"
 done
 
-note "ACLs"
-ACLS=$(prefix_uri z /acls)
-zk_do z <<<$'put /acls/open 1\nput /acls/dir/secret 2'
-# The server's own /zookeeper/config has an ACL, and is not in the tree.
-drops 0 "" "$(prefix_uri z "")" "sqlite:$T/whole.db"
-# A directory, and a znode whose ACL the server shows without its hash.
-zk_do z owner:password <<<$'leave /acls/dir rwcda\nleave /acls/dir/secret r'
-drops 2 "drops the ACL of 2 keys, for example /dir:" "$ACLS" "$E/acls"
+note "ACLs are not among them"
+zk_do z owner:password <<<$'put /acls/dir/secret 2\nleave /acls/dir/secret r'
+drops 0 "" "$(prefix_uri z /acls)" "$E/acls"
 stored_value_is e /acls/dir/secret 2 || fail "a readable znode was not copied"
-! grep -E "backup|acls=copy" "$T/err" || fail "advice that does not fit etcd"
-exits_saying "the second pass" 0 "drops the ACL of 2 keys; see sync --dry-run" sync "$ACLS" "$E/acls" --state "$STATE"
-equal "the short warning" "the target drops the ACL of 2 keys; see status --verbose" \
-	"$(status_of --json | jq -r '.routes[0].overview.warnings[]')"
-drops 2 "" "$ACLS?acls=open" "$E/acls"
-! grep "drops the ACL" "$T/err" || fail "acls=open does not end the warning"
-printf 'state: %s\nroutes: [{name: sync, source: "%s", target: "%s"}]\n' "$STATE" "$ACLS?acls=open" "$E/acls" >"$T/open.yaml"
-equal "warnings with acls=open" "[]" "$("$KVMIRROR" status -c "$T/open.yaml" --json | jq -c '.routes[0].overview.warnings')"
-drops 2 "acls=copy" "$ACLS" "$(prefix_uri z /acls-open)"
-zk_do z owner:password <<<"del /acls/dir/secret"
-drops 0 "" "$ACLS?acls=copy" "$(prefix_uri z /acls-kept)?acls=copy"
-
-note "a pass reads a sample of the ACLs, a dry run all"
-zk_do z owner:password <<<$'put /sample 1\nfill /sample 1500 1\nleave /sample/k999 r'
-exits_saying "all ACLs" 0 "ACL of 1 key, for example /k999" sync "$(prefix_uri z /sample)" \
-	"sqlite:$T/sample.db" --dry-run
-exits_saying "a sample" 0 "ACL of at least 1 key, for example /k999" sync \
-	"$(prefix_uri z /sample)" "sqlite:$T/sample.db"

@@ -98,25 +98,20 @@ stop_agent
 note "a target's prefix keeps an ACL of its own, and the route rests"
 zk_do z owner:password <<<$'put /closed secret\nput /closed/1 1\nput /prepared own\nleave /prepared rwcda'
 echo -n owner:password >login
-LOGIN="acls=copy&digest=file:$T/login"
+LOGIN="digest=file:$T/login"
 configure_routes "name: acl, source: '$Z/closed?$LOGIN', target: '$Z/prepared?$LOGIN'"
 start_here
 check "wait" kv_here wait acl --timeout 60s
-equal "listed, and no conflict" "1 0" "$(kv_here status --json | jq -r '.routes[0] | "\(.quarantine) \(.conflicts)"')"
+equal "a conflict, and nothing listed" "0 1" "$(kv_here status --json | jq -r '.routes[0] | "\(.quarantine) \(.conflicts)"')"
 check "the rest" key_is "$Z/prepared?$LOGIN" /1 1
-check "the target's value" key_is "$Z/prepared?$LOGIN" . own
+check "the source's value" key_is "$Z/prepared?$LOGIN" . secret
 stop_agent
-zk_do z owner:password <<<$'put /null/1 1\nleave /null rwcda'
-refuse "a prefix with null data" 1 "$KVMIRROR" sync "$Z/closed?$LOGIN" "$Z/null?$LOGIN"
-said "has another ACL"
-refuse "the value" 1 "$KVMIRROR" store get "$Z/null?$LOGIN" .
+equal "the target's ACL" "/prepared digest:31 world:31" "$(zk_do z owner:password <<<'acls /prepared' | head -n 1)"
 check "an open prefix" "$KVMIRROR" sync "$Z/prepared?$LOGIN" "$Z/new?$LOGIN"
 check "its ACL" "$KVMIRROR" diff "$Z/prepared?$LOGIN" "$Z/new?$LOGIN"
 zk_do z owner:password <<<'leave /prepared r'
 check "a tighter ACL" "$KVMIRROR" sync "$Z/prepared?$LOGIN" "$Z/new?$LOGIN"
 check "it replaces the copied one" "$KVMIRROR" diff "$Z/prepared?$LOGIN" "$Z/new?$LOGIN"
-check "as told" "$KVMIRROR" sync "$Z/closed?$LOGIN" "$Z/prepared?$LOGIN" --prefix-value copy
-check "the source's value" key_is "$Z/prepared?$LOGIN" . secret
 
 note "without the right to write the prefix, the other keys are copied"
 plant_tree "$E" /wide

@@ -165,45 +165,32 @@ static void a_missing_parent_proves_no_right(void **state KV_UNUSED)
 	zw_close(&w);
 }
 
-/* Every multi takes a zxid, even one that fails. */
-static int64_t next_zxid(struct zw *w)
+static void only_own_records_get_a_partial_acl(void **state KV_UNUSED)
 {
-	struct Stat stat;
-
-	zk_hand_put_text(w->hand, "/t", "1");
-	CHECK(zk_hand_stat(w->hand, "/t", &stat));
-	return stat.mzxid;
-}
-
-static void narrow_rights_are_tried_only_once(void **state KV_UNUSED)
-{
-	static const char *const rights[] = {"cdrw", "c"};
 	struct zw w;
+	struct store *st;
 
 	zw_open(&w, server, "general");
-	for (size_t i = 0; i < KV_COUNT(rights); i++) {
-		struct store *st = zw_store(&w, LOGIN);
-		int64_t before;
-
-		reset_znode(&w, "/t/a", rights[i]);
-		CHECK(ew_put(&w.e, st, "/a/1", slice_str("v")).status == KV_OK);
-		before = next_zxid(&w);
-		CHECK(ew_put(&w.e, st, "/a/2", slice_str("v")).status == KV_OK);
-		CHECK(next_zxid(&w) == before + 2);
-		CHECK(zk_hand_delete(w.hand, "/t/a/1"));
-		CHECK(zk_hand_delete(w.hand, "/t/a/2"));
-		ew_shut(&w.e, st);
-	}
+	reset_znode(&w, "/t", "c");
+	st = zw_store(&w, LOGIN);
+	CHECK(ew_put(&w.e, st, "/k", slice_str("v")).status == KV_DENIED);
+	ew_shut(&w.e, st);
+	st = zw_store_at(&w, nullptr, LOGIN, STORE_FOR_RECORDS);
+	CHECK(ew_put(&w.e, st, "/k", slice_str("v")).status == KV_OK);
+	CHECK(ew_put(&w.e, st, "/k", slice_str("w")).status == KV_OK);
+	CHECK(!has_whole_acl(&w, "/t/k"));
+	ew_shut(&w.e, st);
+	zk_hand_open_up(w.hand, "/t");
 	zw_close(&w);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(narrow_rights_are_tried_only_once),
 	    cmocka_unit_test(the_acl_was_unreadable),
 	    cmocka_unit_test(its_digests_were_hidden),
 	    cmocka_unit_test(a_missing_parent_proves_no_right),
+	    cmocka_unit_test(only_own_records_get_a_partial_acl),
 	};
 	const char *missing = zk_server_missing(false);
 	int failed;

@@ -524,7 +524,7 @@ static void who_may_make_no_directory_writes_below_others(void **state)
 
 	(void)state;
 	world_open(&w);
-	st = open_at(&w, NULL, "", 0);
+	st = open_at(&w, NULL, "&acls=open", 0);
 	CHECK(zk_hand_make(w.hand, "/t", NULL, 0, 0));
 	CHECK(zk_hand_make(w.hand, "/t/b", NULL, 0, 0));
 	zk_hand_auth(w.hand, "u:secret");
