@@ -23,7 +23,12 @@ struct acl_policy env_acl_policy(const struct route_env *env)
 
 void env_limit_acls(struct route_env *env, struct env_acls limits)
 {
-	limits.rules.inherits_if_tighter = env->pos.cp.acls.are_lacking;
+	/* An application cannot give its keys in a file an ACL. */
+	bool is_from_file =
+	    env_acl_policy(env).never_opens && store_keeps_backups(env->source);
+
+	limits.rules.inherits_if_tighter =
+	    env->pos.cp.acls.are_lacking || is_from_file;
 	env->acls = limits;
 	store_set_acl_rules(env->target, &env->acls.rules);
 }

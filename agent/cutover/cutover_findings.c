@@ -226,6 +226,8 @@ void cutover_describe_compared(struct cutover *c)
 	struct route_status st;
 
 	agent_status(c->live, &st);
+	/* Counters have a finding of their own. */
+	st.quarantine -= KV_MIN(st.quarantine, st.n_counters_behind);
 	cutover_find(c, FINDING_UNMIRRORED,
 		     KV_MAX(st.quarantine + st.conflicts_open,
 			    found[FINDING_UNMIRRORED].n),

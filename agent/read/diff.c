@@ -462,11 +462,28 @@ static bool lacks_acl(const struct merge_item *item)
 		item->acl.verdict == ACL_REFUSE);
 }
 
+/* Within one store, the copy itself raises the counters above it. */
+static bool is_above_target(const struct diff *d, struct slice key)
+{
+	const struct uri *from = store_uri(d->p.source),
+			 *to = store_uri(d->p.target);
+	struct slice path = slice_of(to->prefix, to->prefix_n);
+
+	if (strcmp(from->endpoints[0], to->endpoints[0]) != 0 ||
+	    !slice_below(path, slice_of(from->prefix, from->prefix_n))) {
+		return false;
+	}
+	path = slice_of(path.p + from->prefix_n, path.n - from->prefix_n);
+	return slice_eq(key, slice_str(STORE_PREFIX_KEY)) ||
+	       slice_below(path, key);
+}
+
 static bool is_behind(const struct diff *d, const struct merge_item *item)
 {
 	return d->compares_counters && item->source != NULL &&
 	       item->target != NULL &&
-	       item->target->counter < item->source->counter;
+	       item->target->counter < item->source->counter &&
+	       !is_above_target(d, item->key);
 }
 
 /* A directory that only the target has is not a difference, unless it is the
@@ -695,12 +712,14 @@ struct diff *diff_open(const struct diff_params *p)
 	d->compares_counters = !p->owned && p->target != NULL &&
 			       store_has_counters(p->target, p->source) &&
 			       counters_are_kept(p->conf, p->source, p->target);
-	d->prefix =
-	    (struct diff_prefix){.source = p->source,
-				 .target = p->target,
-				 .acls = mp.acls,
-				 .compares_counters = d->compares_counters,
-				 .cb = prefix_cb};
+	d->prefix = (struct diff_prefix){
+	    .source = p->source,
+	    .target = p->target,
+	    .acls = mp.acls,
+	    .compares_counters =
+		d->compares_counters &&
+		!is_above_target(d, slice_str(STORE_PREFIX_KEY)),
+	    .cb = prefix_cb};
 	d->retry.fire = retry_fire;
 	d->deadline.fire = deadline_fire;
 	mp.mapping = d->mapping;

@@ -153,6 +153,7 @@ struct route_status {
 	bool source_is_empty; /* the last scan found no key to copy */
 	struct verify_status verify;
 	const char *counters_behind; /* see counters.summary */
+	uint64_t n_counters_behind;  /* they count in `quarantine` too */
 	uint64_t reconciled_ms; /* when the last reconcile ended; 0: unknown */
 	uint64_t scanned;	/* keys that the reconcile has compared */
 	uint64_t written;	/* keys written since start */

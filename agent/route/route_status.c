@@ -251,6 +251,7 @@ void route_status(const struct route *r, struct route_status *out)
 	}
 	verifier_status(&r->verify, &out->verify);
 	out->counters_behind = r->counters.summary;
+	out->n_counters_behind = r->counters.behind.list.n;
 	out->reconciled_ms = r->reconciled_ms;
 	out->scanned = r->seed.scanned;
 	out->written = r->env.counts.written;
