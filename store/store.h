@@ -152,7 +152,10 @@ enum store_flag {
 	/* It has only kvmirror's own records. If a ZooKeeper hides a part of
 	 * the ACL that they inherit, the rest and kvmirror's login are enough.
 	 */
-	STORE_FOR_RECORDS = 1 << 20
+	STORE_FOR_RECORDS = 1 << 20,
+	/* Consul: sends a token that no cluster has issued. It is accepted only
+	 * if ACLs are off. PRE: the URI has no token. */
+	STORE_TESTS_ACLS = 1 << 21
 };
 
 /* Opens the store that `uri` names. Free it with store_close(). This does not

@@ -13,6 +13,8 @@ struct acl_policy env_acl_policy(const struct route_env *env)
 
 	policy.never_opens = env->conf->way_back || env->rejoins;
 	policy.rejoins = env->rejoins;
+	policy.undoes_rehearsal =
+	    env->pos.cp.doubt.released == STATE_RELEASED_FORGET;
 	policy.is_pair = env->pair.active;
 	policy.prefers_source = env->pair.prefer_source;
 	policy.has_new_store = env_has_replaced_store(env);
@@ -23,12 +25,16 @@ struct acl_policy env_acl_policy(const struct route_env *env)
 
 void env_limit_acls(struct route_env *env, struct env_acls limits)
 {
+	bool is_way_back = env_acl_policy(env).never_opens;
 	/* An application cannot give its keys in a file an ACL. */
-	bool is_from_file =
-	    env_acl_policy(env).never_opens && store_keeps_backups(env->source);
+	bool is_from_file = is_way_back && store_keeps_backups(env->source) &&
+			    store_copies_acls(env->target);
 
 	limits.rules.inherits_if_tighter =
 	    env->pos.cp.acls.are_lacking || is_from_file;
+	if (is_way_back) {
+		store_limit_way_back(env->source, env->target, &limits.rules);
+	}
 	env->acls = limits;
 	store_set_acl_rules(env->target, &env->acls.rules);
 }

@@ -300,6 +300,12 @@ static enum acl_verdict judge_without_record(const struct acl_policy *policy,
 							  : ACL_WRITE;
 }
 
+/* Has a restore of the target brought an older ACL back? */
+static bool went_back(uint64_t target_stamp, struct state_acl record)
+{
+	return target_stamp < record.target;
+}
+
 /* Both have the key, with ACLs that differ. */
 static enum acl_verdict judge(const struct acl_policy *policy,
 			      const struct acl_facts *f, bool is_our_copy)
@@ -315,10 +321,15 @@ static enum acl_verdict judge(const struct acl_policy *policy,
 	if (!is_our_copy || !state_acl_is_set(f->row->acl)) {
 		return judge_without_record(policy, f, is_our_copy);
 	}
+	if (policy->undoes_rehearsal &&
+	    !target_is_as_recorded(f->row, f->target)) {
+		return ACL_WRITE;
+	}
 	if (policy->is_pair) {
 		return judge_in_pair(policy, f);
 	}
-	if (has_changed(f->source, f->row->acl.source, f->row->acl.hash)) {
+	if (has_changed(f->source, f->row->acl.source, f->row->acl.hash) ||
+	    went_back(f->target->acl_stamp, f->row->acl)) {
 		return ACL_WRITE;
 	}
 	return znode_acl_opens(original, copy) ? ACL_WRITE : ACL_KEEP;
@@ -479,7 +490,11 @@ static enum acl_verdict judge_parent(const struct acl_policy *policy,
 				     struct state_acl record)
 {
 	bool has_record = record.hash != 0;
-	bool is_changed = has_record && hash_of(original->attrs) != record.hash;
+	bool is_undone =
+	    policy->undoes_rehearsal && copy->acl_stamp != record.target;
+	bool is_changed =
+	    has_record &&
+	    (is_undone || hash_of(original->attrs) != record.hash);
 	bool is_open = gives_more_than_listing(original, copy);
 
 	if (znode_acl_opens(copy->attrs, original->attrs)) {
@@ -495,7 +510,8 @@ static enum acl_verdict judge_parent(const struct acl_policy *policy,
 
 		return is_changed && !loses ? ACL_WRITE : ACL_KEEP;
 	}
-	if (is_changed || is_open || policy->rejoins) {
+	if (is_changed || is_open || policy->rejoins ||
+	    went_back(copy->acl_stamp, record)) {
 		return ACL_WRITE;
 	}
 	return copy->has_own_acl && !has_record && !policy->doubts_logins

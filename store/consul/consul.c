@@ -264,6 +264,8 @@ static int consul_check(struct store *st, struct kv_err *err)
 	return rv;
 }
 
+#define UNKNOWN_TOKEN "6b766d69-7272-6f72-2d61-636c74657374"
+
 /* Finds or makes the client for the URI. */
 static int find_client(struct store *st, struct consul *c, struct kv_err *err)
 {
@@ -278,6 +280,9 @@ static int find_client(struct store *st, struct consul *c, struct kv_err *err)
 	h->sched = st->sched;
 	text.roster = st->roster;
 	rv = read_options(c, h, &text, err);
+	if (rv == KV_OK && (st->flags & STORE_TESTS_ACLS) != 0) {
+		h->token.text = kv_strdup(UNKNOWN_TOKEN);
+	}
 	if (rv == KV_OK) {
 		rv = check_options(c, h, u, err);
 	}

@@ -82,3 +82,21 @@ void store_set_acl_rules(struct store *st, const struct store_acl_rules *rules)
 {
 	st->acl_rules = rules;
 }
+
+void store_limit_way_back(const struct store *from, const struct store *to,
+			  struct store_acl_rules *rules)
+{
+	bool is_accepted =
+	    store_inherits_acls(to) || store_says(from, "acls", "open");
+
+	if (!store_has_login(from) || store_copies_acls(to) || is_accepted) {
+		return;
+	}
+	rules->closes_heirs = strcmp(store_backend(from), "zookeeper") != 0;
+	if (store_has_login(to)) {
+		rules->no_open_prefix =
+		    "everybody could read the keys below it; create it with "
+		    "its former ACL, including cdrwa for kvmirror, or accept "
+		    "open znodes with acls=open";
+	}
+}

@@ -45,7 +45,7 @@ struct store_original {
  * the caller reads those keys again. */
 void store_take_acls_from(struct store *copy, struct store_original original);
 
-/* Limits on the znodes that a ZooKeeper's writes create. A put that breaks one
+/* Limits on the znodes that a ZooKeeper's writes put. A put that breaks one
  * gets KV_DENIED, and the write's error has the reason. Zero: no limits. */
 struct store_acl_rules {
 	const char *no_creates; /* why no key may be created, or NULL */
@@ -54,10 +54,24 @@ struct store_acl_rules {
 	const char *no_other_logins;
 	/* Why no key may inherit an ACL that lets everybody read; or NULL. */
 	const char *no_public_heirs;
+	/* Why no key may be put whose znode has the open ACL; or NULL. It costs
+	 * a request for each key that exists. Copied ACLs do not need it. */
+	const char *no_open_copies;
+	/* Why the prefix may not be created with an open ACL that it inherits;
+	 * or NULL. */
+	const char *no_open_prefix;
 	/* A new znode inherits its ACL if its own would give everybody a right
 	 * that the parent does not. */
 	bool inherits_if_tighter;
+	/* A new znode does not inherit an entry that only lets everybody read.
+	 */
+	bool closes_heirs;
 };
+
+/* Sets closes_heirs and no_open_prefix, for keys that go back to the store
+ * `to`. A login protects them at `from`, which lacks their former ACLs. */
+void store_limit_way_back(const struct store *from, const struct store *to,
+			  struct store_acl_rules *rules);
 
 /* The rules are read at each write, and must outlive the writes. NULL: none. */
 void store_set_acl_rules(struct store *st, const struct store_acl_rules *rules);

@@ -46,6 +46,7 @@ void diff_out_line(struct diff_out *o, const struct diff_entry *e)
 		o->unreadable++;
 	} else {
 		o->differing++;
+		o->lacking_acls += diff_lacks_acl(e, &e->source, &e->target);
 	}
 	if (o->json) {
 		print_json(o, e);
@@ -81,6 +82,12 @@ void diff_out_sum(const struct diff_out *o, uint64_t equal)
 		(void)fprintf(stderr, "%s; ",
 			      summary_count(keys, sizeof keys, o->differing,
 					    "key differs", "keys differ"));
+	}
+	if (o->lacking_acls > 0) {
+		(void)fprintf(stderr, "%s; ",
+			      summary_count(keys, sizeof keys, o->lacking_acls,
+					    "of them has another ACL",
+					    "of them have other ACLs"));
 	}
 	if (o->unreadable > 0) {
 		(void)fprintf(stderr, "%s could not be read; ",

@@ -12,6 +12,7 @@ struct diff_out {
 	const char *route; /* its name in the file, or NULL */
 	bool names_route;  /* in text, too */
 	uint64_t differing, unreadable;
+	uint64_t lacking_acls; /* they count in `differing` too */
 };
 
 /* Prints the line of one key, and counts it. */

@@ -65,7 +65,7 @@ struct refill_writer {
 struct refill_acls {
 	struct store_acl_rules rules;
 	struct state_acl record;     /* of the prefix */
-	struct store_parents prefix; /* the target's */
+	struct store_parents prefix; /* of the request */
 	struct store_backup req;
 };
 
@@ -198,8 +198,9 @@ void refill_limit_acls(struct refill *f);
 struct slice refill_attrs(const struct refill_key *k, struct arena *arena);
 /* Both stores have the znode. Must the source's get that ACL back? */
 bool refill_restores_acl(const struct refill *f, const struct refill_key *k);
-/* Adds the prefix to the parents that are restored, if it was protected. */
-void refill_read_prefix(struct refill *f);
+/* If the prefix was protected, this gives it that ACL back, and adds it to the
+ * parents that are restored. */
+void refill_restore_prefix(struct refill *f);
 
 /* ---- refill_scan.c ---- */
 

@@ -88,6 +88,7 @@ static void limit_acls(struct guard *g, const struct parent_acls_result *result)
 				  .no_public_keys = g->access.no_public_keys};
 
 	limits.rules.no_public_heirs = g->access.no_public_heirs;
+	limits.rules.no_open_copies = g->access.no_open_copies;
 	if (result->is_prefix_open) {
 		limits.rules.no_creates = "the target's prefix is open, and "
 					  "the source's is not; see the "
@@ -95,8 +96,8 @@ static void limit_acls(struct guard *g, const struct parent_acls_result *result)
 	} else if (lacks_acls(g)) {
 		limits.rules.no_creates =
 		    "the file lacks its ACL, so it may have been protected; "
-		    "add inherit_acls=yes to the target's URI to give it its "
-		    "parent's ACL, or acls=open";
+		    "create the prefix with an ACL and add inherit_acls=yes to "
+		    "the target's URI, or accept open znodes with acls=open";
 	}
 	if (doubts_logins(g, result)) {
 		limits.rules.no_other_logins =

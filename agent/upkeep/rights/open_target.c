@@ -15,6 +15,11 @@
 	"lets everybody read it; protect its parent, with cdrwa for "       \
 	"kvmirror" OR_ACCEPT
 
+#define COPY_IS_OPEN                                                         \
+	"the source needs a login, but everybody could read the new value, " \
+	"because the znode is open; protect the earlier copies with setAcl " \
+	"-R, with cdrwa for kvmirror" OR_ACCEPT
+
 static bool is_backend(const struct store *st, const char *name)
 {
 	return strcmp(store_backend(st), name) == 0;
@@ -146,8 +151,10 @@ static void ask_without_login(struct open_target *o, const struct store *st,
 {
 	char *uri = without_login(st);
 	bool is_zookeeper = is_backend(st, "zookeeper");
+	/* Consul may show a stranger some keys, and hide others. */
+	unsigned flags = answer == &o->source ? STORE_TESTS_ACLS : 0;
 
-	o->err.status = store_open(o->registry, o->u->env->sched, uri, 0,
+	o->err.status = store_open(o->registry, o->u->env->sched, uri, flags,
 				   &o->anonymous, &o->err);
 	kv_free(uri);
 	if (o->err.status != KV_OK) {
@@ -260,6 +267,7 @@ static enum answer judge_inherited_acls(struct open_target *o)
 
 	if (answer == NO) {
 		o->no_public_heirs = WOULD_INHERIT_OPEN;
+		o->no_open_copies = COPY_IS_OPEN;
 	}
 	if (answer == YES) {
 		answer = admits_everybody(o, COUNT_TARGET);
@@ -334,7 +342,7 @@ void open_target_check(struct open_target *o,
 		return;
 	}
 	o->source = o->target = ADMITS_UNKNOWN;
-	o->no_public_keys = o->no_public_heirs = NULL;
+	o->no_public_keys = o->no_public_heirs = o->no_open_copies = NULL;
 	store_parents_free(&o->prefix);
 	go_on(o);
 }

@@ -4,7 +4,7 @@
  *   the target                   is open if
  *   a server that gets no ACLs   its URI has no login
  *   etcd                         it admits a client without a login
- *   Consul                       likewise, and the source does not
+ *   Consul                       likewise, and the source checks logins
  *   ZooKeeper, inherited ACLs    likewise, and the prefix is public
  *   ZooKeeper, copied ACLs       likewise, and the source does not
  *
@@ -24,7 +24,7 @@ struct open_target {
 	struct upkeep *u;
 	const struct store_registry *registry; /* NULL: no server is asked */
 	/* The results: see acl_policy and store_acl_rules. */
-	const char *no_public_keys, *no_public_heirs;
+	const char *no_public_keys, *no_public_heirs, *no_open_copies;
 
 	void (*done)(void *ctx, const struct kv_err *err);
 	void *ctx;

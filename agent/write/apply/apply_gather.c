@@ -83,8 +83,8 @@ static enum state_class class_of(const struct route_env *env,
 		   : STATE_CLASS_SIZE;
 }
 
-/* A reason that names a file or a pattern is logged once for all of its keys.
- */
+/* A reason that concerns a file, a pattern or ACLs is logged once for all of
+ * its keys. */
 static struct slice logged_as(const struct route_env *env,
 			      const struct state_quarantined *q)
 {
@@ -93,17 +93,23 @@ static struct slice logged_as(const struct route_env *env,
 	bool names_pattern =
 	    q->cause == STATE_CAUSE_STRANDED || q->cause == STATE_CAUSE_OMITTED;
 
-	return names_file || names_pattern ? slice_str("") : q->key;
+	return names_file || names_pattern || q->cause == STATE_CAUSE_ACL
+		   ? slice_str("")
+		   : q->key;
 }
 
 /* Is the entry worth a line in the log? Keys that wait for room have been
  * counted there already. */
 static bool is_news(struct route_env *env, const struct state_quarantined *q)
 {
+	bool is_counted = env_is_no_room(q->cause) &&
+			  q->cause != STATE_CAUSE_ACL &&
+			  q->cause != STATE_CAUSE_SAME_NUMBER;
+
 	if (q->cause == STATE_CAUSE_CONTESTED) {
 		return !contested_has(&env->contested, q->key);
 	}
-	return !env_is_no_room(q->cause) &&
+	return !is_counted &&
 	       env_quarantine_is_new(env, logged_as(env, q), q->reason);
 }
 

@@ -20,6 +20,12 @@ static bool needs_no_login(const struct zk_acl *entry)
 	       !slice_eq(entry->scheme, slice_str("sasl"));
 }
 
+static bool only_publishes(const struct zk_acl *entry)
+{
+	return entry->perms == ZK_PERM_READ &&
+	       slice_eq(entry->scheme, slice_str("world"));
+}
+
 bool zk_acl_may_lock_creator_out(const struct zk_attrs *acl)
 {
 	for (size_t i = 0; i < acl->n; i++) {
@@ -69,16 +75,23 @@ int zk_acl_inherit(struct arena *a, const struct zk_attrs *parent,
 			*is_whole = false;
 			continue;
 		}
+		if (heir.is_private && only_publishes(&entry) && n > 1) {
+			continue;
+		}
 		if (heir.keeps_access && may_lock_out(&entry)) {
 			needs_access = true;
-			if (!heir.has_login && needs_no_login(&entry)) {
+			if (heir.login == NULL && needs_no_login(&entry)) {
 				entry.perms |= OWNER_PERMS;
 			}
 		}
 		out->acls[out->n++] = entry;
 	}
-	if (heir.has_login && (needs_access || !*is_whole)) {
-		out->acls[out->n++] = zk_acl_login();
+	if (heir.login != NULL && (needs_access || !*is_whole)) {
+		if (zk_login_entry(heir.login, a, out, &out->acls[out->n]) !=
+		    KV_OK) {
+			return KV_NO_MEMORY;
+		}
+		out->n++;
 	}
 	return KV_OK;
 }

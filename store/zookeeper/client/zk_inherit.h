@@ -3,14 +3,15 @@
 #ifndef KV_ZK_INHERIT_H
 #define KV_ZK_INHERIT_H
 
-#include "store/zookeeper/client/zk_attrs.h"
+#include "store/zookeeper/client/zk_login.h"
 
 struct zk_heir {
-	bool has_login; /* see zk_has_login() */
+	const struct zk_session *login; /* NULL, unless zk_has_login() */
 	/* kvmirror must be able to read, write and delete the znode, even if
 	 * the parent lets it only create children. Without a login, that widens
 	 * the entries that may apply to it. */
 	bool keeps_access;
+	bool is_private; /* it gets no entry that only lets everybody read */
 };
 
 /* Might a client that creates a child with this ACL lose its access to it? */

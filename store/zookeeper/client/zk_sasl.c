@@ -35,6 +35,7 @@ struct zk_sasl_library {
 
 struct zk_sasl_login {
 	struct worker_job job;
+	struct zk_sasl *owner; /* valid until `closed` */
 	struct zk_sasl_library *library;
 	enum zk_sasl_mech mech;
 	void (*stepped)(void *ctx, const struct zk_sasl_step *step);
@@ -133,7 +134,8 @@ void zk_sasl_free(struct zk_sasl *s)
 	secret_free(&s->user);
 	secret_free(&s->password);
 	kv_free(s->server);
-	s->server = NULL;
+	kv_free(s->principal);
+	s->server = s->principal = NULL;
 }
 
 bool zk_sasl_is_newer(struct zk_sasl *s, unsigned n)
@@ -329,6 +331,17 @@ static void free_login(struct zk_sasl_login *l)
 	kv_free(l);
 }
 
+static void note_principal(struct zk_sasl_login *l)
+{
+	const void *name;
+
+	if (l->mech == ZK_SASL_GSSAPI && l->step.complete &&
+	    sasl_getprop(l->conn, SASL_USERNAME, &name) == SASL_OK) {
+		kv_free(l->owner->principal);
+		l->owner->principal = kv_strdup(name);
+	}
+}
+
 static void step_done(struct worker_job *job)
 {
 	struct zk_sasl_login *l =
@@ -338,6 +351,7 @@ static void step_done(struct worker_job *job)
 	if (atomic_load(&l->closed)) {
 		free_login(l);
 	} else {
+		note_principal(l);
 		l->stepped(l->ctx, &l->step);
 	}
 }
@@ -456,6 +470,7 @@ int zk_sasl_login_open(struct zk_sasl *s, const char *host,
 
 	PRE(s->mech != ZK_SASL_NONE);
 	if (l != NULL) {
+		l->owner = s;
 		l->mech = s->mech;
 		l->stepped = stepped;
 		l->ctx = ctx;

@@ -27,6 +27,8 @@ struct zk_sasl {
 	/* What the servers are called: "SERVICE" or "SERVICE/HOST". NULL: what
 	 * ZooKeeper's own clients use. */
 	char *server;
+	/* Set by a login with Kerberos: "NAME@REALM" or "NAME/HOST@REALM". */
+	char *principal;
 	/* private, see zk_sasl.c */
 	struct zk_sasl_library *library;
 };

@@ -165,7 +165,8 @@ static struct slice last_existing(const struct zk_locking *k)
 
 static int inherit_acl(struct zk_locking *k, const struct zk_lock_call *c)
 {
-	struct zk_heir heir = {.has_login = zk_has_login(k->zk->session),
+	const struct zk_session *s = k->zk->session;
+	struct zk_heir heir = {.login = zk_has_login(s) ? s : NULL,
 			       .keeps_access = true};
 	struct jute_in in = {.p = c->data.p, .n = c->data.n};
 	size_t n = c->error == ZK_OK ? jute_get_count(&in, ZK_ACL_LEAST) : 0;

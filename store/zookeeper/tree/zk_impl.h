@@ -86,7 +86,7 @@ static inline struct zk_heir zk_heir_of(const struct zk *zk,
 	    acl == NULL || !zk_acl_surely_grants_all(zk->session, acl);
 
 	return (struct zk_heir){
-	    .has_login = has_login,
+	    .login = has_login ? zk->session : NULL,
 	    .keeps_access =
 		is_at_risk && (has_login || is_own || zk->always_inherits)};
 }

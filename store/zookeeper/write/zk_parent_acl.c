@@ -49,7 +49,10 @@ static void choose_acl(struct new_parent *parent, const struct zk_attrs *wanted)
 	const struct zk_session *s = x->w->zk->session;
 
 	if (wanted == NULL) {
-		parent->login = zk_acl_login();
+		if (zk_login_entry(s, &x->arena, &(struct zk_attrs){},
+				   &parent->login) != KV_OK) {
+			note_no_memory(x);
+		}
 		parent->acl = (struct zk_attrs){.acls = &parent->login, .n = 1};
 		parent->node->why_uncopied =
 		    zk_has_login(s) ? NULL : "the source denies its ACL";

@@ -198,6 +198,10 @@ static const char *why_forbidden(struct lane *l, const struct zk_reply *reply)
 			    &l->r->req->err) != KV_OK) {
 		return NULL;
 	}
+	if (rules->no_open_prefix != NULL && l->at.n < strlen(l->r->zk->root) &&
+	    !zk_acl_is_custom(above.acls, above.n)) {
+		return rules->no_open_prefix;
+	}
 	return zk_acl_has_other_logins(&wanted, &above) ? rules->no_other_logins
 							: NULL;
 }

@@ -160,22 +160,36 @@ static void acl_read(struct zk_lib *c)
 	} else if (zk_acl_stamp(&c->stat) != zk_acl_stamp(&node->stat) ||
 		   !zk_writing_is_up(x)) {
 		x->again = true;
-	} else {
+	} else if (x->w->zk->copy_acls) {
 		tighten(x, node, &c->attrs);
+	} else {
+		node->acl_progress = zk_acl_is_custom(c->attrs.acls, c->attrs.n)
+					 ? ZK_ACL_FINAL
+					 : ZK_ACL_OPEN;
 	}
 	maybe_plan_again(x);
+}
+
+static bool needs_present_acl(const struct zk_writing *x,
+			      const struct zk_plan_node *node)
+{
+	if (node->fate != ZK_CHANGED || node->op == x->plan.note ||
+	    node->acl_progress != ZK_ACL_UNSEEN) {
+		return false;
+	}
+	return x->w->zk->copy_acls
+		   ? !node->op->keeps_acl
+		   : zk_writing_rules(x)->no_open_copies != NULL;
 }
 
 bool zk_writing_tighten_acls(struct zk_writing *x)
 {
 	struct zk_plan *p = &x->plan;
 
-	for (size_t i = 0; x->w->zk->copy_acls && i < p->n_nodes; i++) {
+	for (size_t i = 0; i < p->n_nodes; i++) {
 		struct zk_plan_node *node = &p->nodes[i];
 
-		if (node->fate != ZK_CHANGED || node->op == p->note ||
-		    node->op->keeps_acl ||
-		    node->acl_progress != ZK_ACL_UNSEEN) {
+		if (!needs_present_acl(x, node)) {
 			continue;
 		}
 		x->phase = ZK_WRITE_READING;
