@@ -601,7 +601,7 @@ static void kinds_of_znodes(struct suite *s)
 }
 
 /* What the route may not read is listed; what it may read by its credentials is
- * carried, and anybody may read it at the target (acls=open, the default). */
+ * carried. Only acls=open lets it reach a server that needs no login. */
 static void access_lists(struct suite *s)
 {
 	zhandle_t *hand = hand_of(s, SOURCE);
@@ -624,7 +624,7 @@ static void access_lists(struct suite *s)
 	assert_int_equal(setenv("KVTEST_DIGEST", "m:mpw", 1), 0);
 	(void)strncat(s->uri[SOURCE], "?digest=env:KVTEST_DIGEST",
 		      PLACE_URI_MAX - strlen(s->uri[SOURCE]) - 1);
-	if (place_has_server(s->kind[TARGET])) {
+	if (is(s, TARGET, PLACE_ZK) || is(s, TARGET, PLACE_ETCD)) {
 		suite_once(s, s->kind[TARGET] == PLACE_ZK ? 1 : 3, NULL);
 		CHECK(s, suite_is(s, TARGET, "/mine", NULL));
 		(void)strncat(s->uri[SOURCE], "&acls=open",

@@ -47,14 +47,14 @@ znode_acl() { zk_apply s1 <<<"acls $1" | head -n 1 | cut -d ' ' -f 2; }
 
 "${KIND}_start" s1
 etcd_start t
-SOURCE=$KIND://$(first_address)/app ACLS=
-[ "$KIND" != zk ] || SOURCE+='?digest=env:LOGIN' ACLS='&acls=copy'
+SOURCE=$KIND://$(first_address)/app
+[ "$KIND" != zk ] || SOURCE+='?digest=env:LOGIN'
 cat >run.yaml <<-END
 	state: run.db
 	routes:
-	  - {name: app, source: "$SOURCE", target: "$(etcd_uri t /app)",
+	  - {name: app, source: "$SOURCE", target: "$(etcd_uri t /app)?acls=open",
 	     rollback: hold, leases: skip, escape: percent}
-	  - {name: backup, source: "$SOURCE$ACLS", target: "sqlite:backup.db?history=1d",
+	  - {name: backup, source: "$SOURCE", target: "sqlite:backup.db?history=1d",
 	     rollback: hold, leases: skip}
 END
 write_source echo "put /other 1"
@@ -86,7 +86,6 @@ check "dry run" kv_here refill app --dry-run
 said "To delete again: "
 said "/user/u3)"
 said "If you will restore a snapshot, do that first."
-[ "$KIND" != zk ] || said "Create protected parents first"
 equal "the source after the dry run" "$RESTORED" "$(source_keys)"
 # After the deletes, of which ZooKeeper's directories need three rounds.
 refill_until_killed app "refill.written:$([ "$KIND" = zk ] && echo 3 || echo 1)"
@@ -100,8 +99,6 @@ zk)
 	equal "a new znode inherits its ACL" "$(znode_acl /app/secret)" "$(znode_acl /app/secret/b)"
 	equal "emptied directories" /app/jobs "$(zk_apply s1 <<<"acls /app" | grep -oE '/app/(jobs|user/bob)')"
 	equal "the next name" 4 "$(zk_apply s1 <<<"next /app/setting1")"
-	# The backup's copy of that znode has the open ACL.
-	run_printed "the way 'refilled'" "$(kv_here status backup | sed -n 's/^  If you have already.*): //p')"
 	;;
 consul) equal "an overwritten key keeps its flags" 7 "$(flags_of_setting)" ;;
 esac

@@ -74,7 +74,7 @@ refuse "no directory" 2 inspect "$ZK" sqlite:no/new.db
 refuse "overlap" 2 inspect "$ZK" "$(zk_uri z /app/copy)"
 
 note "four commands, one list"
-ETCD=$(etcd_uri a /app)
+ETCD=$(etcd_uri a '/app?acls=open')
 LOST='"counters_lost 2 /ids; leases 1 /live/1"'
 check "inspect" inspect "$ZK" "$ETCD" --json
 equal "inspect" "$LOST" "$(inspect_findings)"
@@ -104,9 +104,7 @@ check "put" ectl b put /two/registry/pods/a v
 check "failover without an agent" "$KVMIRROR" failover etcd -c c.yaml --dry-run
 said "clients that remember a revision, such as Kubernetes' controllers and kubelets"
 said "if clients had locks"
-check "to ZooKeeper" inspect "$ZK" "$(zk_uri z /copy)"
-said "--counters keep"
-check "with that option" inspect "$ZK" "$(zk_uri z /copy)" --counters keep --json
+check "to ZooKeeper" inspect "$ZK" "$(zk_uri z '/copy?digest=env:LOGIN')" --json
 equal "lost counters" '[]' "$(inspect_json '[.findings[] | select(.kind == "counters_lost")]')"
 
 note "what is at the target"

@@ -87,21 +87,19 @@ note "a file without attributes"
 zk_lines "delall /app/queue" "del /app/secret/key" "put /app/readable changed"
 readable=$(acl_of /app/readable)
 check "restore" "$KVMIRROR" sync 'sqlite:old.db?at=0s' "$(digest_uri /app)"
-said "has no ACLs"
 said "has no counters"
 equal "a new znode" digest:31 "$(acl_of /app/secret/key)"
 equal "an existing znode" "r $readable" "$(zk_lines "get /app/readable") $(acl_of /app/readable)"
 equal "the queue's next item" 11 "$(zk_lines "next /app/queue")"
 
 note "a counter that is out of reach"
-check "put" "$KVMIRROR" store put sqlite:old.db /queue/n-0005000000 ''
+check "put" "$KVMIRROR" store put sqlite:old.db /queue/n-0050000000 ''
 refuse "restore" 1 "$KVMIRROR" sync 'sqlite:old.db?at=0s' "$(digest_uri /far)"
-said "the counter of /queue"
+said "/queue: raising its counter"
 
 note "a single pass without ACLs; new directories inherit theirs"
-check "backup" "$KVMIRROR" sync "$(digest_uri /app)" sqlite:once.db --leases skip --exclude /config/db
-check "restore" "$KVMIRROR" sync sqlite:once.db "$(digest_uri /part/once)"
-said "has no ACLs"
+check "backup" "$KVMIRROR" sync "$(digest_uri /app)&acls=open" sqlite:once.db --leases skip --exclude /config/db
+check "restore" "$KVMIRROR" sync sqlite:once.db "$(digest_uri /part/once)&inherit_acls=yes"
 equal "a directory" digest:31 "$(acl_of /part/once/config)"
 equal "the queue's next item" 12 "$(zk_lines "next /part/once/queue")"
 
@@ -224,12 +222,16 @@ paste_template /b "$moment"
 equal "everything" "$whole" "$(zk_contents /kafka/b)"
 
 note "keys that were deleted before the backup kept ACLs do not come back open"
-moment=$(newest kafka.db)
-zk_lines "closeoff /kafka" "del /kafka/other"
-back_up_kafka
-check "backup" backup_of kafka
-check "restore" "$KVMIRROR" sync "sqlite:kafka.db?at=$moment.." "$(digest_uri /kafka)" --include /other
-equal "its ACL" digest:31 "$(acl_of /kafka/other)"
+zk_lines "put /early/"{k,other}" o" "closeoff /early"
+back_up_without_acls() { check "backup" "$KVMIRROR" sync "$(digest_uri /early)&acls=open" 'sqlite:early.db?history=1d'; }
+back_up_without_acls
+moment=$(newest early.db)
+zk_lines "del /early/other"
+back_up_without_acls
+check "backup" backup_of early
+refuse "restore" 1 "$KVMIRROR" sync "sqlite:early.db?at=$moment.." "$(digest_uri /early)" --include /other
+check "restore" "$KVMIRROR" sync "sqlite:early.db?at=$moment.." "$(digest_uri /early)&inherit_acls=yes" --include /other
+equal "its ACL" digest:31 "$(acl_of /early/other)"
 
 note "a later backup without ACLs opens nothing, even if it is interrupted"
 zk_lines "put /less/in/a 1" "closeoff /less/in/a"
@@ -237,9 +239,9 @@ for file in around killed; do
 	check "backup" "$KVMIRROR" sync "$(digest_uri /less/in)" "sqlite:$file.db?prefix=/in"
 done
 zk_lines "put /less/in/a 2" "fill /less/in 200 1"
-check "backup" "$KVMIRROR" sync "$(digest_uri /less)" sqlite:around.db
+check "backup" "$KVMIRROR" sync "$(digest_uri /less)&acls=open" sqlite:around.db
 refuse "restore" 2 "$KVMIRROR" sync 'sqlite:around.db?prefix=/in' "$(digest_uri /less/in)"
-agent_start slow sync "$(digest_uri /less/in)" 'sqlite:killed.db?prefix=/in' --max-writes 1
+agent_start slow sync "$(digest_uri /less/in)&acls=open" 'sqlite:killed.db?prefix=/in' --max-writes 1
 await 30 "$KVMIRROR" store exists sqlite:killed.db /in/k0
 proc_kill slow
 refuse "restore" 1 "$KVMIRROR" sync 'sqlite:killed.db?prefix=/in' "$(digest_uri /less/in)"

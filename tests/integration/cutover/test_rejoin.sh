@@ -16,7 +16,7 @@ both_values_stay() { equal "their size" 1400002 "$(at_old_store "get /app/large/
 cat >app.yaml <<-END
 	state: app.db
 	routes:
-	- {name: app, source: "$(zk_uri old /app)?digest=env:ZK", target: "$(consul_uri new /app)"}
+	- {name: app, source: "$(zk_uri old /app)?digest=env:ZK", target: "$(consul_uri new /app)?acls=open"}
 END
 at_old_store "put /app/secret/"{a,b,c}" 1" "put /app/large/k0 small" "closeoff /app" "closeoff /app/secret"
 agent_start agent run -c app.yaml

@@ -13,7 +13,7 @@ cat >run.yaml <<-END
 	ha: true
 	admin: {socket: admin.sock}
 	routes:
-	- {name: app, source: "$OLD?user=joe&password=file:secret", target: "$NEW", rollback: hold}
+	- {name: app, source: "$OLD?user=joe&password=file:secret", target: "$NEW?acls=open", rollback: hold}
 END
 both_directions_show() {
 	curl -sS --unix-socket admin.sock http://agent/api/v1/status |

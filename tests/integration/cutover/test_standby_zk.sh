@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # test_standby_zk.sh: a recovery from a ZooKeeper standby keeps queues in order,
-# and opens no znode silently.
+# and opens no znode.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 need_zk
 zk_start old
@@ -29,8 +29,8 @@ cat >app.yaml <<-END
 	state: app.db
 	routes:
 	- name: app
-	  source: "$(zk_uri old /app)?digest=env:ZK&acls=copy"
-	  target: "$(zk_uri new /app)?digest=env:ZK&acls=copy"
+	  source: "$(zk_uri old /app)?digest=env:ZK"
+	  target: "$(zk_uri new /app)?digest=env:ZK"
 	  rollback: hold
 END
 at old "put /app/"{password,token,same,readable,dir/k}" 1" "null /app/null" "leave /app/readable r" "$(job 50)" "closeoff /app"
@@ -43,8 +43,6 @@ cp -a data-old/version-2 protected
 at old "openup /app/"{token,null} "put /app/"{token,null}" 2"
 restore_old_store protected
 kv refill app
-said "4 znodes keep the source's ACL"
-not_said "/app itself"
 kv wait app
 equal "the values" $'2\n2' "$(at old "get /app/"{token,null})"
 for znode in /app/{token,same,readable,null}; do
@@ -64,42 +62,30 @@ equal "its ACL" digest:31 "$(acl_at old /app/user/bob)"
 
 note "a refill gives the standby's ACL to the prefix that it creates"
 restore_old_store empty
-kv refill app --dry-run
-not_said "/app itself"
 kv refill app
-not_said "/app itself"
 equal "the ACL of the prefix" digest:31 "$(acl_at old /app)"
 
-note "it warns if the standby's prefix is open"
+note "the route protects the standby's prefix again"
 at new "openup /app"
-restore_old_store empty
-kv refill app --dry-run
-said_like "ACL of /app itself is not copied.*first create it"
-kv refill app
-said_like "ACL of /app itself is not copied.*set its ACL"
+is_closed() { [ "$(acl_at "$1" "$2")" = digest:31 ]; }
+await 60 is_closed new /app
 
-note "a failover raises the counters, and warns of the open prefix"
+note "the counters continue after a failover"
 at old "closeoff /app/password" "closeoff /app/dir"
-kv failover app --dry-run
-said "the ACL of /app itself is not copied"
-equal "the next name after a dry run" 1 "$(at new "next /app/queue")"
 kv failover app --force
-said "the ACL of /app itself is not copied"
 equal "the next name" 51 "$(at new "next /app/queue")"
 
 note "a repeated failover goes on, and names a counter that is out of reach"
-at new "$(job 70)" "put /app/far/n-0005000000 job" "closeoff /app"
+at new "$(job 70)" "put /app/far/n-0050000000 job"
 kv failover app
-said_like "cannot be raised, such as that of /far .* a new parent"
+said_like "such as that of /far .* a new parent"
 equal "the next name" 71 "$(at new "next /app/queue" "delall /app/far")"
 
-note "a rejoin names the znodes that get an outdated ACL"
-kv failover app --rejoin --dry-run
-said_like "would open 2 protected znodes .*/password, /dir"
-at new "closeoff /app/dir"
+note "a rejoin opens no znode"
 kv failover app --rejoin
-said_like "has opened 1 protected znode .*/password"
-equal "the ACL that was set at the primary" digest:31 "$(acl_at old /app/dir)"
+for znode in /app/{password,dir}; do
+	check "$znode stays protected" is_closed old $znode
+done
 
 note "a failover back raises the counters too"
 kv failover app --back --force
@@ -113,6 +99,5 @@ kv wait app
 stop_agent
 proc_kill old
 kv failover --all
-not_said "ACL"
 equal "the next name" 201 "$(at new "next /app/queue")"
 echo PASS

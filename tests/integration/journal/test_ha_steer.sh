@@ -210,7 +210,7 @@ note "a dry run finds that the old store refuses the journal"
 etcd_restart s
 etcd_auth s
 echo mpw >pw
-sed -i "s|$OLD|$(etcd_uri s /m/app)?user=m\&password=file:$T/pw|; s|$NEW|&2|" a.yaml
+sed -i "s|$OLD|$(etcd_uri s /m/app)?user=m\&password=file:$T/pw|; s|$NEW|&2?acls=open|" a.yaml
 restart_without_state a
 await 20 phase_at_is a r FOLLOWING
 refuse "a dry run" 1 cli_at a cutover r --dry-run

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # test_lease_consul.sh: leases: keep between Consul and etcd, both ways: keys of a
 # session on a lease, keys of a lease on a session; taken, let go, gone with the
-# agent, attached to again, put again.
+# agent, attached to again, put again. At the end, with a second Consul that has
+# ACLs: a token's rights to sessions, and the refusal of an open target.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 . "$(dirname "$0")/../../lib/shell/stores.bash"
 need_etcd
@@ -202,3 +203,31 @@ KVTEST_TOKEN=$(token more "$KEYS session_prefix \\\"\\\" { policy = \\\"read\\\"
 follow_with_leases
 await 30 e_is_leased /d/l1
 follow_stop
+
+# ---- an open target ----------------------------------------------------------
+
+note "keys that need a token are not copied to a Consul without ACLs"
+# open_consul_refused NAME OPTION CODE_OF_CHECK REASON
+open_consul_refused() {
+	local target
+
+	target=$(consul_uri c "/$1?$2")
+	echo "routes: [{name: app, source: '$SOURCE', target: '$target'}]" >"$T/open.yaml"
+	refuse "$1: check" "$3" "$KVMIRROR" check "$T/open.yaml"
+	[ "$3" = 0 ] || said "$4"
+	refuse "$1: sync" 3 "$KVMIRROR" sync "$SOURCE" "$target" --stateless
+	said "$4"
+	said acls=open
+	equal "$1: what a stranger finds" '' "$(consul_call c GET "/v1/kv/$1?keys")"
+	check "$1: acls=open" "$KVMIRROR" sync "$SOURCE" "$target&acls=open" --stateless
+	equal "$1: the accepted copy" one "$(consul_call c GET "/v1/kv/$1/l1?raw")"
+}
+open_consul_refused ignored-token token=env:KVTEST_TOKEN 0 "the target also answers without one"
+open_consul_refused no-token timeout_ms=60000 2 "the target's URI has none"
+note "nor if a stranger may read some of them"
+token public "$KEYS"' key_prefix \"s/l1\" { policy = \"deny\" }' >/dev/null
+consul_call d PUT /v1/acl/token/00000000-0000-0000-0000-000000000002 '{"Policies":[{"Name":"public"}]}' >/dev/null
+await 30 "$KVMIRROR" store list "$(consul_uri d /s)"
+open_consul_refused partly-public token=env:KVTEST_TOKEN 0 "the target also answers without one"
+check "both ignore the token" "$KVMIRROR" sync "$(consul_uri c '/no-token?token=env:KVTEST_TOKEN')" \
+	"$(consul_uri c '/both?token=env:KVTEST_TOKEN')" --stateless

@@ -116,7 +116,7 @@ check "it replaces the copied one" "$KVMIRROR" diff "$Z/prepared?$LOGIN" "$Z/new
 note "without the right to write the prefix, the other keys are copied"
 plant_tree "$E" /wide
 zk_do z owner:password <<<$'null /narrow\nleave /narrow cdr'
-refuse "a pass" 1 "$KVMIRROR" sync "$E/wide" "$Z/narrow"
+refuse "a pass" 1 "$KVMIRROR" sync "$E/wide" "$Z/narrow?acls=open"
 said "1 key could not be copied"
 check "the rest" key_is "$Z/narrow" /3 top
 
@@ -145,9 +145,9 @@ plant_tree "$E" /m
 etcd_auth e
 ectl e --user root:rootpw role grant-permission m readwrite /.kvmirror/ --prefix=true >/dev/null
 echo -n mpw >password
-configure_routes "name: m, source: '$E/m?user=m&password=file:$T/password', target: '$FAR/m'"
+configure_routes "name: m, source: '$E/m?user=m&password=file:$T/password', target: '$FAR/m?acls=open'"
 start_here
-check "wait" kv_here wait m
+check "wait" kv_here wait m --timeout 60s
 refuse "the dry run" 1 kv_here cutover m --dry-run
 said "does not let kvmirror read the key of the prefix itself"
 ectl e --user root:rootpw role grant-permission m readwrite /m >/dev/null

@@ -17,10 +17,8 @@ note "an ACL changes the index of a directory, and proves nothing"
 ZK_LOGIN[z]=admin:example
 zk_do z <<<$'put /acl/key one\nput /acl/dir/child x\ndel /acl/dir/child'
 route z /acl z /acl-copy
-SOURCE+='?acls=copy'
-TARGET+='?acls=copy'
 check "first copy" sync_route --rollback hold
-for command in 'leave /acl/dir rwca' 'openup /acl/dir'; do
+for command in 'leave /acl/dir rwcda' 'openup /acl/dir'; do
 	zk_do z <<<"$command"
 	source_put /key "${command%% *}"
 	check "after $command" sync_route --rollback hold

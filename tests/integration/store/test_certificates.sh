@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
 # test_certificates.sh: a server that refuses our certificate is alive, and a dead
-# one is not, with and without proxies. Also intermediate CAs, and ALPN.
+# one is not, with and without proxies. Also intermediate CAs, ALPN, and a
+# certificate as the login in ZooKeeper's ACLs.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 . "$(dirname "$0")/../../lib/shell/proxies.bash"
+. "$(dirname "$0")/../../lib/shell/zk_logins.bash"
 need_etcd
 need_zk
 need_consul
@@ -135,6 +137,23 @@ issue deep lower leaf
 cat deep.key deep.crt >deep.pem
 cat lower.crt middle.crt >both.crt
 check "a chain from ca" key_is "$(uri_with etcd deep both)" /a 1
+
+# ---- ACLs that name certificates ---------------------------------------------
+issue ann root leaf
+x509_uri() { echo "${AT[zk]}$1?ca=root.crt&cert=${2:-good}.pem"; }
+reads_with_certificate() { "$KVMIRROR_RELEASE" store get "$(x509_uri "$1" ann)" "$2"; }
+expect_acls_follow z x509:CN=good x509:CN=ann x509_uri reads_with_certificate
+
+note "beside a digest, the certificate gets no permissions"
+export KVTEST_LOGIN=kv:pw
+with_digest() { echo "$(x509_uri "$1")&digest=env:KVTEST_LOGIN"; }
+as_zk_admin z 'acl = [make_digest_acl("admin", "pw", all=True), make_digest_acl("kv", "pw", read=True, admin=True)]
+zk.create("/shared", b"", acl)
+zk.create("/shared/key", b"secret", acl)'
+check "sync" "$KVMIRROR" sync "$(with_digest /shared)" "$(with_digest /closed)" --stateless
+check "kvmirror keeps its access" "$KVMIRROR" store put "$(with_digest /closed)" /key newer
+refuse "the certificate alone" 3 "$KVMIRROR" store get "$(x509_uri /closed)" /key
+said "may not be read"
 
 # ---- ALPN --------------------------------------------------------------------
 haproxy_start tcp "$BIND" "server s ${PLAIN[etcd]}"

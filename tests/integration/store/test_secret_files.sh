@@ -100,7 +100,7 @@ done
 expect_put sqlite:zk.db /a 1
 agent_start copy sync --follow sqlite:zk.db \
 	"$(zk_uri z /copy)?digest=file:digest" --state copy.state
-await 30 key_is "$(zk_uri z /copy)" /a 1
+await 30 key_is "$(zk_uri z /copy)?digest=file:digest" /a 1
 
 replace digest joe:new
 lock_for /app/sec joe:old joe:new
@@ -114,7 +114,7 @@ for reader in fast general; do
 		"$("$KVMIRROR_RELEASE" status --state "$reader.state" --list quarantine)"
 	proc_stop "$reader" || fail "$reader: SIGTERM ended with $?"
 done
-await 30 key_is "$(zk_uri z /copy)" /b 2
+await 30 key_is "$(zk_uri z /copy)?digest=file:digest" /b 2
 renewed copy 1 || fail "the target took the old digest"
 proc_stop copy || fail "copy: SIGTERM ended with $?"
 zk_stop z

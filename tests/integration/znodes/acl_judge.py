@@ -95,7 +95,9 @@ def at_roots(case):
 
 @functools.cache
 def visitor(hosts, login):
-    client = KazooClient(hosts, timeout=120, auth_data=[("digest", f"{login}:{PASSWORD}")] if login else None)
+    """The login is None, USER or USER:PASSWORD."""
+    auth_data = login and [("digest", login if ":" in login else f"{login}:{PASSWORD}")]
+    client = KazooClient(hosts, timeout=120, auth_data=auth_data)
     client.start(120)
     return client
 

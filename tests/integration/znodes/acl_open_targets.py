@@ -3,7 +3,7 @@ import json
 import os
 import subprocess
 
-from acl_judge import SECRETS, SETTINGS, access, expect_access, plant, plant_secrets, plant_settings, private, whole_server
+from acl_judge import SECRETS, SETTINGS, access, allowed, expect_access, plant, plant_secrets, plant_settings, private, public, whole_server, wipe
 from case import await_that, row, rows
 from znodes import OPEN, Tree
 
@@ -124,6 +124,39 @@ def gate_with_protected_prefix(case):
     case.expect_gone(case.new, "/vault/key")
 
 
+@row
+def gate_with_later_key(case):
+    """The same holds for a key that the watch reports."""
+    case.old = Tree(whole_server("gated"), case.old.prefix)
+    plant_settings(case.old, private())
+    case.start()
+    case.old.create("/secret", b"password", OPEN)
+    await_that("the key is listed or copied", lambda: "/secret" in case.listed() or case.new.has("/secret"))
+    case.expect(not allowed(case.new, None), "a stranger can read the copy")
+
+
+@rows(write=lambda case: case.old.create("/vault/later", b"password", private()),
+      reconcile=lambda case: case.command("ctl", "reconcile", "app", codes=range(4)))
+def wiped_while_inheriting(case, step):
+    """The prefix has protected the copies. A new one would inherit an open ACL."""
+    plant(case.old)
+    case.new.create("", acl=private())
+    case.new.options["inherit_acls"] = "yes"
+    case.start()
+    wipe(case.new)
+    step(case)
+    await_that("the route refuses or copies", lambda: case.status()["phase"] == "FAILED" or case.listed() or case.new.has("/vault"))
+    case.expect_gone(case.new, "/vault")
+    case.expect_gone(case.new, "/secret")
+    case.expect_words(f"{case.status()['error']} {case.listed()}", "inherit", "acls=open")
+
+    case.new.create("", acl=private())
+    case.restart()
+    case.reconcile()
+    case.expect_acl(case.new, "/secret", private())
+    case.expect(not allowed(case.new, None), "a stranger has access")
+
+
 # ---- znodes from etcd inherit their parent's ACL ----
 
 @row
@@ -135,6 +168,22 @@ def from_etcd(case):
     case.wait()
     for key in *SECRETS, "/vault/later":
         case.expect_acl(case.new, key, private())
+
+
+@row
+def open_copy_from_etcd(case):
+    """Only the prefix was protected. A copy that an administrator has made public is still written."""
+    fill_closed_etcd(case)
+    case.new.create("", acl=private())
+    case.new.create("/secret", b"older", OPEN)
+    case.new.create(SETTINGS[0], b"older", public())
+    case.start()
+    case.expect_words(case.await_listed("/secret"), "setAcl -R", "acls=open")
+    case.expect(case.new.value("/secret") == b"older", "a stranger can read the secret")
+    case.expect(case.new.value(SETTINGS[0]) == b"password", "the public copy is outdated")
+    case.new.set_acl("/secret", private())
+    case.reconcile()
+    case.expect(case.new.value("/secret") == b"password", "the secret is not copied")
 
 
 def by_reverse_route(case):
@@ -165,6 +214,38 @@ def back_from_etcd(case, switch):
     expect_access(case, case.old, rights)
 
 
+@rows(default=({}, private()), inherit=({"inherit_acls": "yes"}, public()))
+def back_below_public_parent(case, variant):
+    """etcd shows the new key only to a login, and cannot say whether it is a secret."""
+    options, acl = variant
+    plant(case.old)
+    case.old.options |= options
+    case.meta_prefix = f"/m{case.meta_prefix}"
+    case.new = Etcd(case, "closed", ETCD_LOGIN)
+    case.start()
+    case.cutover()
+    case.new.set("/later", "password")
+    case.wait("app-back")
+    case.expect_acl(case.old, "/later", acl)
+    case.expect_acl(case.old, SETTINGS[0], public())
+
+
+@row
+def rejoin_wiped_from_etcd(case):
+    plant(case.old)
+    case.meta_prefix = f"/m{case.meta_prefix}"
+    case.new = Etcd(case, "closed", ETCD_LOGIN)
+    case.start()
+    case.command("failover", "app", "--force")
+    wipe(case.old)
+    case.command("failover", "app", "--rejoin", codes=(0, 1))
+    case.expect_words(case.await_listed("/secret", "app-back"), "its former ACL")
+    case.expect_gone(case.old, "")
+    case.old.create("", acl=private())
+    case.reconcile("app-back")
+    case.expect_acl(case.old, "/secret", private())
+
+
 @row
 def refill_from_etcd(case):
     plant(case.old)
@@ -172,9 +253,11 @@ def refill_from_etcd(case):
     case.start()
     case.agent.stop()
     case.old.delete("")
-    case.old.create("", acl=private())
     case.agent.start()
     case.await_hold()
+    case.expect_words(case.command("refill", "app", codes=(1,)), "its former ACL", "acls=open")
+    case.expect_gone(case.old, "")
+    case.old.create("", acl=public())
     case.command("refill", "app")
     for key in *SETTINGS, *SECRETS:
         case.expect_acl(case.old, key, private())

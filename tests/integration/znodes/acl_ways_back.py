@@ -9,6 +9,7 @@ import shlex
 from acl_judge import (APP, FORMER_APP, SECRETS, SETTINGS, access, agent_stopped, at_roots, delete_secrets, expect_access, expect_no_leak,
                        plant, plant_secrets, plant_settings, private, protect, public, wipe)
 from case import ROWS, Failure, await_that, row, rows
+from drawing import draw
 from znodes import OPEN, Tree
 
 
@@ -198,6 +199,20 @@ def sync_rollback(case):
     return case.sync(case.old.uri(), case.new.uri()), case.old
 
 
+@rows(open={"acls": "open"}, inherit={"inherit_acls": "yes"})
+def saved_without_acls(case, options):
+    """The file has only the ACLs of the copies, so the znodes inherit at the source. A null znode makes it keep attributes."""
+    plant_settings(case.old, private())
+    plant_secrets(case.old, private())
+    case.old.create("/vault/null", acl=private())
+    rights = access(case.old)
+    case.new.create("", acl=private(FORMER_APP))
+    case.new.options |= options
+    words, primary = lose_secrets(case, sync_rollback)
+    case.run(*words, program="KVMIRROR")
+    expect_access(case, primary, rights)
+
+
 # ---- histories and targets ----
 
 BACKUP, NEWEST = "sqlite:backup.db?history=1d", "sqlite:backup.db?at=0s"
@@ -285,3 +300,20 @@ def restore_without_acls(case, variant):
     case.sync(NEWEST, case.new.uri())
     for key in SECRETS:
         case.expect_acl(case.new, key, acl)
+
+
+@rows(new_prefix=False, existing_prefix=True)
+def restore_without_acls_lacks_parents(case, has_prefix):
+    """Nor is a parent created for its counter."""
+    plant(case.old)
+    case.old.create("/queue", acl=private())
+    draw(case.old, ["", "/vault", "/queue"])
+    case.sync(f"{case.old.uri()}&acls=open&data=nonempty", BACKUP)
+    if has_prefix:
+        case.new.create("", acl=private())
+    case.expect_words(case.refused_sync(NEWEST, case.new.uri()), "inherit_acls=yes", "acls=open")
+    for key in ["/vault", "/queue"] if has_prefix else [""]:
+        case.expect_gone(case.new, key)
+    case.new.options["acls"] = "open"
+    case.sync(NEWEST, case.new.uri())
+    case.expect(case.new.has("/queue"), "the backup lacks the empty parent")

@@ -9,7 +9,7 @@ from case import await_that, row, rows
 from drawing import (CLOCK, LOCK, STYLES, Style, age, await_read, backup, create_parents, draw, expect_arrival,
                      expect_new_numbers, kill, prepare, standby)
 from relay import behind_relay
-from znodes import grant, own_acl
+from znodes import grant, own_acl, user
 
 IDS = "/table/ids"
 TOO_FAR = 20_000_000  # the budget is half of that
@@ -310,3 +310,42 @@ def diff_says_behind(case):
     case.expect({"behind", LOCK} <= set(map(str, first.values())), f"diff --json prints: {first}")
     case.sync(*uris)
     case.run("diff", *uris, "--meta-prefix", case.meta_prefix)
+
+
+@row
+def diff_says_prefix_is_behind(case):
+    prepare(case, Style(), [])
+    uris = case.old.uri(), case.new.uri()
+    case.sync(*uris, "--counters", "drop")
+    found = case.run("diff", *uris, "--meta-prefix", case.meta_prefix, codes=(1,)).stdout
+    case.expect(found.split() == ["behind", "."], f"diff prints: {found}")
+    case.sync(*uris)
+    case.run("diff", *uris, "--meta-prefix", case.meta_prefix)
+
+
+# ---- a parent reaches the target after the counters were compared ----
+
+def repaired(case):
+    case.settings["verify"] = {"every": "24h", "repair": "yes"}
+    case.start()
+    case.new.delete(LOCK)
+    case.command("ctl", "verify", "app", "--wait", codes=(0, 1))
+
+
+def digests_shown(case):
+    """Without `a`, the source hides the digests, and the parent is quarantined."""
+    case.old.set_acl(LOCK, user("kvmirror", "r") + user("app"))
+    case.start()
+    case.await_listed(LOCK)
+    case.old.set_acl(LOCK, own_acl(LOCK))
+
+
+@rows(repaired=repaired, digests_shown=digests_shown)
+def late_parent(case, arrive):
+    prepare(case, STYLES["protected"], [LOCK])
+    last = draw(case.old, [LOCK])
+    case.old.set("/table", b"newer")  # the parent's children are not the source's last change
+    arrive(case)
+    case.await_znode(case.new, LOCK)
+    expect_arrival(case, standby(case), last)
+    expect_new_numbers(case, case.new, last)

@@ -14,6 +14,7 @@ SAMPLE = """
     drawn_while_disconnected-standby_fast target_is_cut_off-fast slow_reading_lowers_nothing-general
     directory_is_deleted_during_backlog-fast too_far-together too_far_is_dropped too_far_is_allowed went_back-restart
     named_after_restart-refused empty_parent-by_restore_filter converted_keeper-by_cutover_default pair_with_same_name diff_says_behind
+    late_parent-repaired diff_says_prefix_is_behind
 """.split()
 
-NOT_ON_3_4 = "keeper"  # the relay needs multiRead to play one
+NOT_ON_3_4 = "keeper|digests"  # the relay needs multiRead to play a Keeper, and 3.4 hides no digests

@@ -84,6 +84,5 @@ zk_do s joe:pw <<<"put /secrets/db/password x"
 check "a first copy" mirror_secrets
 zk_do s joe:pw <<<$'delall /secrets/db\ncloseoff /secrets'
 refuse "the source is empty" 1 mirror_secrets
-said "Create protected parents first"
 PATH=$(dirname "$KVMIRROR"):$PATH run_printed "the refill" "$(grep '^ *kvmirror sync' "$T/check.out")"
 equal "protected znodes" 3 "$(zk_do s joe:pw <<<"acls /secrets" | grep -vc world)"

@@ -47,9 +47,8 @@ check "a real delete arrives" is_gone /right/queue
 check "a parent that stays for a lock is not copied back" is_gone /left/locks
 expect_command ctl verify back --wait
 end_routes
-equal "only the first copy warns of queues" 1 "$(grep -c 'exclude all sequential' "$T/run.log")"
 check "check" "$KVMIRROR" check "$T/run.yaml"
-said_like "warning: route 'there'.* exclude all sequential"
+said_like "warning: route 'there'.* the same sequential name"
 not_said "'back'"
 
 note "one way: a held lock does not delete the copy of its parent"

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # test_zk_kerberos.sh: ZooKeeper with SASL GSSAPI: a Kerberos server and a
-# ZooKeeper server that lets in nobody without a ticket; a keytab, a ticket
-# cache, and what is said when one of them is missing.
+# ZooKeeper server that lets in nobody without a login; a keytab, a ticket
+# cache, and what is said when one of them is missing. ACLs are copied.
 #
 #   kvmirror --ticket for zookeeper/localhost--> krb5kdc (unpacked, not installed)
 #       `--the ticket--> ZooKeeper
 . "$(dirname "$0")/../../fixtures/lib.sh"
+. "$(dirname "$0")/../../lib/shell/zk_logins.bash"
 
 need_zk
 cd "$T" || exit 1
@@ -46,7 +47,7 @@ END
 export KRB5_CONFIG=$T/krb5.conf KRB5_KDC_PROFILE=$T/kdc.conf
 krb() { LD_LIBRARY_PATH=$LIB "$KRB/usr/sbin/$1" "${@:2}" >>krb.log 2>&1; }
 krb kdb5_util create -s -P master || fail "no realm"
-for name in zookeeper/localhost joe; do
+for name in zookeeper/localhost joe ann; do
 	krb kadmin.local addprinc -randkey "$name" || fail "no $name"
 	krb kadmin.local ktadd -k "$T/${name%/*}.keytab" "$name" || fail "no keytab"
 done
@@ -66,7 +67,7 @@ END
 ZK_JAVA="-Xmx512m -XX:TieredStopAtLevel=1 -Djava.security.krb5.conf=$T/krb5.conf"
 ZK_JAVA+=" -Djava.security.auth.login.config=$T/jaas.conf"
 zk_start s authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider \
-	sessionRequireClientSASLAuth=true
+	enforce.auth.enabled=true enforce.auth.schemes=sasl,digest
 U="zk://localhost:${ZK_PORT[s]}/app?sasl=gssapi&timeout_ms=600000"
 
 # kerberos_refused REASON URI
@@ -106,3 +107,11 @@ kdc_start
 check "a change" "$KVMIRROR_RELEASE" store put "sqlite:$T/a.db" /b 2
 await 90 kerberos_reads /b 2
 proc_stop live || fail "the route ended with $?"
+
+note "ACLs are copied, and a revoked principal loses the copies"
+kerberos_uri() { echo "zk://localhost:${ZK_PORT[s]}$1?sasl=gssapi&timeout_ms=600000"; }
+ann_reads() {
+	KRB5CCNAME=MEMORY: KRB5_CLIENT_KTNAME=$T/ann.keytab \
+		"$KVMIRROR_RELEASE" store get "$(kerberos_uri "$1")" "$2"
+}
+expect_acls_follow s sasl:joe@KVMIRROR.TEST sasl:ann@KVMIRROR.TEST kerberos_uri ann_reads

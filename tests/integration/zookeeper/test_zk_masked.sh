@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# test_zk_masked.sh: acls=copy by a user who may read a znode, and not change its
+# test_zk_masked.sh: a copy by a user who may read a znode, and not change its
 # ACL. Servers show such a user "joe:x" in place of joe's hash: a copy of that
 # would let nobody in, joe neither. The znode is listed, and not copied.
 #
@@ -12,14 +12,14 @@ export JOE=joe:pw
 A=$(zk_uri a) B=$(zk_uri b)
 
 by_joe() { zk_do "$1" joe:pw <<<"$2"; }
-is_unreadable() {
+is_listed() {
 	"$KVMIRROR_RELEASE" status --state "$T/$1.state" --list quarantine |
-		grep -q "^$2[[:space:]].*does not let it be read"
+		grep -q "^$2[[:space:]].*hides the digests"
 }
 
 for reader in fast general; do
 	note "reader=$reader"
-	S="$A/$reader?acls=copy&reader=$reader" D="$B/$reader?acls=copy"
+	S="$A/$reader?reader=$reader" D="$B/$reader"
 	zk_do a joe:pw <<-END
 		put /$reader/x 1
 		put /$reader/plain 1
@@ -28,7 +28,7 @@ for reader in fast general; do
 	refuse "one pass" 1 "$KVMIRROR" sync "$S" "$D" --state "$T/$reader.state"
 	equal "what is open to all" 1 "$(by_joe b "get /$reader/plain")"
 	equal "joe's" "" "$(by_joe b "stat /$reader/x")"
-	is_unreadable "$reader" /x || fail "it is not listed"
+	is_listed "$reader" /x || fail "it is not listed"
 
 	agent_start "$reader" sync --follow "$S" "$D" --state "$T/$reader.state"
 	await 30 grep -q '"reconciled"\|"resume"' "$T/$reader.log"
@@ -38,10 +38,10 @@ for reader in fast general; do
 		put /$reader/y 2
 		put /$reader/last 1
 	END
-	await 30 is_unreadable "$reader" /y
+	await 30 is_listed "$reader" /y
 	proc_stop "$reader" || fail "SIGTERM ended with $?"
 
-	check "as joe" "$KVMIRROR" sync "$S&digest=env:JOE" "$D&digest=env:JOE" \
+	check "as joe" "$KVMIRROR" sync "$S&digest=env:JOE" "$D?digest=env:JOE" \
 		--state "$T/joe-$reader.state"
 	equal "joe's" 1 "$(by_joe b "get /$reader/x")"
 	by_joe b "put /$reader/x 2"

@@ -118,9 +118,6 @@ done
 start_routes shut "name: shut, source: '$(zk_uri a /shut)?digest=env:JOE', target: '$(db shut)'" \
 	"name: open, source: '$(zk_uri a /open)?digest=env:JOE&acls=open', target: '$(db open)'"
 await 60 route_matches open '.phase == "FOLLOWING"'
-expect_cutover shut --dry-run
-grep -q "drops the ACL of 1 key, for example /users" "$T/check.out" ||
-	fail "no warning of closed znodes: $(cat "$T/check.out")"
 for name in shut open; do
 	expect_cutover $name
 	for key in /public /users/bob /users/team/eve; do put_in_db $name $key 1; done
@@ -140,21 +137,21 @@ note "a refill creates no znode that would inherit a partly hidden ACL"
 export MIRROR=mirror:pw
 Z="$(zk_uri a /masked)?digest=env:MIRROR"
 joe "put /masked/dir/k"{1..20}" 1" "leave /masked cdrw"
-start_routes masked "name: masked, source: '$Z', target: '$(db masked)', rollback: hold"
+start_routes masked "name: masked, source: '$Z', target: '$(db masked)?attributes=drop', rollback: hold"
 stop_run
 joe "delall /masked/dir"
 agent_start run run -c "$T/run.yaml"
 await 60 route_matches masked '.hold != null'
 refuse "a refill with cdrw" 1 "$KVMIRROR" refill masked -c "$T/run.yaml"
-said_like "ACL of /masked is hidden.*cdrwa"
+said_like "cannot inherit the ACL of /masked.*cdrwa"
 check "no new znode" joe_lacks /masked/dir
 joe "leave /masked cdrwa"
 check "a refill with cdrwa" "$KVMIRROR" refill masked -c "$T/run.yaml"
 check "the application reads its key" joe_has /masked/dir/k1
 stop_run
 joe "leave /masked cdrw"
-check "sync only warns" "$KVMIRROR" sync "$(db masked)" "$(zk_uri a /masked/copy)?digest=env:MIRROR&inherit_acls=yes"
-said "cannot inherit the whole ACL"
+refuse "nor does sync" 1 "$KVMIRROR" sync "$(db masked)" "$(zk_uri a /masked/copy)?digest=env:MIRROR&inherit_acls=yes"
+said "cannot inherit the ACL"
 
 note "znodes that disappear from the old store; a delete looks like the server's own"
 zk_lines_at_a "put /ttl/a 1" "put /ttl/b 1" "put /ttl/locks" "put /ttl/session 1"

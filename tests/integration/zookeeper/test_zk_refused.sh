@@ -65,7 +65,7 @@ check "the log shows the phases" grep -q '"to":"FOLLOWING"' live.log
 ! grep -q BACKOFF\\\|FAILED live.log || fail "the route stopped"
 proc_stop live || fail "SIGTERM ended with $?"
 
-note "an ACL that would lock kvmirror out"
+note "an ACL whose scheme the target does not know"
 zk_do a <<-END
 	put /acl/plain 1
 	put /acl/theirs 1
@@ -74,7 +74,7 @@ END
 refuse "a pass" 1 "$KVMIRROR" sync "$(zk_uri a /acl)" "$(zk_uri b /acls)" --state "$T/acl.state"
 equal "the other one is there" 1 "$(zk_do b <<<'get /acls/plain')"
 "$KVMIRROR_RELEASE" status --state "$T/acl.state" --list quarantine |
-	grep -q '^/theirs.*add a login' || fail "why is it not there?"
+	grep -q '^/theirs.*enable the schemes' || fail "why is it not there?"
 
 note "a refused delete is not reported as done"
 zk_do a <<<$'put /del/dir/1 x\nput /del/dir/2 x'

@@ -41,7 +41,7 @@ C=$(zk_uri c /app)
 cat >"$T/run.yaml" <<-END
 	state: $T/run.db
 	routes:
-	  - {name: queue, source: "$A", target: "$C", counters: keep}
+	  - {name: queue, source: "$A", target: "$C"}
 END
 agent_start run run -c "$T/run.yaml"
 await 60 grep -q "counters of sequential names raised" "$T/run.log"
@@ -62,8 +62,8 @@ zk_do a <<<$'put /text/shut x\nput /json/shut x'
 cat >"$T/run.yaml" <<-END
 	state: $T/shut.db
 	routes:
-	  - {name: text, source: "$(zk_uri a /text)", target: "$(zk_uri c /text)", counters: keep}
-	  - {name: json, source: "$(zk_uri a /json)", target: "$(zk_uri c /json)", counters: keep}
+	  - {name: text, source: "$(zk_uri a /text)", target: "$(zk_uri c /text)"}
+	  - {name: json, source: "$(zk_uri a /json)", target: "$(zk_uri c /json)"}
 END
 # The source's counters are at 2, and no entry is left that the target would refuse.
 for name in text json; do
@@ -78,7 +78,8 @@ route_follows() {
 agent_start shut run -c "$T/run.yaml"
 await 60 route_follows text
 refuse "dry run" 1 "$KVMIRROR" cutover text -c "$T/run.yaml" --dry-run
-grep -q "blocking: 1 counter .*/shut from 0 to 2" "$T/check.out" || fail "$(cat "$T/check.out")"
+grep -q "blocking: 1 counter .*/shut at 0 instead of 2" "$T/check.out" || fail "$(cat "$T/check.out")"
+not_said "does not mirror all keys"
 refuse "cutover" 1 "$KVMIRROR" cutover text -c "$T/run.yaml" --quiet 0.2
 check "accepted" "$KVMIRROR" cutover text -c "$T/run.yaml" --quiet 0.2 --accept-differences
 grep -q "^1 counter of sequential names .*/shut.*: new sequential names there may already exist" \
@@ -109,10 +110,10 @@ END
 agent_start home run -c "$T/run.yaml"
 await 60 route_follows home
 check "cutover" "$KVMIRROR" cutover home -c "$T/run.yaml" --quiet 0.2
-for key in /queue/n-0000000041 /done/n-0000000070 /times/1700000000 /far/n-0005000000; do put_item $key; done
-await 30 item_exists /home/far/n-0005000000
-blocked_by "cannot be raised, such as that of /far from 1 to 5000001"
-del_item /far/n-0005000000
+for key in /queue/n-0000000041 /done/n-0000000070 /times/1700000000 /far/n-0050000000; do put_item $key; done
+await 30 item_exists /home/far/n-0050000000
+blocked_by "stays behind, such as that of /far at 1 instead of 50000001"
+del_item /far/n-0050000000
 del_item /done/n-0000000070
 await 30 item_is_missing /home/done/n-0000000070
 note "without TTL znodes, only an empty znode can have disappeared by itself"
@@ -127,7 +128,7 @@ proc_stop home || fail "run ended with $?"
 code=0
 "$KVMIRROR" sync "$A" "sqlite:$T/x.db" --counters keep 2>"$T/err" || code=$?
 equal "another kind of store" 2 "$code"
-grep -q "counters: keep needs ZooKeeper at both ends" "$T/err" ||
+grep -q "counters: keep needs ZooKeeper at the target" "$T/err" ||
 	fail "another kind of store: $(cat "$T/err")"
 
 note "a refill continues above the names that it copies"

@@ -58,6 +58,9 @@ static void world_close(struct world *w)
 	ew_close(&w->e);
 }
 
+/* For a test that needs the multi to be the first request of a write. */
+#define NO_ACL_READS "&acls=open"
+
 static struct store *open_at(struct world *w, const char *hosts,
 			     const char *more, unsigned flags)
 {
@@ -634,7 +637,7 @@ static void a_lost_answer_is_found_by_reading(void **state)
 	(void)state;
 	world_open(&w);
 	tcp_proxy_start(&p, port_of(w.server));
-	st = open_at(&w, proxied(&p), "", 0);
+	st = open_at(&w, proxied(&p), NO_ACL_READS, 0);
 	CHECK_STATUS(ew_put(&w.e, st, "/d/first", V), KV_OK);
 	tcp_proxy_mute(&p);
 	f.ops[0] = op_put("/d/a", slice_str("mine"));
@@ -664,7 +667,7 @@ static void what_was_changed_since_stays_unknown(void **state)
 	(void)state;
 	world_open(&w);
 	tcp_proxy_start(&p, port_of(w.server));
-	st = open_at(&w, proxied(&p), "", 0);
+	st = open_at(&w, proxied(&p), NO_ACL_READS, 0);
 	CHECK_STATUS(ew_put(&w.e, st, "/d/first", V), KV_OK);
 	tcp_proxy_mute(&p);
 	f.ops[0] = op_put("/d/a", slice_str("mine"));
@@ -693,7 +696,7 @@ static void a_lost_request_is_never_done(void **state)
 	(void)state;
 	world_open(&w);
 	tcp_proxy_start(&p, port_of(w.server));
-	st = open_at(&w, proxied(&p), "", 0);
+	st = open_at(&w, proxied(&p), NO_ACL_READS, 0);
 	CHECK_STATUS(ew_put(&w.e, st, "/d/first", V), KV_OK);
 	tcp_proxy_deafen(&p);
 	f.ops[0] = op_put("/d/a", slice_str("mine"));
@@ -729,7 +732,7 @@ static void cuts_under_writes_tell_the_truth(void **state)
 	(void)state;
 	world_open(&w);
 	tcp_proxy_start(&p, port_of(w.server));
-	st = open_at(&w, proxied(&p), "", 0);
+	st = open_at(&w, proxied(&p), NO_ACL_READS, 0);
 	for (r = 0; r < ROUNDS; r++) {
 		struct flight f[N] = {{.done = false}};
 
@@ -788,7 +791,7 @@ static void writes_for_an_old_connection_make_room(void **state)
 	(void)state;
 	world_open(&w);
 	tcp_proxy_start(&p, port_of(w.server));
-	st = open_at(&w, proxied(&p), "", 0);
+	st = open_at(&w, proxied(&p), NO_ACL_READS, 0);
 	get = ew_single(&w.e, st, store_exists, "/k", slice_str(""));
 	CHECK_STATUS(get.err, KV_OK);
 	for (i = 0; i < N; i++) {
@@ -824,7 +827,8 @@ static void an_expired_session_is_followed_by_another(void **state)
 	shared = server;
 	world_open(&w);
 	tcp_proxy_start(&p, port_of(server));
-	st = open_at(&w, proxied(&p), "&session_timeout_ms=800", 0);
+	st =
+	    open_at(&w, proxied(&p), NO_ACL_READS "&session_timeout_ms=800", 0);
 	for (i = 0; i < 2; i++) {
 		struct flight f = {.done = false};
 		unsigned long long until = process_clock() + 2500;
