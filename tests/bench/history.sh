@@ -61,16 +61,18 @@ part_history() {
 
 # A backup with attributes reads the tree a second time, for its parents.
 part_backup() {
-	local round attributes
+	local round kept
+	local -A options=([none]=attributes=drop [parents]=attributes=keep [acls]=attributes=keep)
 
 	zk_tree
 	for ((round = 0; round < ROUNDS; round++)); do
-		for attributes in drop keep; do
-			measure "backup-$attributes" cpu time --keys "$ZK_KEYS" -- "$KVMIRROR" sync --quiet \
-				"$(zk_uri zk /k)" "sqlite:$T/backup.db?attributes=$attributes" \
-				--state "$T/backup.state"
+		for kept in none parents acls; do
+			measure "backup-$kept" cpu time --keys "$ZK_KEYS" -- "$KVMIRROR" sync --quiet \
+				"$(zk_uri zk /k)$([ "$kept" != parents ] || echo '?acls=open')" \
+				"sqlite:$T/backup.db?${options[$kept]}" --state "$T/backup.state"
 			rm -f "$T"/backup.{db,state}*
 		done
 	done
-	history_row "backup of ZooKeeper, CPU s (peer: no attributes)" backup-keep backup-drop '<= 2'
+history_row "backup without ACLs, CPU s (peer: no attributes)" backup-parents backup-none '<= 2'
+	history_row "  with ACLs (peer: without)" backup-acls backup-parents '<= 2'
 }

@@ -49,6 +49,9 @@
 #   zktarget first copy, file to ZooKeeper, beside one client's bare multis
 #   zklist   first copy, file to a list of three ZooKeeper servers, beside the
 #            same through libzookeeper to one of them (zk_list.sh)
+#   zkacls   ZooKeeper to ZooKeeper: what copying the ACLs of ZK_KEYS open znodes
+#            costs in a first copy and in a second sync (zk_acls.sh)
+#   zkacllag the same for one change, with the source 50 ms away
 #   consultarget  first copy, file to Consul, beside one client's bare
 #            transactions
 #   consulseed    first copy, Consul to Consul, beside the naive scheme: the
@@ -159,7 +162,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover refill pause group turns zkread zkmem zkseed zkresume zklag \
-	zktarget zklist consultarget consulseed consulstream far thin traffic heartbeat audit servers grow memory behind ha hacost haidle team history backup inspect replaced dir file snapshot}
+	zktarget zklist zkacls zkacllag consultarget consulseed consulstream far thin traffic heartbeat audit servers grow memory behind ha hacost haidle team history backup inspect replaced dir file snapshot}
 
 build_bench() {
 	PATH=$("$ROOT/deploy/get-toolchain.sh") || exit
@@ -602,7 +605,7 @@ zk_to_etcd() {
 	TARGET=$(etcd_uri "$1-target")
 }
 
-zk_received() { zk_srvr zk | sed -n 's/^Received: //p'; }
+zk_received() { zk_srvr "${1:-zk}" | sed -n 's/^Received: //p'; }
 
 # zk_changes N: 60 set, 20 deleted, 20 made, others for each N.
 zk_changes() {
@@ -782,6 +785,8 @@ part_consulstream() {
 . "$ROOT/tests/bench/replaced.sh"
 # shellcheck source=tests/bench/zk_list.sh
 . "$ROOT/tests/bench/zk_list.sh"
+# shellcheck source=tests/bench/zk_acls.sh
+. "$ROOT/tests/bench/zk_acls.sh"
 
 type -P etcd >/dev/null || "$FIXTURES/get-program.sh" etcd
 need_etcd

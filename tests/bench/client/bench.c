@@ -63,17 +63,24 @@ static void close_bench(struct bench *b)
 	store_registry_free(&b->registry);
 }
 
-struct store *bench_store(struct bench *b, const char *uri)
+struct store *bench_store_with(struct bench *b, const char *uri, unsigned flags)
 {
 	struct store *st;
-	struct kv_err err = {0};
+	struct kv_err err = {};
 
-	if (store_open(&b->registry, b->sched, uri,
-		       strstr(uri, "?at=") == NULL ? STORE_CREATE : 0U, &st,
-		       &err) != KV_OK) {
+	if (strstr(uri, "?at=") == nullptr) {
+		flags |= STORE_CREATE;
+	}
+	if (store_open(&b->registry, b->sched, uri, flags, &st, &err) !=
+	    KV_OK) {
 		bench_die("%s", err.text);
 	}
 	return st;
+}
+
+struct store *bench_store(struct bench *b, const char *uri)
+{
+	return bench_store_with(b, uri, 0);
 }
 
 static void on_closed(void *ctx)
@@ -276,7 +283,7 @@ static uint64_t *option(struct bench_args *a, const char *name)
 	    {"--window", &a->window}, {"--ops", &a->ops},
 	    {"--from", &a->from},     {"--seconds", &a->seconds},
 	    {"--rate", &a->rate},     {"--fan", &a->fan},
-	    {"--passes", &a->passes},
+	    {"--passes", &a->passes}, {"--acls", &a->acls},
 	};
 
 	for (size_t i = 0; i < KV_COUNT(options); i++) {
@@ -340,7 +347,7 @@ static int run(struct bench *b, const char *command, struct bench_args *a)
 			  "PREFIX | churn SOURCE TARGET PORT -- COMMAND | "
 			  "limit SOURCE TARGET | probe URI; "
 			  "options: --keys --size --window --ops --from "
-			  "--seconds --rate --fan --passes");
+			  "--seconds --rate --fan --passes --acls");
 	}
 	switch (i) {
 	case 0:

@@ -52,6 +52,7 @@ struct bench_args {
 	uint64_t rate;	 /* changes a second; stream: 0 for as many as go */
 	uint64_t fan;	 /* keys a directory; 0: no directories */
 	uint64_t passes; /* 0: until it is ended */
+	uint64_t acls;	 /* not 0: copy the ACLs of znodes */
 	char **command;	 /* behind --; NULL: none */
 };
 
@@ -61,6 +62,9 @@ struct bench_args {
 uint64_t bench_now_us(void);
 
 struct store *bench_store(struct bench *b, const char *uri);
+/* `flags` are added to those of store_open(). */
+struct store *bench_store_with(struct bench *b, const char *uri,
+			       unsigned flags);
 /* Closes, and turns the loop until that is done. */
 void bench_close(struct bench *b, struct store *st);
 /* Turns the loop until *flag; dies when that takes more than `seconds`. */

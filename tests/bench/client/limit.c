@@ -37,6 +37,7 @@ struct write {
 
 struct copy {
 	struct store *source, *target;
+	bool with_acls;
 	struct store_scan scan;
 	struct page *page;  /* being consumed */
 	struct page *ahead; /* the next one */
@@ -92,6 +93,7 @@ static void maybe_read(struct copy *c)
 	c->scan.after = c->last_key;
 	c->scan.max_bytes = PAGE_BYTES;
 	c->scan.at = c->at;
+	c->scan.with_acls = c->with_acls;
 	c->scan.cb = on_page;
 	c->scan.data = c;
 	c->reading = true;
@@ -166,6 +168,7 @@ static void add_op(struct copy *c, const struct store_pair *pair)
 	w->ops[w->n].guard = STORE_GUARD_ABSENT;
 	w->ops[w->n].key = pair->key;
 	w->ops[w->n].value = pair->value;
+	w->ops[w->n].attrs = pair->attrs;
 	w->from[w->n++] = c->page;
 	w->bytes += pair->key.n + pair->value.n;
 	c->page->next++;
@@ -233,8 +236,10 @@ static struct write *open_writes(struct copy *c, size_t n)
 
 int bench_limit(struct bench *b, const struct bench_args *a)
 {
-	struct copy c = {.source = bench_store(b, a->words[0]),
-			 .target = bench_store(b, a->words[1])};
+	unsigned flags = a->acls != 0 ? STORE_ATTRS | STORE_COPIES_ACLS : 0U;
+	struct copy c = {.source = bench_store_with(b, a->words[0], flags),
+			 .target = bench_store_with(b, a->words[1], flags),
+			 .with_acls = a->acls != 0};
 	size_t window = (size_t)KV_MAX(a->window, UINT64_C(1));
 	uint64_t begin = bench_now_us();
 	struct write *writes;
