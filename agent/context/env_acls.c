@@ -13,8 +13,6 @@ struct acl_policy env_acl_policy(const struct route_env *env)
 
 	policy.never_opens = env->conf->way_back || env->rejoins;
 	policy.rejoins = env->rejoins;
-	policy.undoes_rehearsal =
-	    env->pos.cp.doubt.released == STATE_RELEASED_FORGET;
 	policy.is_pair = env->pair.active;
 	policy.prefers_source = env->pair.prefer_source;
 	policy.has_new_store = env_has_replaced_store(env);

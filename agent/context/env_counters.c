@@ -29,11 +29,12 @@ bool env_keeps_counters(const struct route_env *env)
 /* Has the target counters from which the source could get its own back? */
 static bool has_witnesses(const struct route_env *env)
 {
-	return env_keeps_counters(env) ||
-	       (store_keeps_backups(env->target) &&
-		store_kept_has_parents(store_kept(env->target)) &&
-		!store_keeps_backups(env->source) &&
-		env->conf->counters != CONF_COUNTERS_DROP);
+	bool backs_them_up = store_keeps_backups(env->target) &&
+			     store_kept_has_parents(store_kept(env->target)) &&
+			     !store_keeps_backups(env->source) &&
+			     env->conf->counters != CONF_COUNTERS_DROP;
+
+	return env_keeps_counters(env) || backs_them_up;
 }
 
 static uint64_t hash_of(struct slice key)

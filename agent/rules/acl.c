@@ -255,7 +255,14 @@ static bool shows_lack(const struct acl_policy *policy, struct slice copy,
 	       znode_acl_opens(copy, original);
 }
 
-/* An ACL travels only from the side that has changed it. */
+/* Has a restore brought an older ACL of the same znode back? */
+static bool went_back(uint64_t stamp, uint64_t recorded)
+{
+	return stamp < recorded;
+}
+
+/* An ACL travels only from the side that has changed it, and a restore is no
+ * change. */
 static enum acl_verdict judge_in_pair(const struct acl_policy *policy,
 				      const struct acl_facts *f)
 {
@@ -264,9 +271,14 @@ static enum acl_verdict judge_in_pair(const struct acl_policy *policy,
 	    f->source->acl_stamp != record.source || f->source->acl_stamp == 0;
 	bool at_target =
 	    f->target->acl_stamp != record.target || f->target->acl_stamp == 0;
+	bool source_went_back = went_back(f->source->acl_stamp, record.source);
+	bool target_went_back = went_back(f->target->acl_stamp, record.target);
 
 	at_source = at_source && hash_of(f->source->attrs) != record.hash;
 	at_target = at_target && hash_of(f->target->attrs) != record.hash;
+	if (source_went_back != target_went_back) {
+		return target_went_back ? ACL_WRITE : ACL_LEAVE;
+	}
 	if (at_source && at_target) {
 		bool wins = f->has_open_write != f->has_open_reverse_write
 				? f->has_open_write
@@ -300,12 +312,6 @@ static enum acl_verdict judge_without_record(const struct acl_policy *policy,
 							  : ACL_WRITE;
 }
 
-/* Has a restore of the target brought an older ACL back? */
-static bool went_back(uint64_t target_stamp, struct state_acl record)
-{
-	return target_stamp < record.target;
-}
-
 /* Both have the key, with ACLs that differ. */
 static enum acl_verdict judge(const struct acl_policy *policy,
 			      const struct acl_facts *f, bool is_our_copy)
@@ -321,16 +327,14 @@ static enum acl_verdict judge(const struct acl_policy *policy,
 	if (!is_our_copy || !state_acl_is_set(f->row->acl)) {
 		return judge_without_record(policy, f, is_our_copy);
 	}
-	if (policy->undoes_rehearsal &&
-	    !target_is_as_recorded(f->row, f->target)) {
-		return ACL_WRITE;
-	}
 	if (policy->is_pair) {
 		return judge_in_pair(policy, f);
 	}
-	if (has_changed(f->source, f->row->acl.source, f->row->acl.hash) ||
-	    went_back(f->target->acl_stamp, f->row->acl)) {
+	if (has_changed(f->source, f->row->acl.source, f->row->acl.hash)) {
 		return ACL_WRITE;
+	}
+	if (went_back(f->target->acl_stamp, f->row->acl.target)) {
+		return znode_acl_opens(copy, original) ? ACL_KEEP : ACL_WRITE;
 	}
 	return znode_acl_opens(original, copy) ? ACL_WRITE : ACL_KEEP;
 }
@@ -484,19 +488,27 @@ static bool gives_more_than_listing(const struct store_parent *original,
 	       0;
 }
 
+/* A prefix that somebody has created on a new server may have a lower stamp
+ * too, but no children yet. */
+static bool parent_went_back(const struct store_parent *parent,
+			     uint64_t recorded)
+{
+	return parent->has_had_children &&
+	       went_back(parent->acl_stamp, recorded);
+}
+
 static enum acl_verdict judge_parent(const struct acl_policy *policy,
 				     const struct store_parent *original,
 				     const struct store_parent *copy,
 				     struct state_acl record)
 {
 	bool has_record = record.hash != 0;
-	bool is_undone =
-	    policy->undoes_rehearsal && copy->acl_stamp != record.target;
-	bool is_changed =
-	    has_record &&
-	    (is_undone || hash_of(original->attrs) != record.hash);
+	bool is_changed = has_record && hash_of(original->attrs) != record.hash;
 	bool is_open = gives_more_than_listing(original, copy);
 
+	if (policy->is_pair && parent_went_back(original, record.source)) {
+		return ACL_KEEP;
+	}
 	if (znode_acl_opens(copy->attrs, original->attrs)) {
 		return is_changed && !policy->never_opens ? ACL_WRITE
 							  : ACL_KEEP;
@@ -504,14 +516,16 @@ static enum acl_verdict judge_parent(const struct acl_policy *policy,
 	if (znode_acl_is_hidden(original->attrs)) {
 		return is_open ? ACL_WRITE : ACL_KEEP;
 	}
+	if (parent_went_back(copy, record.target)) {
+		return ACL_WRITE;
+	}
 	if (policy->is_pair && has_record) {
 		bool loses =
 		    copy->acl_stamp != record.target && !policy->prefers_source;
 
 		return is_changed && !loses ? ACL_WRITE : ACL_KEEP;
 	}
-	if (is_changed || is_open || policy->rejoins ||
-	    went_back(copy->acl_stamp, record)) {
+	if (is_changed || is_open || policy->rejoins) {
 		return ACL_WRITE;
 	}
 	return copy->has_own_acl && !has_record && !policy->doubts_logins

@@ -5,8 +5,8 @@
  *   - when the copy is created;
  *   - when the original's has changed since the two were last compared;
  *   - when the copy's gives everybody more than the original's;
- *   - when the copy's has changed during a rehearsal, which --forget undoes;
- *   - when a restore of the target has brought an older one back;
+ *   - when a restore of the target has brought an older one back, unless
+ *     that would open it;
  *   - when the route first meets a znode that it has not made, unless that
  *     would open it.
  *
@@ -29,7 +29,6 @@ struct acl_policy {
 	bool is_exact;	  /* the target is a file, which nobody administers */
 	bool never_opens; /* it is the old store of a switch */
 	bool rejoins;	  /* and has missed the primary's changes */
-	bool undoes_rehearsal; /* changes at the target are discarded */
 	bool is_pair;
 	bool prefers_source; /* in a pair, if both ACLs have changed */
 	bool has_new_store;  /* so equal stamps prove nothing */

@@ -86,13 +86,12 @@ void store_set_acl_rules(struct store *st, const struct store_acl_rules *rules)
 void store_limit_way_back(const struct store *from, const struct store *to,
 			  struct store_acl_rules *rules)
 {
-	bool is_accepted =
-	    store_inherits_acls(to) || store_says(from, "acls", "open");
-
-	if (!store_has_login(from) || store_copies_acls(to) || is_accepted) {
+	if (!store_has_login(from) || store_copies_acls(to) ||
+	    store_says(from, "acls", "open")) {
 		return;
 	}
-	rules->closes_heirs = strcmp(store_backend(from), "zookeeper") != 0;
+	rules->closes_heirs = strcmp(store_backend(from), "zookeeper") != 0 &&
+			      !store_inherits_acls(to);
 	if (store_has_login(to)) {
 		rules->no_open_prefix =
 		    "everybody could read the keys below it; create it with "

@@ -70,6 +70,7 @@ struct store_parent {
 	/* The rest is set by STORE_READ_PARENTS. */
 	uint64_t acl_stamp; /* see store_pair */
 	bool has_own_acl;   /* no administrator has chosen it */
+	bool has_had_children;
 	/* With store_backup.with_children: their names, in ascending order. */
 	struct slice *children;
 	size_t n_children;

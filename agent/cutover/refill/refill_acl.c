@@ -27,14 +27,20 @@ struct slice refill_attrs(const struct refill_key *k, struct arena *arena)
 			: acl_of_original(&k->row, k->target->attrs, arena);
 }
 
+static bool may_replace(const struct refill *f, struct slice now,
+			struct slice before)
+{
+	return !znode_acl_is_hidden(before) && !znode_acl_opens(now, before) &&
+	       !store_acl_is_copy(f->source, now, before);
+}
+
 /* A change of only an ACL reaches the target late, so even a restored source
  * may have the newer one. Its stamp then is higher than the record's. */
 static bool must_restore(const struct refill *f, struct state_acl record,
 			 struct slice before, const struct store_pair *now)
 {
-	if (!acl_is_recorded(record, before) || znode_acl_is_hidden(before) ||
-	    znode_acl_opens(now->attrs, before) ||
-	    store_acl_is_copy(f->source, now->attrs, before)) {
+	if (!acl_is_recorded(record, before) ||
+	    !may_replace(f, now->attrs, before)) {
 		return false;
 	}
 	return now->acl_stamp <= record.source ||
@@ -57,7 +63,7 @@ bool refill_restores_acl(const struct refill *f, const struct refill_key *k)
 	return restores;
 }
 
-/* ---- the prefix ---- */
+/* ---- parents ---- */
 
 static void ask(struct refill *f, struct store *st,
 		enum store_backup_action action,
@@ -66,7 +72,7 @@ static void ask(struct refill *f, struct store *st,
 	struct store_backup *req = &f->acls.req;
 
 	*req = (struct store_backup){
-	    .action = action, .parents = &f->acls.prefix, .cb = cb, .data = f};
+	    .action = action, .parents = &f->acls.parents, .cb = cb, .data = f};
 	if (store_backup(st, req) == KV_OK) {
 		scope_begin(&f->scope, &f->asking, upkeep_cancel_request,
 			    &req->req);
@@ -91,30 +97,74 @@ static bool end_request(struct refill *f, enum count_side side)
 	return err->status == KV_OK;
 }
 
-static void prefix_set_cb(struct store_backup *req)
+static void parents_set_cb(struct store_backup *req)
 {
 	(void)end_request(req->data, COUNT_SOURCE);
 }
 
-static void source_prefix_cb(struct store_backup *req)
+/* A parent without children may have been created for the refill, with the ACL
+ * that it is to have. For a backup's parents, the ledger has no record. They
+ * only lose the logins that the backup lacks. */
+static bool must_restore_parent(const struct refill *f,
+				const struct store_parent *now,
+				struct slice before)
+{
+	if (now->is_gone || now->hides_acl || !now->has_had_children) {
+		return false;
+	}
+	if (!store_keeps_backups(f->target)) {
+		return must_restore(
+		    f, f->acls.record, before,
+		    &(struct store_pair){.attrs = now->attrs,
+					 .acl_stamp = now->acl_stamp});
+	}
+	return !f->policy.only_held && may_replace(f, now->attrs, before) &&
+	       !znode_acl_has_logins(before, now->attrs);
+}
+
+static void source_parents_cb(struct store_backup *req)
 {
 	struct refill *f = req->data;
-	struct store_parent *prefix = f->acls.prefix.items;
-	struct slice before = f->restore.file.parents.items->attrs;
-	struct store_pair now = {.attrs = prefix->attrs,
-				 .acl_stamp = prefix->acl_stamp};
+	struct store_parents *list = &f->acls.parents;
+	size_t n = 0;
 
-	if (end_request(f, COUNT_SOURCE) && !prefix->is_gone &&
-	    must_restore(f, f->acls.record, before, &now)) {
-		prefix->attrs = before;
-		ask(f, f->source, STORE_SET_ACLS, prefix_set_cb);
+	if (!end_request(f, COUNT_SOURCE)) {
+		return;
+	}
+	for (size_t i = 0; i < list->n; i++) {
+		struct slice before = f->restore.file.parents.items[i].attrs;
+
+		if (must_restore_parent(f, &list->items[i], before)) {
+			list->items[n] = list->items[i];
+			list->items[n++].attrs = before;
+		}
+	}
+	list->n = n;
+	if (n > 0) {
+		ask(f, f->source, STORE_SET_ACLS, parents_set_cb);
+	}
+}
+
+/* Reads the parents that are to be restored, in their order. */
+static void read_source_parents(struct refill *f)
+{
+	const struct store_parents *wanted = &f->restore.file.parents;
+
+	store_parents_free(&f->acls.parents);
+	for (size_t i = 0; i < wanted->n; i++) {
+		(void)!store_parents_add(
+		    &f->acls.parents,
+		    (struct store_parent){.key = wanted->items[i].key});
+	}
+	if (wanted->n > 0) {
+		ask(f, f->source, STORE_READ_PARENTS, source_parents_cb);
 	}
 }
 
 static void target_prefix_cb(struct store_backup *req)
 {
 	struct refill *f = req->data;
-	struct store_parent prefix = *f->acls.prefix.items;
+	struct store_parent prefix = *f->acls.parents.items;
 	struct state_row row = {.kind = STATE_ROW_OWNED, .acl = f->acls.record};
 	bool was_protected = state_acl_is_set(row.acl)
 				 ? acl_was_protected(row.acl)
@@ -126,18 +176,23 @@ static void target_prefix_cb(struct store_backup *req)
 		    (struct store_parent){
 			.key = prefix.key,
 			.attrs = acl_of_original(&row, prefix.attrs,
-						 &f->acls.prefix.arena)});
-		ask(f, f->source, STORE_READ_PARENTS, source_prefix_cb);
+						 &f->acls.parents.arena)});
+		read_source_parents(f);
 	}
 }
 
-void refill_restore_prefix(struct refill *f)
+/* A backup's parents have the prefix already. */
+void refill_restore_parent_acls(struct refill *f)
 {
-	if (store_copies_acls(f->source) && f->has_znodes &&
-	    !store_keeps_backups(f->target)) {
-		(void)!store_parents_add(
-		    &f->acls.prefix,
-		    (struct store_parent){.key = slice_str("/")});
-		ask(f, f->target, STORE_READ_PARENTS, target_prefix_cb);
+	if (!store_copies_acls(f->source) || !f->has_znodes ||
+	    f->st.order.dry_run) {
+		return;
 	}
+	if (store_keeps_backups(f->target)) {
+		read_source_parents(f);
+		return;
+	}
+	(void)!store_parents_add(&f->acls.parents,
+				 (struct store_parent){.key = slice_str("/")});
+	ask(f, f->target, STORE_READ_PARENTS, target_prefix_cb);
 }

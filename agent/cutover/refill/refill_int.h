@@ -64,8 +64,8 @@ struct refill_writer {
 /* refill_acl.c */
 struct refill_acls {
 	struct store_acl_rules rules;
-	struct state_acl record;     /* of the prefix */
-	struct store_parents prefix; /* of the request */
+	struct state_acl record;      /* of the prefix */
+	struct store_parents parents; /* of the request */
 	struct store_backup req;
 };
 
@@ -198,9 +198,9 @@ void refill_limit_acls(struct refill *f);
 struct slice refill_attrs(const struct refill_key *k, struct arena *arena);
 /* Both stores have the znode. Must the source's get that ACL back? */
 bool refill_restores_acl(const struct refill *f, const struct refill_key *k);
-/* If the prefix was protected, this gives it that ACL back, and adds it to the
- * parents that are restored. */
-void refill_restore_prefix(struct refill *f);
+/* Gives the prefix and a backup's parents their ACLs back, if the source has
+ * older ones. It adds a protected prefix to the parents that are restored. */
+void refill_restore_parent_acls(struct refill *f);
 
 /* ---- refill_scan.c ---- */
 

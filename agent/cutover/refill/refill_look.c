@@ -332,5 +332,5 @@ void refill_unload(struct refill *f)
 	restore_clear(&f->restore);
 	f->known = (struct refill_known){0};
 	f->restore = (struct restore){0};
-	store_parents_free(&f->acls.prefix);
+	store_parents_free(&f->acls.parents);
 }

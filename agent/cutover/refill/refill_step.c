@@ -113,18 +113,18 @@ static const struct {
 	void (*begin)(struct refill *f);
 	bool (*is_done)(struct refill *f);
 } stages[] = {
-    {REFILL_STEP_LOOK,    begin_delay,           has_waited},
-    {REFILL_STEP_LOOK,    refill_ask_source,     is_idle},
-    {REFILL_STEP_LOOK,    refill_load,           is_idle},
-    {REFILL_STEP_LOOK,    begin_journal,         await_journal},
-    {REFILL_STEP_DELETE,  refill_begin_deletes,  refill_step_deletes},
-    {REFILL_STEP_WRITE,   refill_begin_writes,   refill_step_scan},
-    {REFILL_STEP_PARENTS, refill_restore_prefix, is_idle},
-    {REFILL_STEP_PARENTS, begin_parents,         is_idle},
-    {REFILL_STEP_PARENTS, refill_ask_source,     is_idle},
-    {REFILL_STEP_FOLLOW,  refill_release,        refill_await_route},
-    {REFILL_STEP_FOLLOW,  refill_wake_others,    refill_await_others},
-    {REFILL_STEP_FOLLOW,  judge_parents,         is_idle},
+    {REFILL_STEP_LOOK,    begin_delay,                has_waited},
+    {REFILL_STEP_LOOK,    refill_ask_source,          is_idle},
+    {REFILL_STEP_LOOK,    refill_load,                is_idle},
+    {REFILL_STEP_LOOK,    begin_journal,              await_journal},
+    {REFILL_STEP_LOOK,    refill_restore_parent_acls, is_idle},
+    {REFILL_STEP_DELETE,  refill_begin_deletes,       refill_step_deletes},
+    {REFILL_STEP_WRITE,   refill_begin_writes,        refill_step_scan},
+    {REFILL_STEP_PARENTS, begin_parents,              is_idle},
+    {REFILL_STEP_PARENTS, refill_ask_source,          is_idle},
+    {REFILL_STEP_FOLLOW,  refill_release,             refill_await_route},
+    {REFILL_STEP_FOLLOW,  refill_wake_others,         refill_await_others},
+    {REFILL_STEP_FOLLOW,  judge_parents,              is_idle},
 };
 /* clang-format on */
 

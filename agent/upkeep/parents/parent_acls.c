@@ -451,20 +451,6 @@ static void read_children_of_originals(struct search *s)
 
 /* ---- comparing ---- */
 
-/* Would the copy be opened by an ACL that may be that of a wiped source? */
-static bool must_postpone(const struct search *s,
-			  const struct store_parent *original,
-			  const struct store_parent *copy)
-{
-	const struct state_acl *record = record_of(s, original);
-
-	if (record != NULL && acl_is_recorded(*record, original->attrs)) {
-		return false;
-	}
-	return original->index >= s->p.opens_before &&
-	       znode_acl_opens(copy->attrs, original->attrs);
-}
-
 static bool needs_acl(struct search *s, const struct store_parent *original,
 		      const struct store_parent *copy)
 {
@@ -486,7 +472,8 @@ static bool needs_acl(struct search *s, const struct store_parent *original,
 	if (d.verdict == ACL_REFUSE) {
 		list_parent(s, original, d.refused);
 	}
-	if (d.verdict == ACL_WRITE && must_postpone(s, original, copy)) {
+	if (d.verdict == ACL_WRITE && original->index >= s->p.opens_before &&
+	    znode_acl_opens(copy->attrs, original->attrs)) {
 		s->result.postponed = original->index + 1;
 		return false;
 	}

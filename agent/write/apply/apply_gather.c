@@ -102,9 +102,9 @@ static struct slice logged_as(const struct route_env *env,
  * counted there already. */
 static bool is_news(struct route_env *env, const struct state_quarantined *q)
 {
-	bool is_counted = env_is_no_room(q->cause) &&
-			  q->cause != STATE_CAUSE_ACL &&
-			  q->cause != STATE_CAUSE_SAME_NUMBER;
+	bool is_counted = q->cause == STATE_CAUSE_NO_ROOM ||
+			  q->cause == STATE_CAUSE_NO_RIGHT ||
+			  q->cause == STATE_CAUSE_UNSAVED;
 
 	if (q->cause == STATE_CAUSE_CONTESTED) {
 		return !contested_has(&env->contested, q->key);

@@ -166,15 +166,17 @@ int zk_login_entry(const struct zk_session *s, struct arena *a,
 		*out = zk_acl_login();
 		return KV_OK;
 	}
-	for (size_t i = 0; i < acl->n; i++) {
+	*out = usual_entry(s, a);
+	if (out->id.p == NULL) {
+		return KV_NO_MEMORY;
+	}
+	for (size_t i = 0; i < acl->n && !zk_acl_names(acl, out); i++) {
 		if (seems_own(s, &acl->acls[i])) {
 			*out = acl->acls[i];
 			out->perms = ZK_PERM_ALL;
-			return KV_OK;
 		}
 	}
-	*out = usual_entry(s, a);
-	return out->id.p != NULL ? KV_OK : KV_NO_MEMORY;
+	return KV_OK;
 }
 
 int zk_acl_admit(const struct zk_session *s, struct arena *a,
@@ -209,8 +211,8 @@ static bool may_be_own(const struct zk_session *s, const struct zk_acl *entry)
 	return seems_own(s, entry);
 }
 
-/* Such a login can give itself all permissions. It may be that of the route,
- * while another user compares the stores. */
+/* A login with ADMIN can give itself all permissions. A route adds such a login
+ * to its copies, which another user may then compare. */
 static bool is_admin(const struct zk_attrs *acl, const struct zk_acl *entry)
 {
 	return !is_for_everybody(entry) &&

@@ -285,6 +285,7 @@ static void note_acl(struct lane *l, const struct zk_reply *reply)
 	parent->acl_stamp = zk_acl_stamp(&reply->data.stat);
 	parent->index = (uint64_t)reply->data.stat.pzxid;
 	parent->has_own_acl = has_own_acl(l, &reply->data.stat);
+	parent->has_had_children = reply->data.stat.cversion > 0;
 	if (req->with_counters) {
 		parent->counter = zk_counter(l->r->zk, &reply->data.stat);
 	}

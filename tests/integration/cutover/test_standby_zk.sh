@@ -67,8 +67,8 @@ equal "the ACL of the prefix" digest:31 "$(acl_at old /app)"
 
 note "the route protects the standby's prefix again"
 at new "openup /app"
-is_closed() { [ "$(acl_at "$1" "$2")" = digest:31 ]; }
-await 60 is_closed new /app
+has_only_digest() { [ "$(acl_at "$1" "$2")" = digest:31 ]; }
+await 60 has_only_digest new /app
 
 note "the counters continue after a failover"
 at old "closeoff /app/password" "closeoff /app/dir"
@@ -84,7 +84,7 @@ equal "the next name" 71 "$(at new "next /app/queue" "delall /app/far")"
 note "a rejoin opens no znode"
 kv failover app --rejoin
 for znode in /app/{password,dir}; do
-	check "$znode stays protected" is_closed old $znode
+	check "$znode stays protected" has_only_digest old $znode
 done
 
 note "a failover back raises the counters too"

@@ -147,7 +147,7 @@ expect_acls_follow z x509:CN=good x509:CN=ann x509_uri reads_with_certificate
 note "beside a digest, the certificate gets no permissions"
 export KVTEST_LOGIN=kv:pw
 with_digest() { echo "$(x509_uri "$1")&digest=env:KVTEST_LOGIN"; }
-as_zk_admin z 'acl = [make_digest_acl("admin", "pw", all=True), make_digest_acl("kv", "pw", read=True, admin=True)]
+run_as_admin z 'acl = [make_digest_acl("admin", "pw", all=True), make_digest_acl("kv", "pw", read=True, admin=True)]
 zk.create("/shared", b"", acl)
 zk.create("/shared/key", b"secret", acl)'
 check "sync" "$KVMIRROR" sync "$(with_digest /shared)" "$(with_digest /closed)" --stateless

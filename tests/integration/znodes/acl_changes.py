@@ -70,15 +70,17 @@ def diff_by_another_login(case):
 
 
 @row
-def changed_in_rehearsal(case):
+def own_acl_outlasts_rehearsal(case):
+    """The route has not seen that ACL before the rehearsal."""
     plant(case.old)
     case.start()
-    case.command("failover", "app", "--force")
     for key in "", "/secret":
         case.new.set_acl(key, private(FORMER_APP))
+    case.command("failover", "app", "--force")
     case.command("failover", "app", "--forget")
     case.wait()
-    expect_access(case, case.new, access(case.old))
+    for key in "", "/secret":
+        case.expect_acl(case.new, key, private(FORMER_APP))
 
 
 @row

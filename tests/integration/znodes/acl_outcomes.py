@@ -18,7 +18,7 @@ SAMPLE = """
     refused_route-etcd_ignores_login gate_with_later_key wiped_while_inheriting-write rotated_password-with_state saved_without_acls-open
     parent_opened_at_target-reconcile parent_left_out_by_target parent_has_value_at_target-sync empty_parent_with_replaced_login-wildcard
     diff_finds_open_prefix restore_without_acls_lacks_parents-existing_prefix opened_on_purpose-reverse
-    rotated_while_running diff_by_another_login changed_in_rehearsal open_copy_from_etcd back_below_public_parent-default refill_from_etcd
+    rotated_while_running diff_by_another_login own_acl_outlasts_rehearsal open_copy_from_etcd back_below_public_parent-default refill_from_etcd
     rejoin_wiped_from_etcd
 """.split()
 

@@ -12,7 +12,7 @@ export JOE=joe:pw
 A=$(zk_uri a) B=$(zk_uri b)
 
 by_joe() { zk_do "$1" joe:pw <<<"$2"; }
-is_listed() {
+quarantine_has() {
 	"$KVMIRROR_RELEASE" status --state "$T/$1.state" --list quarantine |
 		grep -q "^$2[[:space:]].*hides the digests"
 }
@@ -28,7 +28,7 @@ for reader in fast general; do
 	refuse "one pass" 1 "$KVMIRROR" sync "$S" "$D" --state "$T/$reader.state"
 	equal "what is open to all" 1 "$(by_joe b "get /$reader/plain")"
 	equal "joe's" "" "$(by_joe b "stat /$reader/x")"
-	is_listed "$reader" /x || fail "it is not listed"
+	quarantine_has "$reader" /x || fail "it is not listed"
 
 	agent_start "$reader" sync --follow "$S" "$D" --state "$T/$reader.state"
 	await 30 grep -q '"reconciled"\|"resume"' "$T/$reader.log"
@@ -38,7 +38,7 @@ for reader in fast general; do
 		put /$reader/y 2
 		put /$reader/last 1
 	END
-	await 30 is_listed "$reader" /y
+	await 30 quarantine_has "$reader" /y
 	proc_stop "$reader" || fail "SIGTERM ended with $?"
 
 	check "as joe" "$KVMIRROR" sync "$S&digest=env:JOE" "$D?digest=env:JOE" \

@@ -2,9 +2,9 @@
 # a Kerberos principal or a certificate. Source it after lib.sh.
 /usr/bin/python3 -c 'import kazoo' 2>/dev/null || skip "no python3-kazoo"
 
-# as_zk_admin SERVER STATEMENTS [ARGUMENT...]: Python, in which `zk` is a client with
+# run_as_admin SERVER STATEMENTS [ARGUMENT...]: Python, in which `zk` is a client with
 # the administrator's digest.
-as_zk_admin() {
+run_as_admin() {
 	/usr/bin/python3 - "$(zk_endpoints "$1")" "${@:3}" <<-END || fail "the administrator's client"
 		import sys
 		from kazoo.client import KazooClient
@@ -19,7 +19,7 @@ as_zk_admin() {
 # grant_originals SERVER OWN [OTHER]: logins are SCHEME:ID. kvmirror has all rights
 # on /from/all. On /from/read it has `ra`, so it adds its login to that copy.
 grant_originals() {
-	as_zk_admin "$1" '
+	run_as_admin "$1" '
 own, *others = (login.split(":", 1) for login in sys.argv[2:])
 for path in "/from", "/from/all", "/from/read":
     acl = [make_digest_acl("admin", "pw", all=True), make_acl(*own, read=True, admin=True, all=path != "/from/read")]
@@ -27,7 +27,7 @@ for path in "/from", "/from/all", "/from/read":
     zk.set_acls(path, acl) if zk.exists(path) else zk.create(path, b"secret" * (path != "/from"), acl)' "${@:2}"
 }
 
-stats_of_copies() { as_zk_admin "$1" 'print([zk.exists(path) for path in ("/to", "/to/all", "/to/read")])'; }
+stats_of_copies() { run_as_admin "$1" 'print([zk.exists(path) for path in ("/to", "/to/all", "/to/read")])'; }
 
 # sync_acls_twice SERVER SOURCE TARGET: the second pass has nothing to write.
 sync_acls_twice() {
@@ -56,5 +56,5 @@ expect_acls_follow() {
 		refuse "$3 is revoked on $key" 3 "$5" /to "$key"
 		said "may not be read"
 	done
-	as_zk_admin "$1" 'assert sys.argv[2] not in [":".join(entry.id) for entry in zk.get_acls("/to")[0]]' "$3"
+	run_as_admin "$1" 'assert sys.argv[2] not in [":".join(entry.id) for entry in zk.get_acls("/to")[0]]' "$3"
 }

@@ -183,6 +183,8 @@ static void only_one_login_is_added(void **state KV_UNUSED)
 		     "sasl:kv/host@REALM");
 	expect_entry(&s, "sasl:app sasl:kv", "sasl:kv");
 	expect_entry(&s, "sasl:kv@REALM", "sasl:kv@REALM");
+	expect_entry(&s, "sasl:kv@REALM sasl:kv/host@REALM",
+		     "sasl:kv/host@REALM");
 }
 
 int main(void)
