@@ -10,26 +10,26 @@ turn_limit_acls() {
 
 # acls_command WHO SOURCE TARGET: sets COMMAND to a sync by `kvmirror` or by `peer`.
 acls_command() {
-	local program=$KVMIRROR target=$3
+	local program=$KVMIRROR to=$3
 
 	if [ "$1" = peer ] && [ -n "$BASELINE" ]; then
 		program=$BASELINE
 	elif [ "$1" = peer ]; then
-		target+='?acls=open'
+		to+='?acls=open'
 	fi
-	COMMAND=("$program" sync "$2" "$target")
+	COMMAND=("$program" sync "$2" "$to")
 }
 
 # acls_count NAME WHO TARGET: runs a sync of SOURCE, and sets AT_SOURCE and AT_BOTH to
 # the number of requests that the ZooKeepers received.
 acls_count() {
-	local source target
+	local at_source at_target
 
-	source=$(zk_received zk) target=$(zk_received copy)
+	at_source=$(zk_received zk) at_target=$(zk_received copy)
 	acls_command "$2" "$SOURCE" "$3"
 	check "the sync" "${COMMAND[@]}" --quiet --state "$T/state-acls-$1-$2"
-	AT_SOURCE=$(($(zk_received zk) - source))
-	AT_BOTH=$((AT_SOURCE + $(zk_received copy) - target))
+	AT_SOURCE=$(($(zk_received zk) - at_source))
+	AT_BOTH=$((AT_SOURCE + $(zk_received copy) - at_target))
 }
 
 acls_requests() {

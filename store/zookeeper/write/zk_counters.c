@@ -307,6 +307,7 @@ static bool give_up(struct counters *c, struct dir *d, const char *refused)
 	if (c->given != NULL) {
 		struct store_parent *parent = d->given;
 
+		PRE(parent != NULL);
 		drop_dir(d);
 		if (refused != NULL) {
 			parent->refusal =

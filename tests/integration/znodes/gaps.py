@@ -305,7 +305,7 @@ def diff_says_behind(case):
     uris = case.old.uri(), case.new.uri()
     case.sync(*uris, "--counters", "drop")
     found = case.run("diff", *uris, "--meta-prefix", case.meta_prefix, codes=(1,)).stdout
-    case.expect(found.split() == ["behind", LOCK], f"diff prints: {found}")
+    case.expect(found.split() == ["behind", LOCK, "behind", "."], f"diff prints: {found}")
     first = json.loads(case.run("diff", *uris, "--meta-prefix", case.meta_prefix, "--json", codes=(1,)).stdout.splitlines()[0])
     case.expect({"behind", LOCK} <= set(map(str, first.values())), f"diff --json prints: {first}")
     case.sync(*uris)

@@ -136,7 +136,7 @@ def above_prefix(case):
 
 @rows(open=OPEN, protected=LOGIN + TEAM)
 def existing_parent(case, acl):
-    """An open one gets the source's ACL, and a protected one keeps the administrator's."""
+    """The source's ACL wins at a znode that the route has not written, except at a protected prefix."""
     prepare_family(case)
     for key in "", PARENT:
         case.new.create(key, acl=acl)
@@ -144,8 +144,8 @@ def existing_parent(case, acl):
     case.old.create("/key", b"value")
     case.old.delete(CHILD)
     case.wait()
-    for key in "", PARENT:
-        case.expect_acl(case.new, key, own_acl(key) if acl == OPEN else acl)
+    case.expect_acl(case.new, "", own_acl("") if acl == OPEN else acl)
+    case.expect_acl(case.new, PARENT, own_acl(PARENT))
     case.expect_fine()
 
 
