@@ -333,8 +333,9 @@ static enum acl_verdict judge(const struct acl_policy *policy,
 	if (has_changed(f->source, f->row->acl.source, f->row->acl.hash)) {
 		return ACL_WRITE;
 	}
-	if (went_back(f->target->acl_stamp, f->row->acl.target)) {
-		return znode_acl_opens(copy, original) ? ACL_KEEP : ACL_WRITE;
+	if (went_back(f->target->acl_stamp, f->row->acl.target) &&
+	    !znode_acl_opens(copy, original)) {
+		return ACL_WRITE;
 	}
 	return znode_acl_opens(original, copy) ? ACL_WRITE : ACL_KEEP;
 }
