@@ -34,9 +34,9 @@ enum conf_rollback {
 	CONF_ROLLBACK_FOLLOW,
 	CONF_ROLLBACK_STRICT /* holds, and also doubts a first copy */
 };
-/* A key with a lease or session at the source: copied as a plain key, copied
- * and bound to a lease of kvmirror, or not copied. */
-enum conf_leases { CONF_LEASES_DROP, CONF_LEASES_KEEP, CONF_LEASES_SKIP };
+/* A key with a lease or session at the source: its copy expires too, is a plain
+ * key, or is not made. */
+enum conf_leases { CONF_LEASES_KEEP, CONF_LEASES_DROP, CONF_LEASES_SKIP };
 /* Counters of sequential names: see agent/context/env_counters.h. */
 enum conf_counters {
 	CONF_COUNTERS_AUTO, /* KEEP, if the source has counters */
@@ -147,9 +147,6 @@ struct conf_route {
 	unsigned line;	  /* where it begins in the file; 0: command line */
 	bool has_mistake; /* see conf_check */
 	bool way_back;	  /* not a setting: made by conf_route_reverse */
-	/* Not a setting: the route is from a file, which does not set `leases`.
-	 */
-	bool omits_leases;
 	struct conf_variables variables[2]; /* of the source and the target */
 	/* Not a setting: `sync` or `diff` of two URIs, without --follow. */
 	bool is_once;

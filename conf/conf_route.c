@@ -237,8 +237,6 @@ bool conf_route_take_live(struct conf_route *r, struct conf_route *file,
 	}
 	r->ha_priority = fresh->ha_priority;
 	file->ha_priority = fresh->ha_priority;
-	r->omits_leases = fresh->omits_leases;
-	file->omits_leases = fresh->omits_leases;
 	return changed;
 }
 

@@ -326,7 +326,6 @@ static void take_route(struct load *l, const struct node *map)
 	l->route = &c->routes[c->n_routes++];
 	conf_route_init(l->route);
 	l->route->line = map->line;
-	l->route->omits_leases = value_of(map, "leases") == NULL;
 	note_variables(l, map);
 	walk(l, ROUTE, map);
 	l->route->has_mistake = l->n_mistakes > before;

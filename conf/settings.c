@@ -9,7 +9,7 @@ static const char *const deletes[] = {"owned", "never", "all", NULL};
 static const char *const escapes[] = {"none", "percent", NULL};
 static const char *const drifts[] = {"repair", "keep", NULL};
 static const char *const rollbacks[] = {"hold", "follow", "strict", NULL};
-static const char *const leases[] = {"drop", "keep", "skip", NULL};
+static const char *const leases[] = {"keep", "drop", "skip", NULL};
 static const char *const prefix_values[] = {"auto", "skip", "copy", NULL};
 static const char *const counters[] = {"auto", "keep",	"all",
 				       "drop", "names", NULL};
@@ -81,13 +81,13 @@ const struct conf_setting conf_settings[] = {
 		 "overwritten or deleted (default 30d); off saves none"},
 	{"leases", "leases", CONF_CHOICE, AT(leases), .words = leases,
 	 .flags = CONF_RECONCILES, .arg = "HOW",
-	 .help = "how to copy keys that have a lease or session: drop (as "
-		 "plain keys; default), keep (attached to kvmirror's own "
-		 "lease; requires --follow) or skip (not at all)"},
+	 .help = "how to copy keys that have a lease or session: keep (the "
+		 "copies expire too; default), drop (as plain keys) or skip "
+		 "(not at all)"},
 	{"lease_ttl", "lease-ttl", CONF_LEASE_TIME, AT(lease_ttl),
 	 .arg = "TIME",
-	 .help = "with --leases keep, how long the lease remains if kvmirror"
-		 " is killed (default 60s)"},
+	 .help = "how long the copies of locks and registrations remain while "
+		 "kvmirror is down (default 60s)"},
 	{"prefix_value", "prefix-value", CONF_CHOICE, AT(prefix_value),
 	 .words = prefix_values, .flags = CONF_RECONCILES, .arg = "HOW",
 	 .help = "what to do with the value of the prefix itself: auto "

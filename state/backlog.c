@@ -30,6 +30,7 @@ static int ready(struct state *st, struct kv_err *err)
 	    " position INTEGER NOT NULL, flags INTEGER NOT NULL,"
 	    " source_key BLOB NOT NULL, value BLOB NOT NULL,"
 	    " attrs BLOB NOT NULL, created INTEGER NOT NULL DEFAULT 0,"
+	    " lease INTEGER NOT NULL, lease_ttl INTEGER NOT NULL,"
 	    " UNIQUE(route, key));"
 	    "CREATE INDEX IF NOT EXISTS temp.backlog_order"
 	    " ON backlog(route, position, key);"
@@ -98,6 +99,7 @@ static int put(struct state *st, int64_t route, const struct state_backlog *d,
 		sql_blob(&q, d[i].source_key);
 		sql_blob(&q, d[i].value);
 		sql_blob(&q, d[i].attrs);
+		sql_lease(&q, d[i].lease);
 		(void)sql_run(&q);
 		sql_again(&q);
 	}
@@ -144,6 +146,7 @@ static void row_copy(struct sql *q, struct arena *arena,
 	d->value = slice_dup(arena, sql_get_blob(q));
 	d->attrs = slice_dup(arena, sql_get_blob(q));
 	d->created = sql_get_u64(q);
+	d->lease = sql_get_lease(q);
 }
 
 /* Reads the rows of the query, and closes it. */

@@ -26,6 +26,7 @@ static const struct member members[] = {
     MEMBER("exact", exact),
     MEMBER("settings_pass", is_settings_pass),
     MEMBER("replaces_replay", replaces_replay),
+    MEMBER("lacks_leased", lacks_leased),
     MEMBER("has_former_filters", has_former_filters),
     MEMBER("widened_at", widened_at),
     MEMBER("source_history", source.history),

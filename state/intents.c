@@ -15,6 +15,9 @@
 #define INTENT_REREAD 8U
 #define INTENT_DONE 16U
 #define INTENT_EXCLUDED 32U
+/* A version follows the key. */
+#define INTENT_LEFT 64U
+#define LEFT_BYTES (8 + 8)
 
 bool state_intent_is_versioned(const struct state_intent *in)
 {
@@ -24,6 +27,11 @@ bool state_intent_is_versioned(const struct state_intent *in)
 	return state_row_is_ours(in->by_row);
 }
 
+static bool has_left(const struct state_intent *in)
+{
+	return in->left_a != 0 || in->left_b != 0;
+}
+
 static uint32_t flags_of(const struct state_intent *in)
 {
 	return (in->is_delete ? INTENT_DELETE : 0) |
@@ -31,7 +39,8 @@ static uint32_t flags_of(const struct state_intent *in)
 	       (in->leased ? INTENT_LEASED : 0) |
 	       (in->to_reread ? INTENT_REREAD : 0) |
 	       (in->is_done ? INTENT_DONE : 0) |
-	       (in->is_excluded ? INTENT_EXCLUDED : 0);
+	       (in->is_excluded ? INTENT_EXCLUDED : 0) |
+	       (has_left(in) ? INTENT_LEFT : 0);
 }
 
 static size_t packed_size(const struct state_intent *intents, size_t n)
@@ -39,7 +48,8 @@ static size_t packed_size(const struct state_intent *intents, size_t n)
 	size_t size = 0;
 
 	for (size_t i = 0; i < n; i++) {
-		size += INTENT_FIXED + intents[i].key.n;
+		size += INTENT_FIXED + intents[i].key.n +
+			(has_left(&intents[i]) ? LEFT_BYTES : 0);
 	}
 	return size;
 }
@@ -55,6 +65,10 @@ static void pack_intents(struct pack *b, const struct state_intent *intents,
 		pack_bytes(b, it->hash.b, sizeof it->hash.b);
 		pack_u32(b, (uint32_t)it->key.n);
 		pack_bytes(b, it->key.p, it->key.n);
+		if (has_left(it)) {
+			pack_u64(b, it->left_a);
+			pack_u64(b, it->left_b);
+		}
 	}
 }
 
@@ -205,6 +219,10 @@ static void load_one(struct loading *l, int64_t id, struct unpack *b)
 	it.is_excluded = (flags & INTENT_EXCLUDED) != 0;
 	hash = unpack_bytes(b, sizeof it.hash.b);
 	it.key = unpack_bytes(b, unpack_u32(b));
+	if ((flags & INTENT_LEFT) != 0) {
+		it.left_a = unpack_u64(b);
+		it.left_b = unpack_u64(b);
+	}
 	if (b->bad) {
 		return; /* the caller checks b->bad */
 	}

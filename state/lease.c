@@ -1,4 +1,4 @@
-/* lease.c: the lease at the target that a route's leased keys belong to, one
+/* lease.c: the session at the target that holds a route's leased copies, one
  * row for each route. The row has a checksum: a damaged one could make us renew
  * somebody else's lease. */
 #include "state/state_int.h"
@@ -44,39 +44,12 @@ static int save(struct state *st, int64_t route,
 	return sql_close(&q, err);
 }
 
-/* Keys of the earlier lease are missing, or will be. The next start has to
- * reconcile, even after a crash. */
-static int make_incomplete(struct state *st, int64_t route, bool new_ttl,
-			   struct kv_err *err)
-{
-	struct state_checkpoint cp;
-	int status = state_checkpoint_load(st, route, &cp, err);
-
-	if (status == KV_OK && cp.complete) {
-		cp.complete = false;
-		cp.is_settings_pass = new_ttl;
-		status = checkpoint_save(st, route, &cp, err);
-	}
-	return status;
-}
-
 int state_lease_save(struct state *st, int64_t route,
 		     const struct state_lease *lease, struct kv_err *err)
 {
 	int status = tx_begin(st, SQL_BEGIN_WRITE, err);
-	struct state_lease old = {0};
 
 	PRE(memchr(lease->id, '\0', sizeof lease->id) != NULL);
-	if (status != KV_OK) {
-		return status;
-	}
-	status = state_lease_load(st, route, &old, err);
-	if (status == KV_OK) {
-		status = save(st, route, lease, err);
-	}
-	if (status == KV_OK) {
-		status = make_incomplete(st, route, old.ttl_ms != lease->ttl_ms,
-					 err);
-	}
-	return tx_end(st, status, err);
+	return status == KV_OK ? tx_end(st, save(st, route, lease, err), err)
+			       : status;
 }

@@ -19,6 +19,7 @@ enum state_class {
 	/* It is no key, but the ACL or the counter of a parent znode. A
 	 * reconcile does not empty the list of these. */
 	STATE_CLASS_PARENT,
+	STATE_CLASS_LEASE, /* its copy could not expire */
 	STATE_CLASSES
 };
 
@@ -44,6 +45,7 @@ enum state_cause {
 	 * the number that it has at the source. */
 	STATE_CAUSE_PARENT_ACL = 11,
 	STATE_CAUSE_COUNTER = 12,
+	STATE_CAUSE_LEASE = 13, /* see agent/rules/lease.h */
 	STATE_CAUSES
 };
 

@@ -11,7 +11,7 @@
  *   ledger     a row for each key, without a rowid (a second copy of the key)
  *   newest     the few newest ledger rows (see newest.c)
  *   intent     a row for each batch under way, with its keys
- *   lease      the lease that a route's leased keys belong to
+ *   lease      the session that holds a route's leased copies
  *   conflict, quarantine, foreign_key, held, deleted   the lists
  *   held_before   `held` as it was when the reconcile under way began
  *   orders     what a person has asked of a route, by its name
@@ -186,11 +186,15 @@ static const char *const schema_steps[SCHEMA_VERSION] = {
     " quarantine INTEGER, foreign_keys INTEGER, last_conflict INTEGER,"
     " held INTEGER, hold INTEGER, too_large INTEGER, bad_name INTEGER,"
     " unreadable INTEGER, denied INTEGER, acls INTEGER, parents INTEGER,"
-    " tally_sum INTEGER NOT NULL DEFAULT -1);"
+    " leases INTEGER, tally_sum INTEGER NOT NULL DEFAULT -1);"
     "INSERT INTO progress(route) SELECT route FROM progress_13;"
     "ALTER TABLE route ADD COLUMN former_filters TEXT NOT NULL DEFAULT '';"
     "ALTER TABLE ledger ADD COLUMN revived_index INTEGER NOT NULL DEFAULT 0;"
     "ALTER TABLE ledger ADD COLUMN acl BLOB NOT NULL DEFAULT x'';"
+    "ALTER TABLE ledger ADD COLUMN lease INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE ledger ADD COLUMN lease_ttl INTEGER NOT NULL DEFAULT 0;"
+    "CREATE INDEX ledger_leases ON ledger(route, lease, lease_ttl)"
+    " WHERE lease <> 0;"
     "ALTER TABLE deleted ADD COLUMN kind INTEGER NOT NULL DEFAULT 0;"
     "ALTER TABLE cut ADD COLUMN former_of TEXT NOT NULL DEFAULT '';"
     "ALTER TABLE verify ADD COLUMN outdated INTEGER NOT NULL DEFAULT 0;"

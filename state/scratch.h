@@ -27,6 +27,7 @@ struct state_backlog {
 	/* The source's key is leased (lease.h): put it with a lease; for a
 	 * delete, the lease's end is its reason. */
 	bool leased;
+	struct key_lease lease;
 	bool lacks_acl; /* `attrs` were made without reading the ACL */
 };
 

@@ -124,6 +124,8 @@ static int read_intents(struct stake_reader *r, struct kv_err *err)
 		    &in->key, r->keys, r->n, sizeof *asked, slice_order);
 		struct state_stake stake = {.kind = kind_of_intent(in),
 					    .hash = in->hash,
+					    .version_a = in->left_a,
+					    .version_b = in->left_b,
 					    .is_excluded = in->is_excluded,
 					    .intent_id = ids[i]};
 
@@ -300,6 +302,8 @@ static int hand_keys(struct state *st, const struct state_commit *c,
 			    .key = state_other_key(other, s->key, arena),
 			    .to_reread = true,
 			    .hash = s->left,
+			    .left_a = s->left_a,
+			    .left_b = s->left_b,
 			    .is_excluded = s->is_excluded};
 		}
 	}

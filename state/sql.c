@@ -451,3 +451,17 @@ int sql_number(struct state *st, const char *text, int64_t *value,
 	*value = sql_next(&q) ? sql_get_int(&q) : 0;
 	return sql_close(&q, err);
 }
+
+void sql_lease(struct sql *q, struct key_lease lease)
+{
+	sql_u64(q, lease.id);
+	sql_u64(q, lease.ttl_s);
+}
+
+struct key_lease sql_get_lease(struct sql *q)
+{
+	struct key_lease lease = {.id = sql_get_u64(q)};
+
+	lease.ttl_s = (uint32_t)sql_get_u64(q);
+	return lease;
+}

@@ -18,17 +18,17 @@
 
 /* Rows of the ledger that one statement adds. */
 #define LEDGER_RUN 16
-#define LEDGER_VALUES "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
+#define LEDGER_VALUES "(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
 #define LEDGER_VALUES_4 \
 	LEDGER_VALUES ", " LEDGER_VALUES ", " LEDGER_VALUES ", " LEDGER_VALUES
 
 #define ROW_COLUMNS                                                    \
 	"kind, source_index, version_a, version_b, hash, sum, leased," \
-	" acl, revived_index"
+	" acl, lease, lease_ttl, revived_index"
 #define SELECT_ROWS "SELECT " ROW_COLUMNS ", key FROM ledger"
 #define INTO_LEDGER                                                           \
 	" INTO ledger(source_index, version_a, version_b, hash, sum, leased," \
-	" acl, revived_index, route, key, kind) VALUES "
+	" acl, lease, lease_ttl, revived_index, route, key, kind) VALUES "
 /* The values of enum state_row_kind that count as such. */
 #define KINDS_OURS "1, 4, 7, 8"
 #define KINDS_YIELDED "3, 6"
@@ -77,7 +77,7 @@
 	  "SELECT owned, gone, yielded, stale, left_alone, overridden, "       \
 	  "claims,"                                                            \
 	  " revived, quarantine, foreign_keys, last_conflict, held, hold,"     \
-	  " too_large, bad_name, unreadable, denied, acls, parents,"           \
+	  " too_large, bad_name, unreadable, denied, acls, parents, leases,"   \
 	  " tally_sum FROM progress WHERE route = ?")                          \
 	X(DETAILS,                                                             \
 	  "SELECT (SELECT coalesce(sum(n), 0) FROM intent WHERE route = ?1),"  \
@@ -88,7 +88,8 @@
 	  " left_alone = ?, overridden = ?, claims = ?, revived = ?,"          \
 	  " quarantine = ?, foreign_keys = ?, last_conflict = ?, held = ?,"    \
 	  " hold = ?, too_large = ?, bad_name = ?, unreadable = ?,"            \
-	  " denied = ?, acls = ?, parents = ?, tally_sum = ? WHERE route = ?") \
+	  " denied = ?, acls = ?, parents = ?, leases = ?, tally_sum = ?"      \
+	  " WHERE route = ?")                                                  \
 	X(LEDGER_LEASED_PAGE, SELECT_ROWS                                      \
 	  " INDEXED BY ledger_leased"                                          \
 	  " WHERE route = ? AND leased = 1 AND kind IN (" KINDS_YIELDED        \
@@ -97,7 +98,14 @@
 	X(LEDGER_LEASED_OURS, SELECT_ROWS                                      \
 	  " INDEXED BY ledger_leased"                                          \
 	  " WHERE route = ? AND leased = 1 AND kind IN (" KINDS_OURS           \
-	  ") ORDER BY key")                                                    \
+	  ") AND key > ? ORDER BY key LIMIT ?")                                \
+	X(LEDGER_LEASES,                                                       \
+	  "SELECT lease, max(lease_ttl), count(*) FROM ledger"                 \
+	  " INDEXED BY ledger_leases WHERE route = ? AND lease <> 0"           \
+	  " GROUP BY lease")                                                   \
+	X(LEDGER_LEASE_KEYS,                                                   \
+	  "SELECT count(*) FROM ledger INDEXED BY ledger_leases"               \
+	  " WHERE route = ? AND lease = ? AND lease <> 0")                     \
 	X(LEDGER_YIELDED_PAGE,                                                 \
 	  SELECT_ROWS " WHERE route = ? AND kind IN (" KINDS_YIELDED ")"       \
 		      " AND key > ? ORDER BY key LIMIT ?")                     \
@@ -125,7 +133,8 @@
 	X(LEDGER_KIND, "SELECT kind FROM ledger WHERE route = ? AND key = ?")  \
 	X(LEDGER_UPDATE,                                                       \
 	  "UPDATE ledger SET source_index = ?, version_a = ?, version_b = ?,"  \
-	  " hash = ?, sum = ?, leased = ?, acl = ?, revived_index = ?"         \
+	  " hash = ?, sum = ?, leased = ?, acl = ?, lease = ?,"                \
+	  " lease_ttl = ?, revived_index = ?"                                  \
 	  " WHERE route = ? AND key = ? AND kind = ?")                         \
 	X(LEDGER_PUT,                                                          \
 	  "INSERT" INTO_LEDGER LEDGER_VALUES                                   \
@@ -134,7 +143,9 @@
 	  " version_a = excluded.version_a, version_b = excluded.version_b,"   \
 	  " hash = excluded.hash, sum = excluded.sum,"                         \
 	  " leased = excluded.leased, kind = excluded.kind,"                   \
-	  " acl = excluded.acl, revived_index = excluded.revived_index")       \
+	  " acl = excluded.acl, lease = excluded.lease,"                       \
+	  " lease_ttl = excluded.lease_ttl,"                                   \
+	  " revived_index = excluded.revived_index")                           \
 	X(LEDGER_NEW, "INSERT" INTO_LEDGER LEDGER_VALUES                       \
 		      " ON CONFLICT(route, key) DO NOTHING")                   \
 	X(LEDGER_ANY, "SELECT 1 FROM ledger WHERE route = ? AND key >= ?"      \
@@ -333,24 +344,27 @@
 	X(SUMMARY, SELECT_SUMMARY " WHERE r.name = ?")                         \
 	X(BACKLOG_PUT,                                                         \
 	  "INSERT INTO temp.backlog(route, key, position, flags, source_key,"  \
-	  " value, attrs) VALUES(?, ?, ?, ?, ?, ?, ?)"                         \
+	  " value, attrs, lease, lease_ttl) VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?)" \
 	  " ON CONFLICT(route, key) DO UPDATE SET"                             \
 	  " position = excluded.position,"                                     \
 	  " flags = CASE WHEN excluded.flags & 3 = 3 AND flags & 3 = 1"        \
 	  " THEN flags ELSE excluded.flags END,"                               \
 	  " source_key = excluded.source_key, value = excluded.value,"         \
-	  " attrs = excluded.attrs"                                            \
+	  " attrs = excluded.attrs, lease = excluded.lease,"                   \
+	  " lease_ttl = excluded.lease_ttl"                                    \
 	  " WHERE excluded.position >= position")                              \
 	X(BACKLOG_REPORTED, "UPDATE temp.backlog SET flags = flags & ~2"       \
 			    " WHERE route = ? AND key = ? AND flags & 3 = 3")  \
 	X(BACKLOG_CREATED, "UPDATE temp.backlog SET created = max(created, ?)" \
 			   " WHERE route = ? AND key = ?")                     \
 	X(BACKLOG_PAGE,                                                        \
-	  "SELECT key, position, flags, source_key, value, attrs, created"     \
+	  "SELECT key, position, flags, source_key, value, attrs, created,"    \
+	  " lease, lease_ttl"                                                  \
 	  " FROM temp.backlog"                                                 \
 	  " WHERE route = ? ORDER BY position, key LIMIT ?")                   \
 	X(BACKLOG_PASSED,                                                      \
-	  "SELECT key, position, flags, source_key, value, attrs, created"     \
+	  "SELECT key, position, flags, source_key, value, attrs, created,"    \
+	  " lease, lease_ttl"                                                  \
 	  " FROM temp.backlog INDEXED BY backlog_reported"                     \
 	  " WHERE route = ? AND key > x'2F' AND key < ? AND flags & 2 = 0"     \
 	  " ORDER BY position, key LIMIT ?")                                   \
@@ -404,6 +418,9 @@ void sql_again(struct sql *q);
 /* Read the next column of the row. Bytes are valid until the next row. */
 int64_t sql_get_int(struct sql *q);
 uint64_t sql_get_u64(struct sql *q);
+/* A lease takes two columns: its ID and its TTL. */
+void sql_lease(struct sql *q, struct key_lease lease);
+struct key_lease sql_get_lease(struct sql *q);
 struct slice sql_get_blob(struct sql *q);
 /* Copies the text, cut at cap - 1 bytes. NULL reads as "". */
 void sql_get_text(struct sql *q, char *buf, size_t cap);

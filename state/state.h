@@ -30,6 +30,7 @@
 #define KV_STATE_H
 
 #include "store/base/hash.h"
+#include "store/base/key_lease.h"
 #include "store/base/slice.h"
 #include "store/base/status.h"
 #include "store/base/worker.h"
@@ -349,6 +350,9 @@ struct state_checkpoint {
 	 * for the reconcile, so it spares keys that only the target changed. */
 	bool is_settings_pass;
 	bool replaces_replay; /* with it: only the outage does */
+	/* A single pass has not copied leased keys that a following route
+	 * would. */
+	bool lacks_leased;
 	/* The filters have changed since the last reconcile ended, so the
 	 * ledger was made with those in state_summary.former_filters. */
 	bool has_former_filters;
@@ -376,7 +380,7 @@ int state_checkpoint_load(struct state *st, int64_t route,
 
 #define STATE_LEASE_MAX 128
 
-/* The lease at the target that a route's leased keys belong to. */
+/* The session at the target that holds a route's leased copies. */
 struct state_lease {
 	char id[STATE_LEASE_MAX]; /* "": none was saved */
 	uint64_t ttl_ms;	  /* as requested */
@@ -384,8 +388,6 @@ struct state_lease {
 
 int state_lease_load(struct state *st, int64_t route, struct state_lease *lease,
 		     struct kv_err *err) KV_MUSTCHECK;
-/* Saves the lease instead of an earlier one, whose keys are gone or will be.
- * The checkpoint is not `complete` any more. */
 int state_lease_save(struct state *st, int64_t route,
 		     const struct state_lease *lease,
 		     struct kv_err *err) KV_MUSTCHECK;

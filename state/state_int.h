@@ -246,7 +246,7 @@ int ledger_read(struct state *st, int64_t route, const struct slice *keys,
 /* Reads all rows of a statement whose parameters are bound into the arena. The
  * key's column comes after those of the row. If a row is damaged, it stops the
  * cursor with KV_BROKEN, and (*rows)[*n] has that row's key. */
-#define LEDGER_KEY_COLUMN 9
+#define LEDGER_KEY_COLUMN 11
 void ledger_rows(struct sql *q, int64_t route, struct arena *arena,
 		 struct state_row **rows, size_t *n);
 

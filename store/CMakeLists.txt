@@ -73,7 +73,7 @@ target_include_directories(kvstore INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_
   $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}/kvstore>)
 
 set(KVSTORE_HEADERS store/store.h store/uri.h store/client.h store/backends.h store/history.h
-  store/base/base.h store/base/mem.h store/base/option_value.h store/base/sched.h store/base/slice.h
+  store/base/base.h store/base/key_lease.h store/base/mem.h store/base/option_value.h store/base/sched.h store/base/slice.h
   store/base/status.h
   # included by store.h
   store/caps.h store/counters.h store/lease.h store/mirror.h store/pair.h store/place.h

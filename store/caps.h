@@ -67,8 +67,8 @@ struct store_caps {
 	 * for future changes. May be known only after the first scan. */
 	bool watch_reads_all;
 	/* If not 0: for each leased put, the server may check every key of the
-	 * lease, and its other clients wait meanwhile. Keep (leased puts in a
-	 * write) x (keys on the lease) below this limit. It is not enforced.
+	 * lease, and its other clients wait meanwhile. Keep the checks of one
+	 * write below this limit. It is not enforced.
 	 */
 	uint32_t max_lease_checks;
 	/* The attrs of a znode with null data and the default ACL. */
@@ -102,6 +102,11 @@ struct store_caps {
 	 * (store_write.in_gap) than on the same keys in several ordinary
 	 * writes. */
 	bool fills_gaps;
+
+	/* A put may name any lease that was granted: see store_op.lease. */
+	bool named_leases;
+	/* The store saves store_op.lease with the key, which never expires. */
+	bool records_leases;
 };
 
 const struct store_caps *store_capabilities(const struct store *st);

@@ -16,6 +16,7 @@
 #ifndef KV_STORE_PAIR_H
 #define KV_STORE_PAIR_H
 
+#include "store/base/key_lease.h"
 #include "store/base/slice.h"
 
 /* The version of one key, for guarded writes. Compare two versions with
@@ -47,6 +48,8 @@ struct store_pair {
 	/* ZooKeeper: changes when the ACL is set, and when the znode is created
 	 * again. 0: the attrs only change with the version. */
 	uint64_t acl_stamp;
+	/* If it is `leased`. etcd gives the TTL only with STORE_LEASE_TTLS. */
+	struct key_lease lease;
 	/* ZooKeeper: a sequential child would get at least this number. */
 	uint32_t counter;
 	/* The store refuses to show this key and the keys below it. Value,

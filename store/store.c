@@ -62,6 +62,16 @@ static int find_backend(const struct store_registry *r, const struct uri *u,
 	return *ops != NULL ? KV_OK : registry_refuse(r, u, err);
 }
 
+/* A key in a file never expires, so only a mirror asks whether it was leased.
+ */
+static bool reports_leases(const struct store_ops *ops, unsigned flags)
+{
+	bool is_for_mirror =
+	    (flags & (STORE_MIRRORS_LEASES | STORE_HELD_IS_LEASED)) != 0;
+
+	return ops->has_leases || (ops->shows_leases && is_for_mirror);
+}
+
 /* A store that the backend has not opened yet. On success it owns the URI. */
 static struct store *new_store(const struct store_registry *r,
 			       const struct store_ops *ops, struct sched *s,
@@ -87,7 +97,7 @@ static struct store *new_store(const struct store_registry *r,
 	if (!ops->has_attrs && store_kept(st) == STORE_KEPT_NONE) {
 		st->flags &= ~(unsigned)STORE_ATTRS;
 	}
-	if (!ops->has_leases) {
+	if (!reports_leases(ops, flags)) {
 		st->flags &= ~(unsigned)STORE_LEASES;
 	}
 	list_init(&st->outstanding);

@@ -155,7 +155,16 @@ enum store_flag {
 	STORE_FOR_RECORDS = 1 << 20,
 	/* Consul: sends a token that no cluster has issued. It is accepted only
 	 * if ACLs are off. PRE: the URI has no token. */
-	STORE_TESTS_ACLS = 1 << 21
+	STORE_TESTS_ACLS = 1 << 21,
+	/* With STORE_LEASES, for a mirror that keeps leases:
+	 *   - Files report leased keys too.
+	 *   - A session that may not be read has an unknown TTL, and is no
+	 * error.
+	 *   - Keys without leases cost nothing extra. So a listing of names may
+	 *     lack leases, and a put needs `unbind` to take a key off one. */
+	STORE_MIRRORS_LEASES = 1 << 22,
+	/* With STORE_LEASES: etcd looks up the TTL of each lease. */
+	STORE_LEASE_TTLS = 1 << 23
 };
 
 /* Opens the store that `uri` names. Free it with store_close(). This does not
@@ -280,6 +289,7 @@ struct store_change {
 	struct slice value;
 	struct slice attrs; /* empty after a delete and without STORE_ATTRS */
 	bool leased;	    /* see store_pair; false after a delete */
+	struct key_lease lease; /* likewise */
 	uint64_t index;
 	struct store_version version; /* of the key after the change; 0 after
 					 a delete */

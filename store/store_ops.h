@@ -35,6 +35,7 @@ struct store_counter_listener;
 struct store_files_visitor;
 struct store_globs;
 struct store_identify;
+struct store_leases;
 struct store_original;
 struct store_peek;
 struct store_revalidate;
@@ -341,6 +342,9 @@ struct store_ops {
 	/* The rest is only for the backends of this library. Each comment names
 	 * the header in store/internal that describes the calls. */
 
+	/* leases.h */
+	int (*leases)(struct store *st, struct store_leases *req);
+	bool shows_leases; /* it is a file, which knows what was leased */
 	/* member.h */
 	int (*identify)(struct store *st, struct store_identify *req);
 	/* backup.h */
@@ -393,7 +397,8 @@ enum {
 	STORE_REQ_HISTORY,
 	STORE_REQ_IDENTIFY,
 	STORE_REQ_BACKUP,
-	STORE_REQ_REVALIDATE
+	STORE_REQ_REVALIDATE,
+	STORE_REQ_LEASES
 };
 
 /* The error text, after "BACKEND: ", of a write that was not sent because the

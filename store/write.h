@@ -28,6 +28,9 @@ struct store_op {
 	/* [in] put: bind the key to the store's lease (see store_lease). A put
 	 * without this makes a leased key a plain one. */
 	bool leased;
+	/* [in] with `leased`. With caps.named_leases, an ID other than 0 takes
+	 * the place of the store's lease. See also caps.records_leases. */
+	struct key_lease lease;
 	/* [in] put with STORE_GUARD_VERSION: the key has `other_lease`; unbind
 	 * it from there. Only Consul needs this, and only if the store was
 	 * opened without STORE_LEASES: there a put alone leaves the key with
@@ -87,8 +90,8 @@ struct store_write_lock {
  *                    may apply a write and still return an error. See the
  *                    status of each operation, and `settled`.
  *   KV_CANNOT_LOCK   The lock that lock_key and lock_token name, or that of
- *                    store_fence(), is no longer held, or the store has no
- *                    lease for a leased operation. Nothing was done.
+ *                    store_fence(), is no longer held, or the lease of a
+ *                    leased operation is gone. Nothing was done.
  *   KV_NOT_REACHABLE, KV_CANCELED, KV_DENIED, KV_NO_SPACE, KV_TIMED_OUT, ...
  *                    With caps.atomic nothing was done; else see the status of
  *                    each operation.
@@ -142,6 +145,8 @@ struct store_write {
 	 * and answers reads. A read shows the outcome without waiting for
 	 * caps.write_timeout_ms. */
 	bool settled;
+	/* out, with KV_CANNOT_LOCK: a lease that an operation names is gone. */
+	bool lacks_lease;
 	store_write_cb cb;
 	void *data;		    /* the caller's */
 	struct kv_err err;	    /* out */

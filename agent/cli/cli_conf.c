@@ -14,7 +14,6 @@
 #include "agent/process/check.h"
 #include "agent/read/prefix/slashes.h"
 #include "agent/route/login_hint.h"
-#include "agent/route/route_lease.h"
 #include "agent/rules/slips.h"
 #include "conf/suggest.h"
 #include "store/base/files/input.h"
@@ -135,17 +134,8 @@ static int check_uris(const struct cli *cli, const char *path,
 			status = conf_mistake(all, status, err);
 		}
 	}
-	if (status == KV_OK && !r->has_mistake) {
-		if (cli->warns_of_uris) {
-			warn_of_uris(cli, r, false);
-		}
-		status = leases_check(cli->registry, r, err);
-		if (status != KV_OK) {
-			r->has_mistake = true;
-			(void)kv_wrap(err, "%s:%u: route '%s'", path, r->line,
-				      r->name);
-			status = conf_mistake(all, status, err);
-		}
+	if (status == KV_OK && !r->has_mistake && cli->warns_of_uris) {
+		warn_of_uris(cli, r, false);
 	}
 	return status;
 }

@@ -400,6 +400,10 @@ enum delete_verdict delete_judge(struct route_env *env, enum delete_why why,
 				   .keys = env->lists.keys};
 	char reason[KV_ERR_TEXT_MAX];
 
+	if (why != DELETE_NOT &&
+	    lease_ends_with_original(&env->leases.policy, row)) {
+		return DELETE_GO;
+	}
 	switch (why) {
 	case DELETE_NOT:
 		return DELETE_KEEP;

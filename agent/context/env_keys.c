@@ -1,6 +1,7 @@
 /* env_keys.c: finds the name of a key at the other store, or why it cannot be
  * copied. */
 #include "agent/context/env.h"
+#include "agent/context/position.h"
 #include "agent/rules/filter.h"
 #include "agent/rules/prefix_value.h"
 #include "store/internal/prefix_key.h"
@@ -114,6 +115,28 @@ void env_map_and_check(const struct conf_route *conf, enum mapping_mode mapping,
 	out->refused =
 	    rv == KV_OK ? NULL
 			: arena_memdup(arena, err.text, strlen(err.text) + 1);
+}
+
+struct lease_policy env_lease_policy(const struct route_env *env)
+{
+	struct lease_policy policy = env->leases.policy;
+
+	policy.is_paired = env->pair.active;
+	return policy;
+}
+
+struct lease_verdict env_judge_lease(struct route_env *env,
+				     const struct store_pair *source,
+				     const struct store_pair *target)
+{
+	struct lease_policy policy = env_lease_policy(env);
+	struct lease_verdict v = lease_judge(&policy, source, target);
+	bool is_copied = !v.is_left_out && v.refused == NULL;
+
+	if (policy.is_single_pass && !is_copied) {
+		position_set_lacks_leased(env, true);
+	}
+	return v;
 }
 
 struct slice env_source_key(const struct route_env *env, struct slice key,

@@ -132,6 +132,11 @@ void position_set_settings_pass(struct route_env *env, bool is_settings_pass)
 	env->pos.private_cp.replaces_replay = false;
 }
 
+void position_set_lacks_leased(struct route_env *env, bool lacks_leased)
+{
+	env->pos.private_cp.lacks_leased = lacks_leased;
+}
+
 void position_set_replaces_replay(struct route_env *env, bool replaces_replay)
 {
 	ERGO(replaces_replay, env->pos.cp.is_settings_pass);

@@ -51,6 +51,8 @@ void position_saved(struct route_env *env, uint64_t index);
 void position_set_incomplete(struct route_env *env);
 /* Does only a changed setting call for that reconcile? */
 void position_set_settings_pass(struct route_env *env, bool is_settings_pass);
+/* See state_checkpoint.lacks_leased. */
+void position_set_lacks_leased(struct route_env *env, bool lacks_leased);
 void position_set_replaces_replay(struct route_env *env, bool replaces_replay);
 /* See former_filters.h. */
 void position_set_widened_at(struct route_env *env, uint64_t index);

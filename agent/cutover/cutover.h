@@ -132,7 +132,10 @@ struct failover_facts {
 	uint64_t index, ms;
 	struct cutover_keys held, quarantined;
 	char counters_behind[KV_ERR_TEXT_MAX]; /* a warning, or "" */
-	struct cutover_keys expiring;	       /* on kvmirror's own lease */
+	/* Leased copies that the failover deletes, and how many of them are
+	 * data, which it saves first. */
+	struct cutover_keys expiring;
+	uint64_t expiring_data;
 };
 
 /* What decides the fate of the keys that differ, after --forget. */

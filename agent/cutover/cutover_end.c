@@ -15,6 +15,7 @@ void cutover_stop_hearing(struct cutover *c)
 	if (c->live != NULL && c->live->route != NULL) {
 		route_hear(c->live->route, NULL, NULL);
 		route_env_of(c->live->route)->watch.hears_all = false;
+		route_env_of(c->live->route)->watch.expiring = NULL;
 	}
 }
 

@@ -158,14 +158,11 @@ void cutover_describe_leases(struct cutover *c, const struct cutover_keys *k)
 	cutover_find(
 	    c, FINDING_LEASES, f->n,
 	    "%" PRIu64 " %s to leases or sessions of running clients, such "
-	    "as %.60s: %s. With leases: %s, as with %s, the switch waits until "
-	    "they end, and these keys are deleted with them. With leases: "
-	    "skip, "
-	    "it does not wait, and the new store lacks these keys",
+	    "as %.60s: %s. The switch waits until they end, and these keys are "
+	    "deleted with them. With leases: skip, it does not wait, and the "
+	    "new store lacks these keys",
 	    f->n, plural(f->n, "key belongs", "keys belong"), f->example,
-	    lease_life(c, life, sizeof life),
-	    leases == CONF_LEASES_KEEP ? "keep" : "drop",
-	    leases == CONF_LEASES_KEEP ? "drop" : "keep");
+	    lease_life(c, life, sizeof life));
 }
 
 /* In both directions, these are keys of ROUTE's target. */

@@ -12,6 +12,14 @@
 /* The most keys in one request. */
 #define READ_KEYS ((size_t)128)
 
+bool cutover_carries_data(const struct cutover *c)
+{
+	const struct route_env *env = route_env_of(c->live->route);
+
+	return c->st.order.kind == CUTOVER_PLANNED &&
+	       env->leases.policy.holder == HOLDER_NAMED_LEASE;
+}
+
 static void end_round(struct cutover *c)
 {
 	struct cutover_leases *l = &c->leases;

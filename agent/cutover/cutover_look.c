@@ -267,8 +267,10 @@ static void note_page(struct cutover *c, const struct store_page *page)
 	for (size_t i = 0; i < page->n; i++) {
 		const struct store_pair *p = &page->pairs[i];
 
-		if ((p->leased || p->other_lease) &&
-		    filter_pass(conf, p->key)) {
+		if (lease_is_data(p) && cutover_carries_data(c)) {
+			(void)key_table_add(&c->carried, p->key);
+		} else if ((p->leased || p->other_lease) &&
+			   filter_pass(conf, p->key)) {
 			cutover_add_key(&c->st.clients, p->key, NULL);
 		}
 		if (c->st.order.kind == CUTOVER_REJOIN) {

@@ -84,6 +84,9 @@ static const struct cutover_stage failover_stages[] = {
     {CUTOVER_LOOK,   AWAITS, failover_preview_counters, end_dry_run},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_check_force},
     {CUTOVER_SWITCH, AWAITS, failover_begin_switch,  failover_check_switch},
+    {CUTOVER_SWITCH, AWAITS, failover_begin_listing, failover_check_listing},
+    {CUTOVER_SWITCH, POLLS,  NULL,                   failover_save_data},
+    {CUTOVER_SWITCH, POLLS,  failover_begin_release, failover_await_release},
     {CUTOVER_SWITCH, AWAITS, failover_begin_counters, cutover_succeed},
 };
 

@@ -146,6 +146,7 @@ void cutover_begin_freeze(struct cutover *c)
 	if (q->freeze_ms == 0) {
 		q->freeze_ms = q->heard_ms = q->client_ms = cutover_now(c);
 		route_hear(c->live->route, on_heard, c);
+		route_env_of(c->live->route)->watch.expiring = &c->carried;
 	}
 }
 

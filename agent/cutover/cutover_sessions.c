@@ -1,9 +1,7 @@
-/* cutover_sessions.c: does the old store grant the lock (`ha`) and the lease
- * (`leases: keep`) of the route that runs afterwards? The keeper has tried to
+/* cutover_sessions.c: does the old store grant the lock (`ha`) of the
+ * route that runs afterwards? The keeper has tried to
  * write below the meta prefix there, and cutover_look.c in the tree. */
 #include "agent/cutover/cutover_int.h"
-#include "agent/route/route_lease.h"
-#include "agent/upkeep/lease.h"
 #include "store/base/point.h"
 
 /* After this time, the next route asks although this one has no answer. */
@@ -57,19 +55,6 @@ static void try_lock(struct cutover *c, const struct conf_route *next)
 	kv_free(uri);
 }
 
-static void try_lease(struct cutover *c, const struct conf_route *next)
-{
-	struct session_trial *t = &c->sessions.lease;
-	struct leases_flags flags;
-
-	if (leases_open_flags(c->agent->p.registry, next, &flags, &t->err) ==
-		KV_OK &&
-	    open_store(c, t, next->target, flags.target)) {
-		t->ttl_ms = leases_ttl_ms(next);
-		session_trial_start(t, &c->scope);
-	}
-}
-
 void cutover_begin_sessions(struct cutover *c)
 {
 	/* A lock in a file needs only the right to write, which the keeper has
@@ -86,24 +71,18 @@ void cutover_begin_sessions(struct cutover *c)
 	if (next.ha_ttl_ms != 0 && !is_file) {
 		try_lock(c, &next);
 	}
-	if (next.leases == CONF_LEASES_KEEP) {
-		try_lease(c, &next);
-	}
 	conf_route_clear(&next);
 }
 
 enum cutover_result cutover_await_sessions(struct cutover *c)
 {
-	bool are_known = session_trial_has_result(&c->sessions.lock) &&
-			 session_trial_has_result(&c->sessions.lease);
-
-	return are_known ? CUTOVER_PROCEED : CUTOVER_WAIT;
+	return session_trial_has_result(&c->sessions.lock) ? CUTOVER_PROCEED
+							   : CUTOVER_WAIT;
 }
 
 void cutover_end_sessions(struct cutover *c)
 {
 	session_trial_end(&c->sessions.lock);
-	session_trial_end(&c->sessions.lease);
 }
 
 static const char *advice_for(const struct cutover *c, const struct kv_err *err)
@@ -135,25 +114,12 @@ static enum cutover_result refuse_lock(struct cutover *c,
 	    cutover_old_label(&c->st), err->text, advice_for(c, err));
 }
 
-/* The switch itself needs no lease. The route would wait for one afterwards, as
- * it does for the right to write. */
-static void note_no_lease(struct cutover *c, const struct kv_err *err)
-{
-	cutover_find(c, FINDING_RIGHTS, 1,
-		     "with `leases: keep`, route %s needs a lease at %s: %s%s",
-		     c->st.to, cutover_old_label(&c->st), err->text,
-		     advice_for(c, err));
-}
-
 enum cutover_result cutover_check_sessions(struct cutover *c)
 {
 	const struct cutover_sessions *s = &c->sessions;
 
 	if (s->lock.err.status != KV_OK) {
 		return refuse_lock(c, &s->lock.err);
-	}
-	if (s->lease.err.status != KV_OK && c->st.rights != CUTOVER_DENIED) {
-		note_no_lease(c, &s->lease.err);
 	}
 	return CUTOVER_PROCEED;
 }

@@ -21,6 +21,7 @@ void cutover_begin_compare(struct cutover *c)
 	c->adopt->since = cut == NULL ? 0 : cut->row.source_index;
 	c->adopt->unfit = c->st.order.back ? &c->former.unfit : NULL;
 	c->adopt->preview = preview;
+	c->adopt->carried = cutover_carries_data(c) ? &c->carried : NULL;
 	c->adopt->compares_until = c->st.index;
 	if (cutover_next_conf(c, &conf, &err) != KV_OK) {
 		cutover_abort(c, CUTOVER_FAILED, "%s", err.text);

@@ -62,7 +62,10 @@ static void unlocked_cb(struct store_lock_req *req)
 
 static void lease_ended_cb(struct store_lease_req *req)
 {
-	close_store(req->data);
+	struct session_trial *t = req->data;
+
+	t->err = req->err;
+	close_store(t);
 }
 
 static void give_back(struct session_trial *t)
@@ -156,6 +159,7 @@ static void ask_for_lease(struct session_trial *t)
 {
 	t->lease = (struct store_lease_req){
 	    .ttl_ms = t->ttl_ms, .cb = leased_cb, .data = t};
+	memcpy(t->lease.id, t->session, strlen(t->session) + 1);
 	if (store_lease(t->store, &t->lease) != KV_OK) {
 		leased_cb(&t->lease);
 	}

@@ -1,5 +1,5 @@
-/* session_trial.h: finds out whether a store grants a lock or a lease, by
- * taking one and giving it back. */
+/* session_trial.h: takes a lock or a session, and gives it back. That shows
+ * whether a store grants the lock, or it ends a session of kvmirror's. */
 #ifndef KV_SESSION_TRIAL_H
 #define KV_SESSION_TRIAL_H
 
@@ -10,11 +10,12 @@ struct session_trial {
 	/* [in] Opened for this trial, which closes it. A shared store would not
 	 * do, as it can have only one lease. */
 	struct store *store;
-	/* [in] The lock's key, which the trial frees. NULL: try a lease. */
+	/* [in] The lock's key, which the trial frees. NULL: a session. */
 	char *lock_key;
-	uint32_t ttl_ms;   /* [in] */
-	struct kv_err err; /* out */
-	bool is_granted;   /* out, until session_trial_end() */
+	const char *session; /* [in] its ID, as in store_lease_req */
+	uint32_t ttl_ms;     /* [in] */
+	struct kv_err err;   /* out */
+	bool is_granted;     /* out, until session_trial_end() */
 
 	/* private */
 	struct scope_work running;
@@ -29,8 +30,12 @@ struct session_trial {
 /* The trial is work of the scope until its store is closed. Errors that may
  * pass are retried for a while. */
 void session_trial_start(struct session_trial *t, struct scope *scope);
-/* These two also take a trial that was never started. */
+/* These also take a trial that was never started. */
 bool session_trial_has_result(const struct session_trial *t);
+static inline bool session_trial_is_running(const struct session_trial *t)
+{
+	return scope_is_pending(&t->running);
+}
 /* Gives back what was granted. Canceling the scope does that, too. */
 void session_trial_end(struct session_trial *t);
 

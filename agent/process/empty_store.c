@@ -4,6 +4,7 @@
 #include <libgen.h>
 #include <unistd.h>
 
+#include "store/internal/backup.h"
 #include "store/internal/prefix_key.h"
 #include "store/store_ops.h"
 
@@ -150,5 +151,6 @@ int empty_open_as(const struct store_registry *known, struct sched *sched,
 		   ? open_uri(sched, "empty://here/prefix")
 		   : empty_open(sched);
 	((struct empty *)(*out)->impl)->named = named;
+	(*out)->caps.records_leases = store_keeps_backups(named);
 	return KV_OK;
 }

@@ -38,6 +38,13 @@ bool bare_fill(const struct merge_item *item, struct reconcile_in *in)
 	}
 	if (target_is_as_saved(item)) {
 		in->target.hash = item->row->hash;
+		if (item->row->leased && !in->target.leased) {
+			/* A listing of names may lack the lease. */
+			in->target.leased = true;
+			in->target.lease.ttl_s = item->row->lease.ttl_s;
+			in->target.lease.id =
+			    in->source.present ? item->row->lease.id : 0;
+		}
 		return true;
 	}
 	/* A key that only the target has, and that the source never had, is

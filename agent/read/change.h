@@ -32,6 +32,7 @@ static inline struct content change_content(const struct conf_route *conf,
 	}
 	content.unreadable = c->unreadable;
 	content.leased = c->leased;
+	content.lease = c->lease;
 	content.lacks_acl = c->lacks_acl;
 	content.acl_stamp = c->acl_stamp;
 	return content;

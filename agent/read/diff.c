@@ -20,6 +20,7 @@
 #include "store/internal/directories.h"
 #include "store/internal/page_nodes.h"
 
+#include "agent/rules/lease.h"
 #include "store/internal/source.h"
 #include "store/internal/znode_acl.h"
 
@@ -434,11 +435,33 @@ static void read_side(struct diff *d, enum stage stage)
 
 /* ---- the merge ------------------------------------------------------------*/
 
+static bool is_short(const struct store_pair *pair)
+{
+	return pair != NULL && pair->leased && lease_is_short(pair->lease);
+}
+
+/* Short keys come and go, and a single pass leaves them out. A folder has other
+ * leased keys as plain files. */
+static bool lease_excuses(const struct diff *d, const struct merge_item *item)
+{
+	const struct store_pair *source = item->source, *target = item->target;
+
+	if (!d->p.ignores_short) {
+		return false;
+	}
+	if (is_short(source != NULL ? source : target)) {
+		return true;
+	}
+	return source != NULL && source->leased && target != NULL &&
+	       !store_tells_leases(d->p.target) &&
+	       slice_eq(source->value, target->value);
+}
+
 /* Is this key of no interest? It is if the filter leaves it out or the source
  * may hide it; with `owned`, also if kvmirror is not responsible for it. */
 static bool is_left_out(const struct diff *d, const struct merge_item *item)
 {
-	if (item->outside || item->may_exist) {
+	if (item->outside || item->may_exist || lease_excuses(d, item)) {
 		return true;
 	}
 	if (!d->p.owned) {

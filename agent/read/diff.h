@@ -94,6 +94,8 @@ struct diff_params {
 	 * the ACL or counter of a prefix.
 	 */
 	bool with_unlisted;
+	bool
+	    ignores_short; /* leased keys and their copies; see rules/lease.h */
 	struct slice after; /* begin after this key; it is copied */
 	bool has_witnesses; /* with `owned`: see merge_params */
 	/* The comparison takes long: see merge_params for these four. */

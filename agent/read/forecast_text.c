@@ -170,14 +170,15 @@ static void describe_refused(struct forecast *f)
 static const char *lease_advice(enum conf_leases leases)
 {
 	if (leases == CONF_LEASES_KEEP) {
-		return "with --leases keep, the copies expire when kvmirror "
-		       "stops";
+		return "the copies expire too, and a single pass leaves out "
+		       "locks and registrations";
 	}
 	if (leases == CONF_LEASES_SKIP) {
 		return "--leases skip leaves such keys out";
 	}
-	return "a single pass makes such keys persistent; --leases skip leaves "
-	       "them out, and --follow deletes them when they end";
+	return "--leases drop makes such keys persistent; only --follow "
+	       "deletes "
+	       "them when they end";
 }
 
 static void describe_leases(struct forecast *f)

@@ -36,9 +36,8 @@ void made_persistent_text(const struct made_persistent *l,
 	(void)snprintf(
 	    text, cap,
 	    "%" PRIu64 " %s attached to a lease or session at the source, for "
-	    "example %s: a single pass makes %s at the target; "
-	    "%s leaves such keys out",
+	    "example %s: %s makes %s at the target",
 	    l->n, one ? "key is" : "keys are", l->key,
-	    one ? "it a persistent key" : "them persistent keys",
-	    conf_is_from_file(conf) ? "`leases: skip`" : "--leases skip");
+	    conf_is_from_file(conf) ? "`leases: drop`" : "--leases drop",
+	    one ? "it a persistent key" : "them persistent keys");
 }

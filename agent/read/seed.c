@@ -287,7 +287,6 @@ static void on_source_page(void *ctx, const struct store_page *page)
 
 	dropped_note_page(&s->dropped, page, true);
 	env_note_parents(s->env, page);
-	lease_warning_note_page(&s->env->lease_warning, page);
 	if (s->dry) {
 		forecast_add_page(s->forecast, page);
 	} else {

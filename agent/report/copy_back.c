@@ -120,8 +120,8 @@ char *copy_back_arguments(const struct agent_route *r, bool only_missing)
 		   !counters_are_kept(conf, r->source, r->target)) {
 		add_option(&line, "--counters", "names");
 	}
-	if (conf->leases != CONF_LEASES_DROP) {
-		add_option(&line, "--leases", "skip"); /* revive no locks */
+	if (conf->leases == CONF_LEASES_SKIP) {
+		add_option(&line, "--leases", "skip");
 	}
 	if (conf->meta_prefix != NULL) {
 		add_option(&line, "--meta-prefix", conf->meta_prefix);

@@ -291,6 +291,11 @@ static void add_failover(json_t *object, const struct cutover_status *st)
 		report_keys(object, "held", &st->facts.held);
 		report_keys(object, "quarantined", &st->facts.quarantined);
 		report_keys(object, "expiring", &st->facts.expiring);
+		json_add_uint(object, "expiring_data", st->facts.expiring_data);
+		if (st->is_saved) {
+			json_add_text(object, "saved_file", st->saved_file);
+			json_add_uint(object, "saved_keys", st->saved);
+		}
 		json_add_bool(object, "was_primary", st->was_primary);
 		json_add_bool(object, "was_mirror", st->was_mirror);
 		add_count(object, &st->count);
@@ -312,7 +317,8 @@ static void add_failover(json_t *object, const struct cutover_status *st)
 	}
 }
 
-/* The command that copies a rejoin's saved values to the primary. */
+/* The command that copies saved values to the primary. Those of a rejoin have
+ * the old store's names. */
 static void add_restore(json_t *object, const struct agent_route *r,
 			const struct cutover_status *st)
 {
@@ -321,7 +327,8 @@ static void add_restore(json_t *object, const struct agent_route *r,
 	struct bring_back mirror = {
 	    .source = to_source ? conf->source : conf->target,
 	    .target = to_source ? conf->target : conf->source,
-	    .escapes = conf->escape == CONF_ESCAPE_PERCENT,
+	    .escapes = conf->escape == CONF_ESCAPE_PERCENT &&
+		       st->order.kind == CUTOVER_REJOIN,
 	    .is_stateless = true};
 	char *command =
 	    bring_back_command(&mirror, BRING_BACK_TO_SOURCE, st->saved_file);

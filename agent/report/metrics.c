@@ -38,6 +38,7 @@ enum shown_reason {
 	SHOWN_UNREADABLE,
 	SHOWN_DENIED,
 	SHOWN_ACL,
+	SHOWN_LEASE,
 	SHOWN_PARENT,
 	SHOWN_OTHER,
 	SHOWN_REASONS
@@ -160,6 +161,7 @@ static const struct row rows[] = {
 	NEXT("reason=\"unreadable\"", quarantine[SHOWN_UNREADABLE]),
 	NEXT("reason=\"denied\"", quarantine[SHOWN_DENIED]),
 	NEXT("reason=\"acl\"", quarantine[SHOWN_ACL]),
+	NEXT("reason=\"lease\"", quarantine[SHOWN_LEASE]),
 	NEXT("reason=\"parent\"", quarantine[SHOWN_PARENT]),
 	NEXT("reason=\"other\"", quarantine[SHOWN_OTHER]),
 	FIRST("changes_total", COUNTER, "Keys put or deleted at the target, "
@@ -291,6 +293,7 @@ static void fill(struct figures *f, const struct agent_route *r)
 	f->quarantine[SHOWN_UNREADABLE] = st.classes[STATE_CLASS_UNREADABLE];
 	f->quarantine[SHOWN_DENIED] = st.classes[STATE_CLASS_DENIED];
 	f->quarantine[SHOWN_ACL] = st.classes[STATE_CLASS_ACL];
+	f->quarantine[SHOWN_LEASE] = st.classes[STATE_CLASS_LEASE];
 	f->quarantine[SHOWN_PARENT] = st.classes[STATE_CLASS_PARENT];
 	f->quarantine[SHOWN_OTHER] = st.classes[STATE_CLASS_OTHER];
 	f->verify = st.verify;

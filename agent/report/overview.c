@@ -271,7 +271,6 @@ static void add_warnings(json_t *overview, const json_t *r, const char *label)
 		add_warning(overview, label, json_text_of(r, members[i]));
 	}
 	add_dropped_warning(overview, r, label);
-	add_warning(overview, label, json_text_of(r, "leases_warning"));
 }
 
 /* ---- the member ---- */

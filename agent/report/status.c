@@ -57,7 +57,6 @@ static void add_counts(json_t *object, const struct route_status *s)
 	json_add_text(object, "no_keys_reason", route_no_keys_warning(s));
 	add_number(object, "held_keys", s->held_keys);
 	report_dropped(object, &s->dropped);
-	json_add_text(object, "leases_warning", s->lease_warning);
 }
 
 /* Scripts pass the id of a hold back as they got it: as a text it survives

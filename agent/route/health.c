@@ -151,6 +151,8 @@ static void find_gaps(const struct route_status *s, uint64_t now_ms,
 	find(h, s->quarantine > 0, HEALTH_DEGRADED, 0,
 	     "%" PRIu64 " key%s in quarantine", KEYS(s->quarantine));
 	find(h, s->unlisted != NULL, HEALTH_DEGRADED, 0, "%s", s->unlisted);
+	find(h, s->checks_listed, HEALTH_DEGRADED, 0,
+	     "keys that could not be copied are being tried again");
 	find(h, s->owes_audit, HEALTH_DEGRADED, 0,
 	     "keys that the source had hidden are still being checked");
 	find(h, s->conflicts_open > s->overridden, HEALTH_DEGRADED, 0,

@@ -131,10 +131,11 @@ struct route_status {
 	 * persistent keys at the target, see made_persistent.h. */
 	uint64_t made_persistent;
 	char made_persistent_text[KV_ERR_TEXT_MAX];
-	uint64_t skipped; /* by the last scan, because of `leases: skip` */
+	uint64_t skipped; /* leased keys that the last scan has left out */
+	/* A comparison has emptied the quarantine, and has yet to end. */
+	bool checks_listed;
 	struct state_dropped dropped; /* attributes that are not copied */
 	bool is_session_overfull;     /* see context/keys/session.h */
-	const char *lease_warning;    /* or NULL */
 	struct state_replaced replaced;
 	uint64_t saved_values; /* of those, since the start */
 	uint64_t would_save;   /* the same of a dry run */

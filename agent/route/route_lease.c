@@ -1,29 +1,32 @@
-/* route_lease.c: what the setting `leases` needs: which stores can do it,
- * how they are opened, and which routes may have it. */
+/* route_lease.c: how the two stores of a route are opened, and which routes may
+ * have which setting of `leases`. */
 #include "agent/route/route_lease.h"
 
-#include "agent/upkeep/lease.h"
 #include "store/internal/backup.h"
 #include "store/internal/directories.h"
+#include "store/internal/leases.h"
 
-static bool conf_keeps(const struct conf_route *conf)
+static struct leases_flags
+flags_for_leases(const struct store_registry *registry,
+		 const struct conf_route *conf)
 {
-	return conf->leases == CONF_LEASES_KEEP;
-}
+	const unsigned keeps = STORE_LEASES | STORE_MIRRORS_LEASES;
+	struct store_lease_support can =
+	    store_lease_support(registry, conf->source, conf->target);
+	struct leases_flags flags = {};
 
-/* ---- what `leases: keep` and `skip` need ---- */
-
-int leases_check(const struct store_registry *registry,
-		 const struct conf_route *conf, struct kv_err *err)
-{
-	int rv = !conf_keeps(conf) ? KV_OK
-				   : store_leases_check(registry, conf->source,
-							conf->target, err);
-
-	return rv != KV_BAD_ARGUMENT
-		   ? rv
-		   : kv_wrap(err,
-			     "leases: keep is not possible here, use drop");
+	if (conf->leases == CONF_LEASES_SKIP) {
+		flags.source = STORE_LEASES | STORE_HELD_IS_LEASED;
+	}
+	if (conf->leases != CONF_LEASES_KEEP || !can.source_shows) {
+		return flags;
+	}
+	/* A folder that is followed gets every key as a plain file. */
+	if (can.target_holds || conf->is_once || conf->is_file_pass) {
+		flags.source = keeps | STORE_LEASE_TTLS;
+		flags.target = keeps;
+	}
+	return flags;
 }
 
 /* What a URI says about which znodes are keys. */
@@ -62,9 +65,6 @@ int leases_open_flags(const struct store_registry *registry,
 	    store_attrs_flag(registry, conf->source, conf->target, &both, err);
 
 	if (rv == KV_OK) {
-		rv = leases_check(registry, conf, err);
-	}
-	if (rv == KV_OK) {
 		rv = read_znodes(conf->source, &source, err);
 	}
 	if (rv == KV_OK) {
@@ -77,15 +77,13 @@ int leases_open_flags(const struct store_registry *registry,
 	} else if (both == STORE_ATTRS) {
 		both |= STORE_DIRECTORIES;
 	}
-	both |= conf_keeps(conf) ? STORE_LEASES : 0;
 	both |= conf->prefix_value == CONF_PREFIX_VALUE_COPY
 		    ? STORE_PREFIX_VALUE
 		    : 0;
-	flags->source = both | (conf->leases == CONF_LEASES_SKIP
-				    ? STORE_LEASES | STORE_HELD_IS_LEASED
-				    : 0);
+	*flags = flags_for_leases(registry, conf);
+	flags->source |= both;
 	/* The route must find again what it has written. */
-	flags->target =
+	flags->target |=
 	    both | STORE_PURGES_OWN_PARENTS |
 	    (conf->way_back ? STORE_WAY_BACK : 0) |
 	    (target.some_data || target.no_ephemerals ? STORE_HIDDEN : 0);
@@ -97,31 +95,6 @@ int leases_open_flags(const struct store_registry *registry,
 				  err);
 }
 
-int leases_check_params(const struct route_params *p, struct kv_err *err)
-{
-	const struct conf_route *conf = p->conf;
-
-	if (!conf_keeps(conf)) {
-		return KV_OK;
-	}
-	if (!store_tells_leases(p->source) ||
-	    !store_capabilities(p->target)->leases) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "leases: keep needs a source that reports which "
-			       "keys are leased, and a target that can attach "
-			       "keys to a lease; use leases: drop");
-	}
-	if (!p->follow && !p->dry_run && p->adopt == NULL) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "leases: keep needs an agent that keeps running (run, or "
-		    "sync --follow): the leased keys would vanish %u s after "
-		    "this command exits; use leases: drop",
-		    leases_ttl_ms(conf) / 1000);
-	}
-	return KV_OK;
-}
-
 int leases_check_pair(const struct conf_route *a, const struct conf_route *b,
 		      struct kv_err *err)
 {
@@ -129,15 +102,8 @@ int leases_check_pair(const struct conf_route *a, const struct conf_route *b,
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "routes %s and %s are a pair, and a pair cannot "
 			       "skip leased keys: the other direction would "
-			       "treat them as deleted; use leases: drop",
+			       "treat them as deleted; exclude them instead",
 			       a->name, b->name);
 	}
-	if (!conf_keeps(a) && !conf_keeps(b)) {
-		return KV_OK;
-	}
-	return kv_fail(err, KV_BAD_ARGUMENT,
-		       "routes %s and %s are a pair, and a pair cannot keep "
-		       "leases: a key that expired on one side would look the "
-		       "same as one that was deleted there; use leases: drop",
-		       a->name, b->name);
+	return KV_OK;
 }

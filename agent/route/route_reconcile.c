@@ -129,6 +129,15 @@ static void submit(struct route *r, void (*work)(void *ctx),
 
 void route_begin_prepare(struct route *r)
 {
+	bool has_listed =
+	    r->env.lists.quarantine > 0 ||
+	    filter_log_unlisted(&r->seed.filters, &r->env) != NULL;
+
+	r->scan.has_emptied_lists = r->scan.has_emptied_lists || has_listed;
+	/* The scan finds these out again. */
+	r->env.leases.doubts_copies = false;
+	r->env.leases.left_out = 0;
+	position_set_lacks_leased(&r->env, false);
 	auditor_note_listing(&r->auditor);
 	env_limit(&r->env, true);
 	copy_begin(&r->copy);
@@ -446,7 +455,7 @@ static void end_reconcile(struct route *r)
 		    : scout_covers(&r->scout, seed_source_low(&r->seed)),
 	    watched || (seed_source_is_one(&r->seed) && !r->scout.found),
 	    r->scan.run == r->check.source.run ? r->scan.run : 0);
-	r->env.leases.fresh = false;
+	r->scan.has_emptied_lists = false;
 	r->seed.has_new_filters = false;
 	r->restart.reconciles = false;
 	r->scan.has_begun_again = false;

@@ -188,7 +188,8 @@ static uint64_t reported_lag_ms(const struct route *r)
 bool route_looks_for_hidden(const struct route *r)
 {
 	return auditor_need(&r->auditor) != AUDIT_REGULAR ||
-	       !hidden_has_looked(&r->hidden) || !room_has_tried(&r->room);
+	       !hidden_has_looked(&r->hidden) || !room_has_tried(&r->room) ||
+	       (r->p.follow && !vanished_has_checked(&r->vanished));
 }
 
 void route_status(const struct route *r, struct route_status *out)
@@ -218,7 +219,8 @@ void route_status(const struct route *r, struct route_status *out)
 				     out->made_persistent_text,
 				     sizeof out->made_persistent_text);
 	}
-	out->skipped = r->seed.skipped;
+	out->skipped = r->seed.skipped + r->env.leases.left_out;
+	out->checks_listed = r->scan.has_emptied_lists;
 	out->forecast = r->seed.forecast;
 	out->unlisted = filter_log_unlisted(&r->seed.filters, &r->env);
 	out->looks_for_hidden = route_looks_for_hidden(r);
@@ -227,7 +229,6 @@ void route_status(const struct route *r, struct route_status *out)
 	out->restored = restore_result(&r->files.restore);
 	out->dropped = r->env.pos.cp.dropped;
 	out->is_session_overfull = session_is_overfull(&r->env.session);
-	out->lease_warning = lease_warning_text(&r->env.lease_warning);
 	out->replaced = r->env.pos.cp.replaced;
 	out->doubt = r->env.pos.cp.doubt;
 	out->forgotten = replaced_forgotten(&r->env);

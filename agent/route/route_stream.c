@@ -143,7 +143,7 @@ void route_begin_follow(struct route *r)
 	prefix_watch_follow(&r->prefix);
 	/* A first copy has just read every key. */
 	if (r->restart.why_class != COUNT_WHY_FIRST_COPY) {
-		lease_warning_look(&r->env.lease_warning);
+		vanished_follow(&r->vanished);
 	}
 	backup_follow(&r->files.backup);
 	room_follow(&r->room, r->previous == STAGE_FINISH);
@@ -324,8 +324,6 @@ void route_stream_init(struct route *r)
 	follow_init(&r->follow, &r->env, r);
 	r->follow.dropped = &r->seed.dropped;
 	if (r->p.follow) {
-		r->env.lease_warning.env = &r->env;
-		r->env.lease_warning.scope = &r->run;
 	}
 	r->follow.ready = on_ready;
 	r->follow.asked = r->p.follow ? on_asked : NULL;

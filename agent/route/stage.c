@@ -4,13 +4,13 @@
 
 static enum route_stage after_load(const struct stage_facts *f)
 {
-	if (f->paused && !f->needs_lease) {
-		return STAGE_PAUSED;
+	/* The copies would vanish if nobody renewed their session, so that
+	 * depends neither on the source nor on a pause. */
+	if (f->needs_lease) {
+		return f->has_new_address ? STAGE_RECOGNIZE : STAGE_LEASE;
 	}
-	/* The keys on a lease would vanish if nobody renewed it, and the source
-	 * may be down. */
-	if (f->paused && !f->has_new_address) {
-		return STAGE_LEASE;
+	if (f->paused) {
+		return STAGE_PAUSED;
 	}
 	return f->has_new_address ? STAGE_RECOGNIZE : STAGE_CHECK;
 }
@@ -27,11 +27,8 @@ static enum route_stage after_audit(const struct stage_facts *f)
 
 static enum route_stage after_check(const struct stage_facts *f)
 {
-	if (f->needs_lease) {
-		return STAGE_LEASE;
-	}
 	if (f->paused) {
-		return STAGE_PAUSED; /* it only needed its lease */
+		return STAGE_PAUSED;
 	}
 	if (f->must_save_replacement) {
 		return STAGE_WAIT;
@@ -56,6 +53,9 @@ static enum route_stage after_parents(const struct stage_facts *f)
 /* Each of these needs other kinds of store. */
 static enum route_stage after_single_pass(const struct stage_facts *f)
 {
+	if (f->owes_renewals) {
+		return STAGE_RENEW;
+	}
 	if (f->writes_backup) {
 		return STAGE_BACKUP;
 	}
@@ -85,8 +85,7 @@ static enum route_stage after_work(const struct stage_facts *f)
 	case STAGE_CHECK:
 		return after_check(f);
 	case STAGE_LEASE:
-		return f->paused && !f->needs_lease ? STAGE_PAUSED
-						    : STAGE_CHECK;
+		return f->paused ? STAGE_PAUSED : STAGE_CHECK;
 	case STAGE_TURN:
 		return STAGE_CHECK; /* the last check is out of date */
 	case STAGE_AUDIT:
@@ -127,6 +126,7 @@ static enum route_stage after_work(const struct stage_facts *f)
 			return STAGE_FOLLOW;
 		}
 		return after_single_pass(f);
+	case STAGE_RENEW:
 	case STAGE_BACKUP:
 	case STAGE_RESTORE:
 	case STAGE_COUNTERS:

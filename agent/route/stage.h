@@ -12,10 +12,9 @@
  * With the special cases (ACCESS only with a login or a ZooKeeper target):
  *
  *   WAIT -> LOAD -+-> PAUSED -> WAIT
- *                 +-> LEASE -> PAUSED
+ *                 +-> LEASE -> PAUSED or CHECK              (it has a session)
  *                 +-> RECOGNIZE -> WAIT                     (a new address)
- *                 `-> CHECK -+-> LEASE -> CHECK
- *                            +-> TURN -> CHECK
+ *                 `-> CHECK -+-> TURN -> CHECK
  *                            +-> COUNT -> DOUBT -> HELD    (it is in doubt)
  *                            +-> DOUBT -> WAIT             (after an upgrade)
  *                            +-> AUDIT -> ACCESS
@@ -23,7 +22,8 @@
  *                                        `-> PREPARE -> RECOVER -> WATCH -> SEED
  *
  *   SEED -> CATCHUP -> QUIET -> BACKLOG -> FINISH -+-> FOLLOW
- *                                                  +-> BACKUP --------------.
+ *                                                  +-> RENEW ---------------.
+ *                                                  +-> BACKUP --------------+
  *                                                  +-> RESTORE -------------+
  *                                                  `-> PARENTS -> COUNTERS -+-> RELEASE -> DONE
  *
@@ -48,8 +48,8 @@ enum route_stage {
 	STAGE_WAIT,	 /* after an error, or for the other route of a pair */
 	STAGE_LOAD,	 /* reads the state */
 	STAGE_RECOGNIZE, /* asks a store at a new address which one it is */
+	STAGE_LEASE,	 /* attaches to its session at the target */
 	STAGE_CHECK,	 /* checks the history of both stores */
-	STAGE_LEASE,	 /* gets the lease at the target */
 	STAGE_TURN,	 /* waits while other routes reconcile */
 	STAGE_AUDIT,	 /* is any source key older than its ledger row? */
 	STAGE_ACCESS,	 /* could everybody read the copies? */
@@ -63,6 +63,7 @@ enum route_stage {
 	STAGE_QUIET, /* the watch pauses; what it has read enters the backlog */
 	STAGE_BACKLOG, /* applies the deletes and the changes during the scan */
 	STAGE_FINISH,  /* saves the checkpoint of the reconcile */
+	STAGE_RENEW,   /* one-shot: renews the leases of its copies */
 	STAGE_BACKUP,  /* one-shot: saves its manifest in the target file */
 	STAGE_RESTORE, /* one-shot: restores the parents of a ZooKeeper */
 	STAGE_PARENTS, /* one-shot: gives the parents their ACLs */
@@ -98,10 +99,13 @@ struct stage_facts {
 	bool checks_access;
 	bool guards_parents;
 
-	bool has_new_address; /* the result of LOAD */
+	bool owes_renewals;
+
+	/* The results of LOAD. */
+	bool has_new_address;
+	bool needs_lease;
 
 	/* The results of CHECK. */
-	bool needs_lease;
 	bool must_save_replacement; /* LOAD has yet to save that a store was
 				       replaced */
 	bool is_in_doubt;

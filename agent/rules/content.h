@@ -17,8 +17,10 @@ struct content {
 			       route understand them */
 	bool unreadable;    /* the store does not let it be read: the content is
 			       unknown and cannot be carried */
-	bool leased;	/* the key goes when its lease ends; reported only with
-			   `leases: keep` */
+	bool leased; /* the key goes when its lease ends; reported only with
+			`leases: keep` */
+	struct key_lease
+	    lease;	/* the original's; neither compared nor hashed */
 	bool lacks_acl; /* these two are as in store_pair */
 	uint64_t acl_stamp;
 };
@@ -36,6 +38,7 @@ static inline struct content content_of_pair(const struct store_pair *p)
 
 	c.unreadable = p->unreadable;
 	c.leased = p->leased;
+	c.lease = p->lease;
 	c.lacks_acl = p->lacks_acl;
 	c.acl_stamp = p->acl_stamp;
 	return c;

@@ -164,19 +164,20 @@ static bool has_accepted_value(const struct reconcile_in *in)
 
 /* Does the stake show that another route has written the target's key, whose
  * hash would be `hash` there? A client may register itself with the same value,
- * so a row has to name the version too. An intent has none. */
+ * so a row or a hand-over has to name the version too. An open put has none. */
 static bool is_copy_of(const struct state_stake *s, const struct kv_hash *hash,
 		       const struct reconcile_in *in)
 {
 	struct store_version owned = {s->version_a, s->version_b};
 	/* A restored store gives out the same versions again. */
-	bool version_is_enough =
-	    s->has_unread_attrs && in->target_history == HISTORY_SAME;
+	bool is_handed = s->kind == STAKE_HANDED;
+	bool version_is_enough = (is_handed || s->has_unread_attrs) &&
+				 in->target_history == HISTORY_SAME;
 
-	if (s->rank == RANK_SELF) {
+	if (s->rank == RANK_SELF && !is_handed) {
 		return false;
 	}
-	if (s->kind == STAKE_OWNS) {
+	if (s->kind == STAKE_OWNS || is_handed) {
 		return store_version_eq(owned, in->target.version) &&
 		       (version_is_enough || kv_hash_eq(&s->hash, hash));
 	}

@@ -2,6 +2,8 @@
  * it. */
 #include "agent/rules/superseded.h"
 
+#include "agent/rules/lease.h"
+
 /* A reconcile takes the index from rows of an earlier history. */
 static bool is_of_this_history(struct superseded_route route, uint64_t index)
 {
@@ -207,7 +209,8 @@ static bool is_merely_doubted(struct superseded_route route,
 	       (in->row->kind == STATE_ROW_OWNED || is_kept(route, in->row));
 }
 
-/* Our leased copy of a key that is gone: nobody should bring a dead lock back.
+/* Our copy of a short leased key that is gone: nobody should bring a dead lock
+ * back.
  */
 static bool is_ended_lease(const struct reconcile_in *in)
 {
@@ -215,7 +218,7 @@ static bool is_ended_lease(const struct reconcile_in *in)
 		return false;
 	}
 	return in->row->kind == STATE_ROW_OWNED && in->row->leased &&
-	       is_value_of_row(in);
+	       lease_is_short(in->row->lease) && is_value_of_row(in);
 }
 
 enum save_need superseded_save_need(struct superseded_route route,

@@ -304,14 +304,14 @@ bool known_has_all_keys(const struct known *k)
 	 *   without our checkpoint;
 	 * - keys are quarantined, yielded, or left alone by a cutover: their
 	 *   indexes are not known;
-	 * - filters, or `leases: skip`, leave keys out;
+	 * - filters or leases leave keys out;
 	 * - a primary mark is never mirrored. */
 	return !has_mark_in_tree(k) && k->u->env->pair.reverse == NULL &&
 	       k->u->env->shared.n_others == 0 && cp->complete && cp->exact &&
 	       k->u->env->lists.quarantine == 0 &&
 	       k->u->env->lists.yielded == 0 && k->u->env->lists.left == 0 &&
 	       k->u->env->conf->leases != CONF_LEASES_SKIP &&
-	       k->u->env->conf->n_include == 0 &&
+	       !cp->lacks_leased && k->u->env->conf->n_include == 0 &&
 	       k->u->env->conf->n_exclude == 0;
 }
 

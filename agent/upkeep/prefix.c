@@ -103,7 +103,8 @@ static void see_batch(struct prefix_watch *p, const struct store_batch *batch)
 					    .value = c->value,
 					    .index = c->index,
 					    .unreadable = c->unreadable,
-					    .leased = c->leased});
+					    .leased = c->leased,
+					    .lease = c->lease});
 	} else if (c != NULL || batch->init) {
 		see(p, NULL);
 	}

@@ -86,14 +86,11 @@ static bool expects_deletes(const struct route_env *env)
 /* Is it normal that other clients delete such a key, or that it expires? */
 static bool may_vanish(const struct route_env *env, const struct state_row *row)
 {
-	bool is_kept =
-	    env->conf->leases == CONF_LEASES_KEEP && env->leases.exists;
 	bool may_be_container =
 	    containers_predates(containers_cut_index(env), row) &&
 	    containers_was_empty(env, row);
 
-	return expects_deletes(env) || may_be_container ||
-	       (row->leased && !is_kept);
+	return expects_deletes(env) || may_be_container || row->leased;
 }
 
 /* Does the route expect other writers, and deal with them in its own way? */
@@ -325,6 +322,11 @@ static void versions_cb(struct sample *read)
 		return;
 	}
 	for (size_t i = 0; i < t->n; i++) {
+		const struct sample_key *k = &read->keys[i];
+
+		if (k->finding == ROW_MISSING && k->row.leased) {
+			leases_doubt_copies(&t->env->leases);
+		}
 		t->keys[i] = judge_key(t, i);
 		if (i < t->sample.n &&
 		    t->keys[i].finding == DAMAGE_KEY_INTACT) {

@@ -26,7 +26,7 @@
 /* Fill it with zeros before its first use. */
 struct target_sample {
 	/* [in] */
-	const struct route_env *env;
+	struct route_env *env;
 	struct scope *scope;
 	const uint64_t *epoch; /* or NULL; as in struct named */
 	/* Or NULL. If another agent writes the target, this brings the state

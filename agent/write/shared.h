@@ -6,8 +6,8 @@
  *    Later routes yield: they keep a row of kind OVERRIDDEN, and write nothing.
  * 3. When the owner gives the key up, its commit hands the key to the next
  *    route, which reads both stores. The old value stays until then, unless
- *    it is a client's, has to be saved, is leased, or has attributes that the
- *    next route does not read: such a value is deleted first.
+ *    it is a client's, has to be saved, or is leased: such a value is deleted
+ *    first.
  * 4. After a crash or a lost answer, an open intent reserves its key until the
  *    write can no longer land. Then any route may read the target to see
  *    whether it did.

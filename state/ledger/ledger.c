@@ -35,7 +35,7 @@ static struct state_acl unpack_acl(struct slice bytes)
 
 static int64_t row_sum(int64_t route, const struct state_row *r)
 {
-	uint8_t bytes[72 + ACL_BYTES];
+	uint8_t bytes[88 + ACL_BYTES];
 	struct pack b = {.p = bytes};
 
 	pack_u64(&b, (uint64_t)route);
@@ -49,6 +49,10 @@ static int64_t row_sum(int64_t route, const struct state_row *r)
 		pack_u64(&b, r->revived_index);
 	}
 	pack_acl(&b, r->acl);
+	if (r->lease.id != 0 || r->lease.ttl_s != 0) {
+		pack_u64(&b, r->lease.id);
+		pack_u64(&b, r->lease.ttl_s);
+	}
 	return sum_of(slice_of(b.p, b.n));
 }
 
@@ -75,6 +79,7 @@ static void row_read(struct sql *q, int64_t route, struct state_row *row)
 	sum = sql_get_int(q);
 	row->leased = sql_get_int(q) != 0;
 	row->acl = unpack_acl(sql_get_blob(q));
+	row->lease = sql_get_lease(q);
 	row->revived_index = kind == STATE_ROW_REVIVED ? sql_get_u64(q) : 0;
 	if (sum != row_sum(route, row)) {
 		sql_stop(q, KV_BROKEN, "a ledger row has a wrong checksum");
@@ -211,6 +216,7 @@ static void bind_row(struct sql *q, int64_t route, const struct state_row *r)
 	sql_int(q, row_sum(route, r));
 	sql_int(q, r->leased ? 1 : 0);
 	sql_blob_copy(q, slice_of(acl.p, acl.n));
+	sql_lease(q, r->lease);
 	sql_u64(q, r->revived_index);
 	sql_int(q, route);
 	sql_blob(q, r->key);

@@ -58,6 +58,10 @@ struct state_row {
 	/* The key was put with a lease. When it is missing, the lease may have
 	 * ended. */
 	bool leased;
+	/* Only if the row is ours: the ID of the copy's lease, and the TTL of
+	 * the original's (agent/rules/lease.h). The ID is 0 once the original
+	 * is gone, so that the lease is not renewed for this key. */
+	struct key_lease lease;
 	/* Index of the source's change that the target shows. More than 63 bits
 	 * are refused with KV_BAD_ARGUMENT. */
 	uint64_t source_index;
@@ -172,11 +176,6 @@ int state_ledger_ends(struct state *st, int64_t route, size_t n,
 		      struct arena *arena, struct state_row **rows,
 		      size_t *found, struct kv_err *err) KV_MUSTCHECK;
 
-/* Reads all leased rows that are ours. */
-int state_ledger_leased(struct state *st, int64_t route, struct arena *arena,
-			struct state_row **rows, size_t *n,
-			struct kv_err *err) KV_MUSTCHECK;
-
 /* Counts the rows that are ours or yielded. */
 int state_ledger_count(struct state *st, int64_t route, uint64_t *n,
 		       struct kv_err *err) KV_MUSTCHECK;
@@ -199,6 +198,7 @@ struct state_intent {
 	 * state_shared). source_index is 0. `hash` is of the value that the
 	 * other route left at the target, or all zeros. */
 	bool to_reread;
+	uint64_t left_a, left_b; /* with it: that value's version, or zeros */
 	/* With `to_reread`: the other route has excluded the key, so the value
 	 * that it left is not superseded. */
 	bool is_excluded;

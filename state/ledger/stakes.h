@@ -48,7 +48,7 @@ struct state_stake {
 	bool is_excluded;    /* HANDED: see state_intent */
 	bool is_overridden;  /* WAITS: for a route, not a client */
 	int64_t intent_id;   /* 0 for a row */
-	uint64_t version_a, version_b; /* OWNS: of the target's key */
+	uint64_t version_a, version_b; /* OWNS, HANDED: of the target's key */
 	/* Set by the agent: the hash may include attributes that the route
 	 * which asks does not read. */
 	bool has_unread_attrs;
@@ -77,9 +77,10 @@ struct state_shared {
 	struct slice key;
 	bool owns; /* the route owns the key, so later routes yield it */
 	/* The route that is handed the key, or 0. It gets an intent
-	 * with `to_reread`, the hash `left` and `is_excluded`. */
+	 * with `to_reread`, the hash `left`, its version and `is_excluded`. */
 	int64_t next;
 	struct kv_hash left;
+	uint64_t left_a, left_b;
 	bool is_excluded;
 };
 

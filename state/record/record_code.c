@@ -20,6 +20,10 @@ static void each_row(struct coder *c, void *element)
 	code_u64(c, &x->version_b);
 	code_hash(c, &x->hash);
 	code_bool(c, &x->leased);
+	if (x->leased) {
+		CODE(c, x->lease.id, INT64_MAX);
+		CODE(c, x->lease.ttl_s, UINT32_MAX);
+	}
 	if (x->kind == STATE_ROW_REVIVED) {
 		code_u64(c, &x->revived_index);
 	}

@@ -66,7 +66,8 @@ static struct state_row claim_of(const struct state_row *row)
 	    .key = row->key,
 	    .kind = STATE_ROW_CLAIM,
 	    .hash = state_claim_hash(row->hash, row->version_a, row->version_b),
-	    .leased = row->leased};
+	    .leased = row->leased,
+	    .lease = row->lease};
 }
 
 /* Gets some rows of the file, which it may overwrite, and the journal's rows of

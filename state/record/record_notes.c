@@ -108,8 +108,10 @@ static struct state_row row_after(const struct state_row *before,
 		row.hash = intent->hash;
 		row.leased = intent->leased;
 		if (intent->versioned) {
-			row.acl =
-			    before->acl; /* or the note is not conclusive */
+			/* If they change, the row follows in a record. */
+			row.acl = before->acl;
+			row.lease =
+			    row.leased ? before->lease : (struct key_lease){};
 		}
 		infer_version(&row, before, intent, note);
 	}

@@ -147,6 +147,7 @@ int store_write(struct store *st, struct store_write *req)
 	memset(&req->origin, 0, sizeof req->origin);
 	req->out_of_turn = false;
 	req->settled = false;
+	req->lacks_lease = false;
 	rv = store_accepts(st, &req->err);
 	if (rv != KV_OK) {
 		return rv;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "store/calls/store_impl.h"
+#include "store/internal/leases.h"
 #include "store/internal/limits.h"
 #include "store/internal/prefix_key.h"
 
@@ -283,6 +284,11 @@ static int check_distinct(const struct store_write *req, struct kv_err *err)
 	return rv;
 }
 
+static bool has_lease(const struct store *st)
+{
+	return st->lease != NULL && !st->lease->ending;
+}
+
 static int check_op(const struct store *st, const struct store_op *op,
 		    size_t *bytes, struct kv_err *err)
 {
@@ -298,14 +304,14 @@ static int check_op(const struct store *st, const struct store_op *op,
 			       slice_print(op->key, text, sizeof text),
 			       st->ops->name);
 	}
-	if (put && op->leased && !st->caps.leases) {
+	if (put && store_op_needs_own_lease(st, op) && !st->caps.leases) {
 		return kv_fail(err, KV_CALL_NOT_SUPPORTED,
 			       "write: key %s is to be leased, and this %s "
 			       "store has no leases",
 			       slice_print(op->key, text, sizeof text),
 			       st->ops->name);
 	}
-	if (put && op->leased && (st->lease == NULL || st->lease->ending)) {
+	if (put && store_op_needs_own_lease(st, op) && !has_lease(st)) {
 		return kv_fail(err, KV_CANNOT_LOCK,
 			       "write: key %s is to be leased, and the store's "
 			       "lease is gone",

@@ -520,11 +520,6 @@ static int file_open(struct store *st, struct kv_err *err)
 	if (rv != KV_OK) {
 		return rv;
 	}
-	/* An export's leases cannot be kept, so the table lacks has_leases. But
-	 * their keys can be skipped. */
-	if ((st->flags & STORE_HELD_IS_LEASED) != 0) {
-		st->flags |= STORE_LEASES;
-	}
 	if (st->is_snapshot) {
 		return snapshot_open(st, err);
 	}
@@ -623,6 +618,7 @@ static const char *const view_options[] = {"lists", NULL};
 
 const struct store_ops store_file_ops = {
     .name = "file",
+    .shows_leases = true,
     .schemes = schemes,
     .options = options,
     .help = "an export, a configuration file or an etcd snapshot, as a source: "
@@ -652,6 +648,7 @@ const struct store_ops store_file_ops = {
 
 static const struct store_ops snapshot_ops = {
     .name = "file",
+    .shows_leases = true,
     .schemes = schemes,
     .options = options,
     .watch_size = SNAPSHOT_WATCH_SIZE,

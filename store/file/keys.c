@@ -286,6 +286,7 @@ int file_keys_read(const struct file_keys *k, struct store_pair *pair,
 	pair->version = version_of(p);
 	pair->other_lease = p->leased;
 	pair->leased = p->leased && store_tells_leases(k->store);
+	pair->lease.ttl_s = pair->leased ? KEY_LEASE_UNKNOWN : 0;
 	if (names_only) {
 		return KV_OK;
 	}

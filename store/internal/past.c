@@ -105,6 +105,7 @@ static void answer(struct past_watch *p, const struct store_pair *pair)
 		change->index = pair->index;
 		change->version = pair->version;
 		change->leased = pair->leased;
+		change->lease = pair->lease;
 		change->any_lease = pair->leased || pair->other_lease;
 	}
 	b->init = !p->has_started;

@@ -240,6 +240,7 @@ static void copy_attrs(struct watch *s, const struct store_pair *p,
 		       struct store_batch *b, struct store_change *c)
 {
 	c->leased = p->leased;
+	c->lease = p->lease;
 	if (drops_flags(s->r, p)) {
 		c->dropped = STORE_ATTR_FLAGS;
 	} else if (!store_attrs_set(&b->arena, &c->attrs, p->attrs)) {

@@ -207,6 +207,9 @@ int kvfile_commit(struct kvfile *f, struct kv_err *err)
 		rc = kvfile_prune_attrs(f);
 	}
 	if (rc == SQLITE_OK) {
+		rc = kvfile_prune_leases(f);
+	}
+	if (rc == SQLITE_OK) {
 		rc = POINT_FAILS("sqlite.commit")
 			 ? SQLITE_IOERR_FSYNC
 			 : kvfile_run(f, KVFILE_COMMIT, NULL);

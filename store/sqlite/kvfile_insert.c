@@ -4,7 +4,7 @@
  *
  * The result must be the same as that of single inserts. So there are no runs
  * where more happens for a key than one new row in kv_log: in a file with a
- * history, with attributes, or with a user's own triggers. */
+ * history, with attributes or leases, or with a user's own triggers. */
 #include "store/sqlite/kvfile_sql.h"
 
 /* SQLite copies the rows of a run to a temporary table. With larger values,
@@ -14,13 +14,13 @@
 static bool is_plain_file(const struct kvfile *f)
 {
 	return !f->has[SCHEMA_HISTORY] && !f->has[SCHEMA_ATTRS] &&
-	       !f->has_other_triggers;
+	       !f->has[SCHEMA_LEASES] && !f->has_other_triggers;
 }
 
 static bool is_plain_create(const struct store_op *op)
 {
 	return op->kind == STORE_OP_PUT && op->guard == STORE_GUARD_ABSENT &&
-	       op->attrs.n == 0 && op->value.n <= RUN_VALUE_MAX;
+	       op->attrs.n == 0 && !op->leased && op->value.n <= RUN_VALUE_MAX;
 }
 
 /* Do the operations create small values, in ascending order of their keys? */

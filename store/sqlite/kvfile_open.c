@@ -178,7 +178,10 @@ static bool has_tables_for(const struct kvfile *f, size_t stmt)
 	if (stmt >= KVFILE_KEEP_MS) {
 		return f->has[SCHEMA_HISTORY];
 	}
-	return stmt < KVFILE_ATTRS || f->has[SCHEMA_ATTRS];
+	if (stmt >= KVFILE_ATTRS) {
+		return f->has[SCHEMA_ATTRS];
+	}
+	return stmt < KVFILE_LEASE || f->has[SCHEMA_LEASES];
 }
 
 static int prepare_all(struct kvfile *f)

@@ -38,6 +38,24 @@ static int add_attrs(struct kvfile *f, sqlite3_stmt *row, struct arena *a,
 			       : kvfile_fail(f, rc, "reading attributes", err);
 }
 
+static int add_lease(struct kvfile *f, sqlite3_stmt *row, bool *leased,
+		     struct key_lease *lease, struct kv_err *err)
+{
+	int rc = kvfile_get_lease(f, row, leased, lease);
+
+	return rc == SQLITE_OK ? KV_OK
+			       : kvfile_fail(f, rc, "reading a lease", err);
+}
+
+/* Adds what the row of a put has beside its value. */
+static int complete_put(struct kvfile *f, sqlite3_stmt *row, struct arena *a,
+			struct store_change *put, struct kv_err *err)
+{
+	int rv = add_lease(f, row, &put->leased, &put->lease, err);
+
+	return rv == KV_OK ? add_attrs(f, row, a, &put->attrs, err) : rv;
+}
+
 /* ---- scan ---------------------------------------------------------------- */
 
 /* The stored form of a key or directory, with one more byte at the end. */
@@ -87,6 +105,7 @@ static int add_pair(struct kvfile *f, struct slice key, sqlite3_stmt *s,
 		    struct kv_err *err)
 {
 	struct store_pair *pair;
+	int rv;
 
 	if (sqlite3_errcode(f->h) == SQLITE_NOMEM) {
 		return no_memory(err);
@@ -101,7 +120,10 @@ static int add_pair(struct kvfile *f, struct slice key, sqlite3_stmt *s,
 	}
 	pair->index = (uint64_t)sqlite3_column_int64(s, 1);
 	pair->version.a = pair->index;
-	return value ? add_attrs(f, s, &page->arena, &pair->attrs, err) : KV_OK;
+	rv = add_lease(f, s, &pair->leased, &pair->lease, err);
+	return rv == KV_OK && value
+		   ? add_attrs(f, s, &page->arena, &pair->attrs, err)
+		   : rv;
 }
 
 static bool page_full(const struct store_page *page, uint32_t limit,
@@ -403,7 +425,7 @@ static int add_change(struct kvfile *f, struct slice key, sqlite3_stmt *s,
 	c->action = gone ? STORE_DELETE : STORE_SET;
 	c->index = (uint64_t)sqlite3_column_int64(s, 1);
 	c->version.a = gone ? 0 : c->index;
-	return gone ? KV_OK : add_attrs(f, s, &batch->arena, &c->attrs, err);
+	return gone ? KV_OK : complete_put(f, s, &batch->arena, c, err);
 }
 
 static size_t size_with_row(const struct store_batch *b, sqlite3_stmt *s)
@@ -500,7 +522,7 @@ static int add_present(struct kvfile *f, const struct store *st,
 	change->tx_end = true;
 	/* Changes up to here are contained in it. */
 	c->position = c->unit = head->index;
-	return add_attrs(f, s, &b->arena, &change->attrs, err);
+	return complete_put(f, s, &b->arena, change, err);
 }
 
 static int first_answer(struct kvfile *f, const struct store *st,

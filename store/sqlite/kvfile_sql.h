@@ -89,6 +89,17 @@ int kvfile_oldest(struct kvfile *f, uint64_t *revision) KV_MUSTCHECK;
 /* Removes the attrs that no revision needs any more. */
 int kvfile_prune_attrs(struct kvfile *f) KV_MUSTCHECK;
 
+/* ---- kvfile_leases.c ----------------------------------------------------- */
+
+/* The columns of `row` are a stored key and its revision. */
+int kvfile_get_lease(struct kvfile *f, sqlite3_stmt *row, bool *leased,
+		     struct key_lease *lease) KV_MUSTCHECK;
+/* Saves the lease of a put that was just done, if it has one. */
+int kvfile_put_lease(struct kvfile *f, struct slice key,
+		     const struct store_op *op) KV_MUSTCHECK;
+/* Removes the leases of versions that can no longer be read. */
+int kvfile_prune_leases(struct kvfile *f) KV_MUSTCHECK;
+
 /* ---- kvfile_span.c ------------------------------------------------------- */
 
 /* What the history covers. */

@@ -79,6 +79,7 @@ enum schema_part {
 	SCHEMA_ATTRS,
 	SCHEMA_ACCEPTS, /* it may get SCHEMA_ATTRS without being asked */
 	SCHEMA_MANIFESTS,
+	SCHEMA_LEASES,
 	SCHEMA_JUMPS, /* of the clock; only with SCHEMA_HISTORY */
 	SCHEMA_PARTS
 };

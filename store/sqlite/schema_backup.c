@@ -39,6 +39,25 @@ static const struct schema_object attrs[] = {
 	 "END"},
 };
 
+/* The lease that a key had at its server, for the version of the key with the
+ * revision `since`. `until` is the revision of the key's next change, or NULL.
+ * `ttl` is as in struct key_lease. */
+static const struct schema_object leases[] = {
+	{"kv_leases",
+	 "CREATE TABLE kv_leases(key BLOB NOT NULL, since INTEGER NOT NULL, "
+	 "until INTEGER, lease INTEGER NOT NULL, ttl INTEGER NOT NULL, "
+	 "PRIMARY KEY(key, since)) WITHOUT ROWID"},
+	{"kv_leases_ended",
+	 "CREATE INDEX kv_leases_ended ON kv_leases(until) "
+	 "WHERE until IS NOT NULL"},
+	{"kv_leases_changed",
+	 "CREATE TRIGGER kv_leases_changed AFTER INSERT ON kv_log BEGIN\n"
+	 " UPDATE OR ROLLBACK kv_leases SET until = NEW.revision\n"
+	 "  WHERE key = NEW.key AND until IS NULL AND since =\n"
+	 "  (SELECT max(since) FROM kv_leases WHERE key = NEW.key);\n"
+	 "END"},
+};
+
 /* This table only has to exist. */
 static const struct schema_object accepts[] = {
 	{"kv_accepts_attrs", "CREATE TABLE kv_accepts_attrs(unused)"},
@@ -109,5 +128,6 @@ const struct schema_objects schema_parts[SCHEMA_PARTS] = {
     [SCHEMA_ATTRS] = {attrs, KV_COUNT(attrs)},
     [SCHEMA_ACCEPTS] = {accepts, KV_COUNT(accepts)},
     [SCHEMA_MANIFESTS] = {manifests, KV_COUNT(manifests)},
+    [SCHEMA_LEASES] = {leases, KV_COUNT(leases)},
     [SCHEMA_JUMPS] = {jumps, KV_COUNT(jumps)},
 };

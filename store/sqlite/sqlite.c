@@ -281,6 +281,7 @@ static int sqlite_open(struct store *st, struct kv_err *err)
 	b->file.is_target = (st->flags & STORE_AS_TARGET) != 0;
 	b->file.view.pins = (st->flags & STORE_AS_SOURCE) != 0;
 	b->file.kept = store_kept(st);
+	b->file.tells_leases = store_tells_leases(st);
 	b->idle.fire = sqlite_idle_cb;
 	list_init(&b->waiting);
 	list_init(&b->lockers);
@@ -299,6 +300,7 @@ static int sqlite_open(struct store *st, struct kv_err *err)
 	}
 	atomic_fetch_add(&n_open_stores, 1);
 	set_caps(&st->caps);
+	st->caps.records_leases = b->file.tells_leases;
 	st->caps.read_only = b->file.view.on;
 	return KV_OK;
 
@@ -401,6 +403,7 @@ const struct store_ops store_sqlite_ops = {
     .backup = sqlite_backup,
     .peek = sqlite_peek,
     .has_prefix_slot = true,
+    .shows_leases = true,
     .changes = sqlite_changes,
     .unwatch = sqlite_unwatch,
     .write = sqlite_write,

@@ -89,7 +89,7 @@ fuzz_test(fuzz_consul_names ${FUZZ_RUNS} ${BASE} store/consul/read/consul_names.
 fuzz_test(fuzz_consul_txn ${FUZZ_RUNS} ${BASE} store/consul/client/consul_txn.c
   store/consul/client/consul_buf.c store/base/text/base64.c -ljansson)
 fuzz_test(fuzz_consul_session ${FUZZ_RUNS} ${BASE} store/consul/read/consul_session.c
-  store/consul/client/consul_buf.c store/base/text/base64.c -ljansson)
+  store/consul/client/consul_buf.c store/base/hash.c store/base/text/base64.c -ljansson -lxxhash)
 fuzz_test(fuzz_grpc_frame ${FUZZ_RUNS} ${BASE} store/etcd/client/grpc_frame.c
   store/base/protobuf.c)
 fuzz_test(fuzz_etcd_events 50000 ${BASE} store/calls/page.c

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "store/internal/holder.h"
+#include "store/internal/leases.h"
 
 /* ---- the server's -------------------------------------------------------- */
 
@@ -52,6 +53,35 @@ struct fake_lease *fake_lease_find(struct fake_world *w, uint64_t id)
 		return NULL;
 	}
 	return l;
+}
+
+struct fake_lease *fake_lease_named(struct fake_world *w, uint64_t name)
+{
+	struct fake_lease *l = w->leases;
+
+	while (l != NULL && l->name != name) {
+		l = l->next;
+	}
+	return l == NULL ? NULL : fake_lease_find(w, l->id);
+}
+
+struct key_lease fake_lease_of(const struct fake_world *w,
+			       const struct fake_rev *r)
+{
+	const struct fake_lease *l = w->leases;
+	uint8_t id = r->value.n < 2 ? 1 : r->value.p[r->value.n - 2];
+
+	while (l != NULL && l->id != r->lease) {
+		l = l->next;
+	}
+	if (l != NULL && l->name != 0) {
+		return (struct key_lease){l->name,
+					  (uint32_t)(l->ttl_ms / 1000)};
+	}
+	if (l != NULL) {
+		return (struct key_lease){.id = l->id};
+	}
+	return (struct key_lease){id, id == FAKE_LONG_LEASE ? 3600 : 0};
 }
 
 void fake_lease_renew(struct fake_lease *l)
@@ -129,6 +159,38 @@ static void end(struct fake_req *fr)
 
 	if (l != NULL) {
 		fake_lease_end(l);
+	}
+}
+
+static void serve_named(struct fake_world *w, enum store_leases_action action,
+			struct store_named_lease *named)
+{
+	struct fake_lease *l = fake_lease_named(w, named->id);
+
+	named->is_new = action == STORE_GRANT_LEASES && l == NULL;
+	if (named->is_new) {
+		l = fake_lease_new(w, named->ttl_s * UINT64_C(1000));
+		l->name = named->id;
+		FAKE_TRACE(w, "%s: new lease %llu", w->name,
+			   (unsigned long long)l->id);
+	} else if (action == STORE_RENEW_LEASES) {
+		named->ttl_s = l == NULL ? 0 : (uint32_t)(l->ttl_ms / 1000);
+		w->counts->leases_renewed++;
+	}
+	if (l != NULL && action == STORE_RENEW_LEASES) {
+		fake_lease_renew(l);
+	} else if (l != NULL && action == STORE_REVOKE_LEASES) {
+		fake_lease_end(l);
+	}
+}
+
+static void serve_all_named(struct fake_req *fr)
+{
+	struct store_leases *req =
+	    kv_container_of(fr->req, struct store_leases, req);
+
+	for (size_t i = 0; i < req->n; i++) {
+		serve_named(fr->fs->w, req->action, &req->leases[i]);
 	}
 }
 
@@ -246,6 +308,9 @@ void fake_lease_arrive(struct fake_req *fr)
 	} else if (w->sched->now_ms < w->denied_until_ms) {
 		w->counts->denied++;
 		fake_fail(fr, KV_DENIED, "credentials refused");
+	} else if (fr->req->kind == STORE_REQ_LEASES) {
+		serve_all_named(fr);
+		fake_answer(fr);
 	} else if (fr->req->kind == STORE_REQ_LOCK) {
 		lock_or_unlock(fr);
 		fake_answer(fr);

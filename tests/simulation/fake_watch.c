@@ -233,6 +233,9 @@ static struct store_change *add_change(const struct fake_watch *fw,
 	set = store_attrs_set(&b->arena, &c->attrs, attrs);
 	PRE(set);
 	c->leased = store_tells_leases(fw->fs->st) && fake_is_leased(whole);
+	if (c->leased) {
+		c->lease = fake_lease_of(fw->fs->w, r);
+	}
 	c->any_lease = fake_is_leased(whole);
 	c->unreadable = closed;
 	if (r->present && !closed) {

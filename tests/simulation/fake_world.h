@@ -68,6 +68,8 @@ struct fake_moment {
 struct fake_lease {
 	struct fake_world *w;
 	uint64_t id;
+	uint64_t
+	    name; /* with caps.named_leases: the ID that it was granted with */
 	uint64_t ttl_ms;
 	uint64_t until_ms; /* 0: it has ended */
 	struct slice lock; /* the directory of its lock; empty: it has none */
@@ -148,6 +150,7 @@ struct fake_faults {
 	X(leased_put)        \
 	X(leases_granted)    \
 	X(leases_attached)   \
+	X(leases_renewed)    \
 	X(leases_ended)      \
 	X(lease_missing)     \
 	X(leased_gone)       \
@@ -351,6 +354,9 @@ const struct fake_rev *fake_then(const struct fake_key *key,
 #define FAKE_LEASED '^'
 void fake_split(struct slice whole, struct slice *value, struct slice *attrs);
 bool fake_is_leased(struct slice whole);
+/* The byte before FAKE_LEASED is the ID of a client's lease. This one has a TTL
+ * of an hour, and the others show none. */
+#define FAKE_LONG_LEASE 'L'
 /* Do the agent's rights leave out the key at the moment? With kind.czxid, the
  * store then behaves as ZooKeeper: it lists the key as unreadable, but nothing
  * below it, and an open watch is silent about it. Otherwise it behaves as
@@ -409,6 +415,11 @@ void fake_contest_race(struct fake_world *w, const struct store_op *ops,
 struct fake_lease *fake_lease_new(struct fake_world *w, uint64_t ttl_ms);
 /* The one of that id, if it stands now; NULL: it does not. */
 struct fake_lease *fake_lease_find(struct fake_world *w, uint64_t id);
+/* The one that was granted with this ID; NULL as above. */
+struct fake_lease *fake_lease_named(struct fake_world *w, uint64_t name);
+/* What a client sees of the lease of a leased key. */
+struct key_lease fake_lease_of(const struct fake_world *w,
+			       const struct fake_rev *r);
 void fake_lease_renew(struct fake_lease *l);
 /* It ends, and its keys go: one transaction. */
 void fake_lease_end(struct fake_lease *l);

@@ -107,6 +107,15 @@ static bool keep_equal(struct fake_world *w, struct store_op *op)
 	return true;
 }
 
+/* The lease of a leased op, given that of the store; NULL: it has ended. */
+static struct fake_lease *lease_for(struct fake_world *w,
+				    const struct store_op *op, uint64_t lease)
+{
+	return w->kind.caps.named_leases && op->lease.id != 0
+		   ? fake_lease_named(w, op->lease.id)
+		   : fake_lease_find(w, lease);
+}
+
 static void perform(struct fake_world *w, struct store_op *op, uint64_t lease)
 {
 	struct fake_key *k;
@@ -116,7 +125,8 @@ static void perform(struct fake_world *w, struct store_op *op, uint64_t lease)
 	}
 	if (op->kind == STORE_OP_PUT) {
 		fake_put(w, op->key, whole_of(w, op), FAKE_AGENT);
-		fake_bind(w, op->key, op->leased ? lease : 0);
+		fake_bind(w, op->key,
+			  op->leased ? lease_for(w, op, lease)->id : 0);
 		w->counts->ops_put++;
 	} else {
 		fake_delete(w, op->key, FAKE_AGENT);
@@ -136,12 +146,13 @@ static void perform(struct fake_world *w, struct store_op *op, uint64_t lease)
 static bool has_no_lease(struct fake_world *w, struct store_op *ops, size_t n,
 			 uint64_t lease)
 {
-	bool leased = false;
+	bool lacks_one = false;
 
 	for (size_t i = 0; i < n; i++) {
-		leased |= ops[i].leased;
+		lacks_one |=
+		    ops[i].leased && lease_for(w, &ops[i], lease) == NULL;
 	}
-	if (!leased || fake_lease_find(w, lease) != NULL) {
+	if (!lacks_one) {
 		return false;
 	}
 	for (size_t i = 0; i < n; i++) {
@@ -649,9 +660,11 @@ void fake_write_arrive(struct fake_req *fr)
 {
 	struct fake_world *w = fr->fs->w;
 	struct store_write *req = write_of(fr);
+	uint64_t missing;
 	int status;
 
 	fake_land_overdue(w);
+	missing = w->counts->lease_missing;
 	if (must_wait(fr)) {
 		fake_req_after(fr, 1);
 		return;
@@ -676,6 +689,8 @@ void fake_write_arrive(struct fake_req *fr)
 	fr->at_server = true;
 	fake_origin(fr->fs, &req->origin);
 	if (status != KV_OK) {
+		req->lacks_lease = w->kind.caps.named_leases &&
+				   w->counts->lease_missing > missing;
 		(void)kv_fail(&req->err, status, "%s: refused", w->name);
 		fake_answer(fr);
 		fail_behind(fr);

@@ -322,11 +322,15 @@ static void join_surveys(struct job *j)
 static int open_store(struct job *j, const char *side, const char *uri,
 		      struct store **out)
 {
+	struct conf_route pass = *j->conf;
 	struct leases_flags flags;
-	int status =
-	    leases_open_flags(j->cli->registry, j->conf, &flags, &j->err);
+	int status;
 
+	/* Both stores have to show which keys are short. */
+	pass.is_file_pass = !pass.is_once;
+	status = leases_open_flags(j->cli->registry, &pass, &flags, &j->err);
 	if (status == KV_OK) {
+		flags.target |= STORE_LEASE_TTLS;
 		status =
 		    store_open(j->cli->registry, j->loop.sched, uri,
 			       out == &j->source ? flags.source : flags.target,
@@ -412,6 +416,8 @@ static int open_all(struct job *j)
 				 .owned = j->args->owned,
 				 .with_held = !keeps_deleted_keys(j),
 				 .with_outdated = true,
+				 .ignores_short =
+				     j->conf->leases == CONF_LEASES_KEEP,
 				 .with_unlisted = !j->args->owned,
 				 .worker = j->worker,
 				 .state = j->state,

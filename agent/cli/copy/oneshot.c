@@ -179,16 +179,25 @@ static int report_restore(const struct oneshot *o)
 /* A pass that resumes without a scan has no count. */
 static void report_skipped(const struct oneshot *o)
 {
+	bool is_file = conf_is_from_file(&o->conf);
 	char keys[SUMMARY_MAX];
 
-	if (o->last.skipped > 0) {
-		(void)cli_complain(
-		    CLI_OK, "%s: %s left out %s", o->command,
-		    conf_is_from_file(&o->conf) ? "`leases: skip`"
-						: "--leases skip",
-		    summary_count(keys, sizeof keys, o->last.skipped,
-				  "leased key", "leased keys"));
+	if (o->last.skipped == 0) {
+		return;
 	}
+	(void)summary_count(keys, sizeof keys, o->last.skipped, "leased key",
+			    "leased keys");
+	if (o->conf.leases == CONF_LEASES_SKIP) {
+		(void)cli_complain(CLI_OK, "%s: %s left out %s", o->command,
+				   is_file ? "`leases: skip`" : "--leases skip",
+				   keys);
+		return;
+	}
+	(void)cli_complain(CLI_OK,
+			   "%s: left out %s that would expire within a minute, "
+			   "such as locks; %s copies those too",
+			   o->command, keys,
+			   is_file ? "`kvmirror run`" : "--follow");
 }
 
 int oneshot_report(const struct oneshot *o)

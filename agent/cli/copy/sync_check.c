@@ -32,12 +32,6 @@ static int check_route(const struct conf_route *route,
 		    "the file has `ha`, which is for agents that keep running; "
 		    "use kvmirror run");
 	}
-	if (route->leases == CONF_LEASES_KEEP) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "with `leases: keep`, the copies of leased keys "
-			       "would vanish after a single pass; "
-			       "use kvmirror run, or `leases: skip`");
-	}
 	if (partner != NULL) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "it is a pair with route '%s', and a single "

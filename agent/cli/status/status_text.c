@@ -29,7 +29,6 @@ static void print_counts(struct out *o, const json_t *r)
 		 number(c, "puts"), number(c, "deletes"), number(c, "adopted"),
 		 number(c, "repaired"));
 	print_line(o, "  ", "warning", r, "attrs_dropped_reason");
-	print_line(o, "  ", "warning", r, "leases_warning");
 	status_print_left_out(o, r);
 	print_line(o, "  ", "warning", r, "no_keys_reason");
 	if (number(r, "held_keys") > 0) {

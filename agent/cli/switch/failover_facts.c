@@ -136,7 +136,13 @@ void failover_print_flaws(struct out *o, const json_t *c, const char *lead)
 	result_print_list(o, c, "quarantined",
 			  "%squarantined, so missing or out of date", lead);
 	result_print_list(o, c, "expiring",
-			  "%son kvmirror's own lease, and will expire", lead);
+			  "%sleased copies, which a failover deletes", lead);
+	if (json_number_of(c, "expiring_data") > 0) {
+		out_text(o,
+			 "%sof these, with a TTL above a minute, and saved "
+			 "first: %" PRIu64 "\n",
+			 lead, json_number_of(c, "expiring_data"));
+	}
 }
 
 static void print_created(struct out *o, const json_t *c, const char *store,

@@ -139,7 +139,7 @@ int failover_show(struct out *o, const struct cli_args *args, json_t *c)
 	} else {
 		print_lines(o, args, c);
 	}
-	if (args->rejoin) {
+	if (args->rejoin || result_has(c, "kind", "failover")) {
 		saved_values_print(o, c, true);
 	}
 	if (code == CLI_OK || args->json) {

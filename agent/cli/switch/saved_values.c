@@ -40,7 +40,15 @@ void saved_values_print(struct out *o, const json_t *c, bool is_final)
 
 	out_flush(o);
 	(void)summary_count(values, sizeof values, saved, "value", "values");
-	if (!result_has(c, "kind", "forget")) {
+	if (result_has(c, "kind", "failover")) {
+		if (saved > 0) {
+			out_text(&err,
+				 "Saved %s whose TTL was above a minute. To "
+				 "bring them back, as keys that never "
+				 "expire:\n      %s --conflict target-wins\n",
+				 values, json_text_of(c, "restore"));
+		}
+	} else if (!result_has(c, "kind", "forget")) {
 		if (!result_has(c, "restore", "")) {
 			out_text(&err, "Saved %s of %s.\n", values,
 				 result_old_store(c));

@@ -1,7 +1,7 @@
 /* session.h: with `leases: keep`, the keys on the route's ZooKeeper session,
  * whose paths must stay within a limit (store/internal/session_limit.h).
  *
- *   the route loads its state --> they are counted (upkeep/session_count.h)
+ *   the route loads its state --> they are counted (session_count.h)
  *   a leased put is due --> it reserves room, or waits in quarantine
  *   its item is saved --> the key is on the session, or the room is free again
  *

@@ -10,8 +10,6 @@
 #include "state/summary.h"
 #include "store/base/text/shell_word.h"
 
-#define PAGE 1000
-
 static const struct state_cut *cut_row_of(const struct cutover *c)
 {
 	return &agent_find_cut_row(c->agent, c->name)->row;
@@ -212,36 +210,6 @@ enum cutover_result failover_check_rival(struct cutover *c)
 
 /* ---- what the state knows of the new primary ---- */
 
-static int list_leased(struct state *st, int64_t route,
-		       struct cutover_keys *out, struct kv_err *err)
-{
-	struct slice after = slice_str("");
-	struct arena pages[2];
-	size_t n = PAGE;
-	int status = KV_OK;
-
-	arena_init(&pages[0]);
-	arena_init(&pages[1]);
-	for (size_t at = 0;
-	     status == KV_OK && n == PAGE && out->n < CUTOVER_LISTED;
-	     at = 1 - at) {
-		struct state_row *rows;
-
-		arena_reset(&pages[at]); /* `after` is in the other one */
-		status = state_ledger_page(st, route, after, PAGE, &pages[at],
-					   &rows, &n, err);
-		for (size_t i = 0; status == KV_OK && i < n; i++) {
-			after = rows[i].key;
-			if (rows[i].leased) {
-				cutover_add_key(out, after, NULL);
-			}
-		}
-	}
-	arena_free(&pages[0]);
-	arena_free(&pages[1]);
-	return status;
-}
-
 /* These entries of the quarantine are no keys. */
 static int list_counters(struct state *st, const struct state_summary *s,
 			 struct arena *arena, struct failover_facts *f,
@@ -288,12 +256,8 @@ static int list_facts(struct state *st, const struct state_summary *s,
 					NULL);
 		}
 	}
-	if (status == KV_OK && s->leased > 0) {
-		status = list_leased(st, s->route, &f->expiring, err);
-	}
 	f->held.n = s->held;
 	f->quarantined.n = s->quarantine;
-	f->expiring.n = s->leased;
 	return status == KV_OK ? list_counters(st, s, arena, f, err) : status;
 }
 
@@ -307,7 +271,8 @@ static void facts_work(void *ctx)
 	struct arena arena = {0};
 
 	if (state_summary_of(st, c->st.from, &arena, &s, NULL) == KV_OK &&
-	    s != NULL && list_facts(st, s, &arena, f, NULL) == KV_OK) {
+	    s != NULL && list_facts(st, s, &arena, f, NULL) == KV_OK &&
+	    failover_list_expiring(c, s->route, f) == KV_OK) {
 		const struct state_checkpoint *cp = &s->checkpoint;
 
 		c->failover.ledger = s->route;
@@ -345,6 +310,7 @@ static bool promotes_mirror(const struct cutover *c)
 void failover_begin_facts(struct cutover *c)
 {
 	if (!c->failover.repeats && promotes_mirror(c)) {
+		failover_note_primary(c);
 		cutover_begin_job(c, facts_work);
 	}
 }

@@ -4,6 +4,7 @@
 
 #include "agent/context/named.h"
 #include "agent/cutover/refill/refill_int.h"
+#include "store/internal/leases.h"
 
 enum key_step { KEY_READ, KEY_DECIDE, KEY_SAVE, KEY_WRITE, KEY_DONE };
 
@@ -31,6 +32,7 @@ struct refill_batch {
 	struct named read;
 	struct saving saving;
 	struct budget_turn turn;
+	struct store_leases grant; /* before the write */
 	struct store_write write;
 
 	struct budget *budget; /* that `turn` waits for */

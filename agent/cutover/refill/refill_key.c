@@ -2,6 +2,7 @@
 #include "agent/cutover/refill/refill_key.h"
 
 #include "agent/rules/content.h"
+#include "agent/rules/lease.h"
 
 static bool is_leased(const struct store_pair *pair)
 {
@@ -92,6 +93,23 @@ static enum refill_verdict decide_unowned(const struct refill_policy *p,
 	return k->is_held ? REFILL_LEFT_UNOWNED : REFILL_IGNORE;
 }
 
+/* Does a lease prevent the write? Our copy of data gets its lease back. */
+static bool is_barred_by_lease(const struct refill_policy *p,
+			       const struct refill_key *k)
+{
+	struct store_version version = {k->row.version_a, k->row.version_b};
+
+	if (k->is_skipped || is_leased(k->source)) {
+		return true;
+	}
+	if (p->grants_leases && k->target->leased &&
+	    store_version_eq(k->target->version, version)) {
+		return lease_is_short(k->row.lease) ||
+		       k->row.lease.ttl_s == KEY_LEASE_UNKNOWN;
+	}
+	return k->row.leased || is_leased(k->target);
+}
+
 /* The target has the key, and the source lacks it or differs. */
 static enum refill_verdict decide_copy(const struct refill_policy *p,
 				       const struct refill_key *k)
@@ -104,8 +122,7 @@ static enum refill_verdict decide_copy(const struct refill_policy *p,
 	if (!is_owned(p, k) && !k->shows_open_write && !is_new_in_pair) {
 		return decide_unowned(p, k);
 	}
-	if (k->row.leased || k->is_skipped || is_leased(k->target) ||
-	    is_leased(k->source)) {
+	if (is_barred_by_lease(p, k)) {
 		return REFILL_LEFT_LEASED;
 	}
 	if (k->may_exist || k->target->unreadable) {

@@ -22,6 +22,7 @@ struct refill_policy {
 	/* A ZooKeeper directory looks deleted while it has only children that
 	 * the route skips, such as locks. */
 	bool loses_directories;
+	bool grants_leases; /* the source can give a key a lease of its own */
 };
 
 struct refill_key {

@@ -74,6 +74,8 @@ int refill_open_stores(struct refill *f, struct kv_err *err)
 				    flags.target, &f->target, err);
 	}
 	if (status == KV_OK) {
+		f->policy.grants_leases =
+		    store_capabilities(f->source)->named_leases;
 		note_counters(f);
 		refill_limit_acls(f);
 		store_take_acls_from(

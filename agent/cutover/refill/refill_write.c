@@ -152,11 +152,25 @@ static void cancel_write(void *ctx)
 		budget_leave(b->budget, &b->turn);
 		(void)scope_end(&b->busy);
 	} else {
+		store_cancel(&b->grant.req);
 		store_cancel(&b->write.req);
 	}
 }
 
-static struct store_op op_of(const struct refill_entry *e)
+/* The lease that the original of a leased copy had. */
+static struct key_lease original_lease(const struct refill *f,
+				       const struct refill_key *k)
+{
+	struct lease_policy policy =
+	    lease_policy_of(&f->conf, f->source, f->target);
+	struct key_lease copy = k->row.lease;
+
+	copy.id = copy.id != 0 ? copy.id : k->target->lease.id;
+	return lease_of_copy(&policy, copy);
+}
+
+static struct store_op op_of(const struct refill *f,
+			     const struct refill_entry *e)
 {
 	/* The backend sets the status of each operation that it tries. */
 	struct store_op op = {.kind = STORE_OP_DELETE,
@@ -172,6 +186,10 @@ static struct store_op op_of(const struct refill_entry *e)
 		op.kind = STORE_OP_PUT;
 		op.value = e->facts.target->value;
 		op.attrs = e->attrs;
+		op.leased = e->facts.target->leased && !f->st.order.dry_run;
+		if (op.leased) {
+			op.lease = original_lease(f, &e->facts);
+		}
 		op.keeps_acl = e->facts.source != NULL && !e->facts.lacks_acl;
 	}
 	return op;
@@ -193,7 +211,7 @@ static void plan_write(struct refill_batch *b, size_t most)
 		if (b->entries[i].step != KEY_WRITE) {
 			continue;
 		}
-		op = op_of(&b->entries[i]);
+		op = op_of(f, &b->entries[i]);
 		bytes = b->write_bytes + op.key.n + op.value.n + op.attrs.n;
 		if ((n > 0 && bytes > most_bytes) ||
 		    !store_may_pack(f->source, n + 1, bytes)) {
@@ -212,6 +230,46 @@ static void plan_write(struct refill_batch *b, size_t most)
 	scope_begin(&f->scope, &b->busy, cancel_write, b);
 }
 
+static void await_keys(struct refill_batch *b)
+{
+	await_budget(b, &b->refill->writer.keys, b->write.n_ops, await_bytes);
+}
+
+static void granted_cb(struct store_leases *req)
+{
+	struct refill_batch *b = req->data;
+
+	if (req->err.status == KV_OK && !b->refill->scope.canceled) {
+		await_keys(b);
+		return;
+	}
+	(void)scope_end(&b->busy);
+	if (req->err.status != KV_OK) {
+		refill_fail_at_source(b->refill, req->err);
+	}
+}
+
+/* Fills b->grant with the leases of the write. */
+static void plan_grant(struct refill_batch *b)
+{
+	struct store_named_lease *leases =
+	    arena_alloc(&b->arena, b->write.n_ops * sizeof *leases);
+	size_t n = 0;
+
+	for (size_t i = 0; i < b->write.n_ops; i++) {
+		if (b->ops[i].leased) {
+			leases[n++] = (struct store_named_lease){
+			    .id = b->ops[i].lease.id,
+			    .ttl_s = b->ops[i].lease.ttl_s};
+		}
+	}
+	b->grant = (struct store_leases){.action = STORE_GRANT_LEASES,
+					 .leases = leases,
+					 .n = store_distinct_leases(leases, n),
+					 .cb = granted_cb,
+					 .data = b};
+}
+
 void refill_begin_write(struct refill_batch *b)
 {
 	struct refill *f = b->refill;
@@ -220,7 +278,12 @@ void refill_begin_write(struct refill_batch *b)
 	    KV_MIN(KV_MAX(caps->max_ops, caps->max_loose), b->most_ops);
 
 	plan_write(b, KV_MAX(budget_most(&f->writer.keys, most), 1));
-	await_budget(b, &f->writer.keys, b->write.n_ops, await_bytes);
+	plan_grant(b);
+	if (b->grant.n == 0) {
+		await_keys(b);
+	} else if (store_leases(f->source, &b->grant) != KV_OK) {
+		granted_cb(&b->grant);
+	}
 }
 
 /* A dry run tests our rights with one write whose guard must fail. ZooKeeper

@@ -5,7 +5,6 @@
 #include "agent/process/find_pairs.h"
 #include "agent/route/identity/fingerprint.h"
 #include "agent/route/route.h"
-#include "agent/route/route_lease.h"
 
 /* A route that would run. */
 struct runner {
@@ -112,8 +111,7 @@ static void check_alone(struct search *s, struct runner *back)
 		c->line = namesake->line;
 		s->runners[namesake - s->conf->routes].runs = false;
 	} else if (route_check(&back->conf, back->source, back->target, &err) !=
-		       KV_OK ||
-		   leases_check(s->registry, &back->conf, &err) != KV_OK) {
+		   KV_OK) {
 		(void)kv_wrap(&err,
 			      "route %s was cut over, and cannot be reversed "
 			      "with these settings",

@@ -59,6 +59,7 @@ void backlog_put_change(struct backlog_put *put, const struct store_change *c)
 	    .is_delete = change_is_delete(env->conf, c),
 	    .unreadable = content.unreadable,
 	    .leased = c->leased,
+	    .lease = content.lease,
 	    .lacks_acl = content.lacks_acl,
 	    .inferred = c->action == STORE_DELETE && c->inferred};
 	struct env_key mapped;
@@ -125,6 +126,7 @@ static void fill_item(struct backlog *log, struct batch *b,
 	PRE(!found);
 	content.unreadable = row->unreadable;
 	content.leased = row->leased && !row->is_delete;
+	content.lease = row->lease;
 	content.lacks_acl = row->lacks_acl;
 	it->why =
 	    delete_why_of(log->env, row->is_delete, row->inferred, row->leased);

@@ -171,7 +171,7 @@ static bool report_next_key(struct merge *m)
 {
 	struct merge_item item = {0};
 	struct state_row *row = merge_ledger_head(m);
-	struct store_pair null;
+	struct store_pair null, own;
 	bool go_on = true;
 
 	item.key = smallest_key(m);
@@ -195,6 +195,10 @@ static bool report_next_key(struct merge *m)
 		null = content_as_null(m->p.target, item.target,
 				       &m->target.page->arena);
 		item.target = &null;
+	}
+	if (lease_is_routes(&m->leases, item.source, item.target, item.row)) {
+		own = lease_as_routes(item.target);
+		item.target = &own;
 	}
 	item.may_exist = merge_is_hidden(m, item.key) && item.source == NULL &&
 			 !item.skipped;
@@ -368,6 +372,7 @@ struct merge *merge_open(const struct merge_params *p)
 	PRE(p->item != NULL && p->end != NULL);
 	PRE(p->mapping == MAPPING_NONE || p->worker != NULL);
 	m->p = *p;
+	m->leases = lease_policy_of(p->conf, p->source, p->target);
 	m->p.after = slice_of(NULL, 0); /* the caller's memory */
 	m->source.m = m;
 	m->source.store = p->source;

@@ -8,6 +8,7 @@
 #include "agent/read/merge/merge.h"
 #include "agent/read/merge/sorter.h"
 #include "agent/read/pace.h"
+#include "agent/rules/lease.h"
 
 /* A copy of a key, which lives longer than the page that it is from. */
 struct key_buf {
@@ -77,6 +78,7 @@ struct hidden_dir {
 
 struct merge {
 	struct merge_params p;
+	struct lease_policy leases;
 	struct hidden_dir *hidden_dirs; /* innermost first */
 	struct side source;
 	struct side target;

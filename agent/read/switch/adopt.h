@@ -67,6 +67,9 @@ struct adopt {
 	 * that changed after the index `compares_until`, are not compared. */
 	bool preview;
 	uint64_t compares_until;
+	/* NULL, or the leased keys that the switch carries over instead of
+	 * waiting for them, under the target's names. The pass adds to them. */
+	struct key_table *carried;
 	bool overwrites;       /* before a rejoin or --forget */
 	struct rescue *rescue; /* NULL in their previews */
 	struct adopt_replaced replaced;

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/rules/lease.h"
 #include "conf/settings.h"
 #include "state/fields.h"
 #include "store/base/files/input.h"
@@ -94,6 +95,13 @@ static void append_filters(char **text, const struct conf_route *conf)
 		} else {
 			fields_append(text, s->key, conf_word(conf, s));
 		}
+	}
+	if (conf->leases == CONF_LEASES_KEEP &&
+	    lease_short_ttl(conf) != CONF_LEASE_TTL) {
+		char *seconds = kv_asprintf("%u", conf->lease_ttl);
+
+		fields_append(text, "lease_ttl", seconds);
+		kv_free(seconds);
 	}
 }
 

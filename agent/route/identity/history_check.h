@@ -73,12 +73,6 @@ struct history_check {
 	uint64_t source_index;
 	uint64_t target_index;
 	bool has_gap;
-	/* The ledger's leased keys may have ended with an earlier lease than
-	 * the saved one: a new lease is saved before the comparison that puts
-	 * them again, and a comparison is unfinished. One for a change of
-	 * settings does not count, or it could hide a restore. After a change
-	 * of `lease_ttl`, expired keys can therefore still look lost. */
-	bool doubts_lease;
 	/* What the source's newest keys are like at present. */
 	bool newest_matches;
 	bool looks_familiar; /* one matches, or each has a later change */

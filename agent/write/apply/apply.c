@@ -13,8 +13,8 @@
  *   SAVE     apply_save.c; apply_gather.c and apply_intents.c fill its commit
  *
  * A batch first waits for its admission (admission.h). apply_shared.c adds to
- * these steps if other routes write the same tree, and apply_session.c if the
- * target limits its leased keys.
+ * these steps if other routes write the same tree, and apply_lease.c and
+ * apply_session.c if keys are leased.
  *
  * Each item of the batch says which step it needs. apply_step() starts the
  * first kind of step that any item needs, for all items that need it. When the
@@ -108,7 +108,9 @@ static uint64_t write_waits_until(struct route_env *env,
 		return env->open.lands_until_ms;
 	}
 	if (it->content.leased) {
-		return env_open_unleased_put_until(env, it->key);
+		return env->leases.policy.holder == HOLDER_NAMED_LEASE
+			   ? env_open_put_until(env, it->key)
+			   : env_open_unleased_put_until(env, it->key);
 	}
 	return 0;
 }
@@ -248,6 +250,8 @@ void apply_end_batch(struct apply *a)
 	sched_timer_stop(&a->timer);
 	admission_leave(a);
 	journal_leave(&a->journal_wait);
+	leases_leave(&a->lease_wait);
+	kv_err_clear(&a->lease_wait.err);
 	batch_free(a->batch);
 	a->batch = NULL;
 	a->progress = APPLY_WORKING;
@@ -341,6 +345,9 @@ static void start_step(struct apply *a)
 	bool needs_look = marks_have_expired(a);
 
 	a->has_checked_marks = false;
+	if (!apply_has_leases(a)) {
+		return;
+	}
 	apply_session_reserve(a);
 	for (size_t i = 0; i < a->batch->n; i++) {
 		n[a->batch->items[i].step]++;

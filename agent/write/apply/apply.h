@@ -209,6 +209,7 @@ struct apply {
 	struct replaced_request rescue;
 
 	/* ---- WRITE */
+	struct lease_wait lease_wait;
 	struct budget_turn turn;
 	struct budget *budget; /* for which `turn` waits */
 	size_t bytes;	       /* of the write */

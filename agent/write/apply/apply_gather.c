@@ -58,6 +58,9 @@ static enum state_class class_of(const struct route_env *env,
 	if (it->cause == STATE_CAUSE_ACL) {
 		return STATE_CLASS_ACL;
 	}
+	if (it->cause == STATE_CAUSE_LEASE) {
+		return STATE_CLASS_LEASE;
+	}
 	if (it->cause == STATE_CAUSE_SAME_NUMBER) {
 		return STATE_CLASS_NAME;
 	}

@@ -67,6 +67,31 @@ void apply_refuse(struct apply *a, struct batch_item *it,
 /* Takes back a write that still waits for its share of the limits. */
 void apply_write_withdraw(struct apply *a);
 
+/* ---- apply_lease.c */
+
+bool apply_is_leased_put(const struct batch_item *it);
+/* apply_refuse() for a put that was decided, but not sent. */
+void apply_refuse_put(struct apply *a, struct batch_item *it,
+		      enum state_cause cause, const char *reason);
+/* Does the target have the leases of all puts? If not, they are requested, and
+ * the batch waits. */
+bool apply_has_leases(struct apply *a);
+
+/* What the leased puts of one write cost: see store_caps.max_lease_checks. */
+struct lease_load {
+	uint64_t checks;
+	uint64_t last_id;
+	uint64_t run; /* earlier puts in a row with that lease */
+};
+
+/* Adds a leased put to the load. Is that still within the target's limit? */
+bool apply_lease_has_room(const struct route_env *env,
+			  const struct batch_item *it, struct lease_load *load);
+/* The write is sent: counts the keys that it adds to leases. */
+void apply_count_lease_keys(struct apply *a);
+/* The write has failed with KV_CANNOT_LOCK. Was a lost lease the cause? */
+bool apply_note_lost_lease(struct apply *a);
+
 /* ---- apply_session.c: the target limits the keys on the route's lease */
 
 /* Reserves room for the leased puts, and quarantines those that find none. */

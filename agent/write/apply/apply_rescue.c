@@ -124,7 +124,9 @@ void apply_rescue_start(struct apply *a)
 		pairs[q->n++] =
 		    (struct saved_pair){.key = it->key,
 					.value = it->replaced,
-					.attrs = it->replaced_attrs};
+					.attrs = it->replaced_attrs,
+					.leased = it->replaces_leased,
+					.lease = it->row.lease};
 	}
 	a->request = REQUEST_RESCUE;
 	replaced_save(a->env->disk.replaced, q);

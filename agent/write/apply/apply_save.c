@@ -176,6 +176,7 @@ static void note_saved(struct apply *a)
 		if (it->step != ITEM_DONE || !it->has_row) {
 			continue;
 		}
+		leases_note_row(&env->leases, &it->row);
 		/* A changed setting takes effect in a reconcile. At other
 		 * times, a lock may leave and return without end. */
 		if (s->cp.hold.reconciling && lets_key_go(it)) {

@@ -2,11 +2,6 @@
  * route's session; see agent/context/keys/session.h. */
 #include "agent/write/apply/apply_int.h"
 
-static bool is_leased_put(const struct batch_item *it)
-{
-	return it->step == ITEM_WRITE && !it->is_delete && it->content.leased;
-}
-
 /* A copy that exists is kept up to date, however full the session is. */
 static bool only_changes_value(const struct session *s,
 			       const struct batch_item *it)
@@ -19,10 +14,8 @@ static void refuse(struct apply *a, struct batch_item *it)
 {
 	a->env->session.has_refused = true;
 	env_count_no_room(a->env, KV_NO_SPACE, ENV_NO_ROOM, SESSION_FULL);
-	/* These are decided when the key is tried again. */
-	it->conflict = false;
-	it->rescue = SAVE_NOT;
-	apply_refuse(a, it, STATE_CAUSE_NO_ROOM, ENV_NO_ROOM ": " SESSION_FULL);
+	apply_refuse_put(a, it, STATE_CAUSE_NO_ROOM,
+			 ENV_NO_ROOM ": " SESSION_FULL);
 }
 
 void apply_session_reserve(struct apply *a)
@@ -32,7 +25,7 @@ void apply_session_reserve(struct apply *a)
 	for (size_t i = 0; s->limit > 0 && i < a->batch->n; i++) {
 		struct batch_item *it = &a->batch->items[i];
 
-		if (!is_leased_put(it) || only_changes_value(s, it)) {
+		if (!apply_is_leased_put(it) || only_changes_value(s, it)) {
 			continue;
 		}
 		if (session_fits(s, it->key)) {

@@ -48,20 +48,6 @@ static void count_written(struct apply *a, struct batch_item *it)
 	}
 }
 
-/* Keeps count of the keys on the route's lease. Call this before the item's row
- * is changed. */
-static void count_leased(struct route_env *env, const struct batch_item *it)
-{
-	bool was = state_row_is_ours(&it->row) && it->row.leased;
-	bool is = !it->is_delete && it->content.leased;
-
-	if (is && !was) {
-		env->leases.keys++;
-	} else if (was && !is && env->leases.keys > 0) {
-		env->leases.keys--;
-	}
-}
-
 /* The record of an ACL that is left to the reverse route stays as it was. */
 static void note_acl(struct batch_item *it, const struct store_op *op)
 {
@@ -76,7 +62,6 @@ static void op_done(struct apply *a, struct batch_item *it,
 		    const struct store_op *op)
 {
 	count_written(a, it);
-	count_leased(a->env, it);
 	tries_note_done(it);
 	recent_writes_note(&a->env->history.recent, op);
 	/* Indexes of the target only grow. If this one is lower than one that
@@ -97,7 +82,8 @@ static void op_done(struct apply *a, struct batch_item *it,
 		    it, STATE_ROW_OWNED, it->source_index,
 		    &(struct reconcile_side){.version = op->version,
 					     .hash = it->hash,
-					     .leased = it->content.leased});
+					     .leased = it->content.leased,
+					     .lease = op->lease});
 		note_acl(it, op);
 	}
 	if (!it->is_delete && op->guard == STORE_GUARD_ABSENT) {
@@ -105,7 +91,8 @@ static void op_done(struct apply *a, struct batch_item *it,
 		env_note_fresh_acl(a->env, it->key, it->acl.record);
 	}
 	it->is_noted = a->note_is_conclusive && note_tells_version(op) &&
-		       state_acl_eq(it->row.acl, it->decided_by.acl);
+		       state_acl_eq(it->row.acl, it->decided_by.acl) &&
+		       key_lease_eq(it->row.lease, it->decided_by.lease);
 	batch_item_done(it);
 }
 
@@ -246,9 +233,6 @@ static bool op_result(struct apply *a, struct batch_item *it,
 		return false;
 	case KV_UNKNOWN_OUTCOME:
 		tries_note_unanswered(it, a->write.settled);
-		if (it->content.leased) {
-			count_leased(a->env, it); /* rather too many */
-		}
 		it->step = ITEM_READ;
 		decision_log_item(a->env, it,
 				  "the outcome of the write is unknown");
@@ -364,6 +348,11 @@ static void write_result(struct apply *a)
 	struct kv_err blamed = a->write.err, *err = &blamed;
 
 	blame_store(err, COUNT_TARGET);
+	if (err->status == KV_CANNOT_LOCK && apply_note_lost_lease(a)) {
+		ops_results(a, false);
+		apply_step(a); /* it gets another lease, and is sent again */
+		return;
+	}
 	if (err->status == KV_CANNOT_LOCK) {
 		journal_sync(
 		    a->env->journal); /* finds out if the lead is lost */
@@ -430,16 +419,6 @@ static void write_result(struct apply *a)
 	}
 }
 
-static uint64_t leased_puts(const struct store_write *w)
-{
-	uint64_t n = 0;
-
-	for (size_t i = 0; i < w->n_ops; i++) {
-		n += w->ops[i].leased ? 1 : 0;
-	}
-	return n;
-}
-
 static void write_cb(struct store_write *req)
 {
 	struct apply *a = req->data;
@@ -448,7 +427,6 @@ static void write_cb(struct store_write *req)
 	a->request = REQUEST_NONE;
 	a->answered_ms = sched_now(a->env->sched);
 	a->env->counts.batches++;
-	a->env->leases.sent -= leased_puts(req);
 	apply_advanced(a);
 	write_result(a);
 }
@@ -499,6 +477,10 @@ static void op_fill(const struct route_env *env, struct store_op *op,
 	op->value = it->content.value;
 	op->attrs = it->content.attrs;
 	op->leased = it->content.leased;
+	if (op->leased) {
+		op->lease =
+		    lease_of_copy(&env->leases.policy, it->content.lease);
+	}
 	if (!it->is_delete && it->guard == STORE_GUARD_VERSION &&
 	    store_copies_acls(env->target)) {
 		op->keeps_acl = it->acl.verdict != ACL_WRITE;
@@ -526,15 +508,6 @@ static size_t count_unfinished(const struct batch *b)
 	return n;
 }
 
-/* May a write have `n` leased puts? See store_caps.max_lease_checks. */
-static bool lease_has_room(const struct route_env *env, uint64_t n)
-{
-	uint64_t most = store_capabilities(env->target)->max_lease_checks;
-	uint64_t keys = env->leases.keys + env->leases.sent + n;
-
-	return most == 0 || n == 1 || n * keys <= most;
-}
-
 /* Fills a->ops with what one write can take. */
 static void write_prepare(struct apply *a)
 {
@@ -546,7 +519,7 @@ static void write_prepare(struct apply *a)
 	struct batch_size packed = {0};
 	size_t bytes = 0;
 	size_t n = 0;
-	size_t leased = 0;
+	struct lease_load load = {};
 	const char *limit = NULL;
 	bool noted = a->env->journal != NULL;
 	size_t note = noted ? JOURNAL_NOTE_FIXED : 0;
@@ -577,7 +550,8 @@ static void write_prepare(struct apply *a)
 		if (!b->stays_whole && !batch_may_pack(a->env, packed)) {
 			break;
 		}
-		if (it->content.leased && !lease_has_room(a->env, ++leased)) {
+		if (it->content.leased &&
+		    !apply_lease_has_room(a->env, it, &load) && n > 0) {
 			limit =
 			    "the target limits the leased keys in one write";
 			break;
@@ -655,7 +629,7 @@ static void write_send(struct apply *a)
 		write_result(a);
 		return;
 	}
-	a->env->leases.sent += leased_puts(&a->write);
+	apply_count_lease_keys(a);
 	POINT("apply.write_sent");
 	apply_advanced(a);
 }

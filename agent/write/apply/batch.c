@@ -188,6 +188,9 @@ void batch_item_set_row(struct batch_item *it, enum state_row_kind kind,
 		it->row.hash = target->hash;
 		it->row.leased = target->leased;
 	}
+	if (it->row.leased && state_row_is_ours(&it->row)) {
+		it->row.lease = target->lease;
+	}
 	state_row_set_index(&it->row, source_index);
 }
 
@@ -196,6 +199,12 @@ void batch_item_set_stale(struct batch_item *it)
 	it->has_row = true;
 	state_row_set_base_kind(&it->row, STATE_ROW_STALE);
 	state_row_set_index(&it->row, it->source_index);
+}
+
+void batch_item_outlive_original(struct batch_item *it)
+{
+	batch_item_set_stale(it);
+	it->row.lease.id = 0;
 }
 
 void batch_item_forget_version(struct batch_item *it)

@@ -92,6 +92,16 @@ static bool is_refused(const struct route_env *env KV_UNUSED,
 	return it->refused != NULL;
 }
 
+/* What becomes of such a key depends on what the target has. */
+static bool has_uncopied_lease(const struct route_env *env,
+			       const struct batch_item *it)
+{
+	struct lease_policy policy = env_lease_policy(env);
+
+	return it->content.leased &&
+	       !lease_is_copied(&policy, it->content.lease);
+}
+
 /* Is it a put of a key that is already contested, such as a heartbeat that
  * clients write at both stores? The put is not sent. The key stays in
  * quarantine, and its next retry reads the newest value. */
@@ -215,9 +225,10 @@ static bool is_skipped_without_copy(const struct route_env *env,
 }
 
 static bool never_deletes(const struct route_env *env,
-			  const struct batch_item *it KV_UNUSED)
+			  const struct batch_item *it)
 {
-	return env->conf->delete_policy == CONF_DELETE_NEVER;
+	return env->conf->delete_policy == CONF_DELETE_NEVER &&
+	       !lease_ends_with_original(&env->leases.policy, &it->row);
 }
 
 /* The key may be on another client's lease although it has the ledger's
@@ -347,7 +358,7 @@ static void skip_delete(struct route_env *env KV_UNUSED, struct batch_item *it)
 
 static void keep_copy(struct route_env *env KV_UNUSED, struct batch_item *it)
 {
-	batch_item_set_stale(it);
+	batch_item_outlive_original(it);
 	batch_item_done(it);
 }
 
@@ -393,6 +404,7 @@ static void write_guarded(struct route_env *env, struct batch_item *it)
 		it->guard = STORE_GUARD_VERSION;
 		it->expect.a = it->row.version_a;
 		it->expect.b = it->row.version_b;
+		it->unbind = it->row.leased && !it->content.leased;
 	} else {
 		it->guard = STORE_GUARD_ABSENT;
 	}
@@ -449,6 +461,8 @@ static const struct rule exceptions[] = {
      depends_on_open_write,        read_both},
     {"the key cannot be copied",
      is_refused,                   by_row_quarantine},
+    {"the key has a lease that its copy cannot get",
+     has_uncopied_lease,           read_target},
     {"another client keeps rewriting the key",
      joins_contest,                join_contest},
     {"two-way: both stores keep changing the key, and the target wins",

@@ -19,8 +19,8 @@
  * is found deleted is read again at that time.
  *
  * The end of a lease deletes a key too, so a leased put waits in the same way.
- * It does not wait for an open put that is leased too, because that one fails
- * once its lease has ended.
+ * On the route's session, it does not wait for an open put that is leased too,
+ * because that one fails once the session has ended.
  *
  * After a crash the open intents tell which puts may be open. A `versioned`
  * intent is harmless. So is one that is the only one of its key if the target

@@ -33,9 +33,11 @@ int saving_open(const struct store_registry *registry, const struct store *from,
 {
 	char *escaped = escape_bytes(slice_str(path));
 	char *uri = kv_asprintf("sqlite:%s", escaped);
-	int status = store_open(
-	    registry, store_sched(from), uri,
-	    STORE_CREATE | store_flags_to_keep(kept_of(from)), file, err);
+	int status =
+	    store_open(registry, store_sched(from), uri,
+		       STORE_CREATE | STORE_LEASES | STORE_MIRRORS_LEASES |
+			   store_flags_to_keep(kept_of(from)),
+		       file, err);
 
 	kv_free(escaped);
 	kv_free(uri);
@@ -129,16 +131,31 @@ static struct saved_pair pair_in_file(struct saving *s,
 {
 	return (struct saved_pair){.key = slice_dup(&s->arena, has->key),
 				   .value = slice_dup(&s->arena, has->value),
-				   .attrs = slice_dup(&s->arena, has->attrs)};
+				   .attrs = slice_dup(&s->arena, has->attrs),
+				   .leased = has->leased,
+				   .lease = has->lease};
+}
+
+/* A put that replaces `has`, which may be NULL. */
+static struct store_op put_of(const struct saved_pair *pair,
+			      const struct store_pair *has)
+{
+	return (struct store_op){
+	    .kind = STORE_OP_PUT,
+	    .guard = has == NULL ? STORE_GUARD_ABSENT : STORE_GUARD_VERSION,
+	    .expect = has == NULL ? (struct store_version){} : has->version,
+	    .key = pair->key,
+	    .value = pair->value,
+	    .attrs = pair->attrs,
+	    .leased = pair->leased,
+	    .lease = pair->lease};
 }
 
 static void put_copy(struct saving *s, struct slice key, struct saved_pair pair)
 {
-	s->ops[s->n_ops++] = (struct store_op){.kind = STORE_OP_PUT,
-					       .guard = STORE_GUARD_NONE,
-					       .key = key,
-					       .value = pair.value,
-					       .attrs = pair.attrs};
+	pair.key = key;
+	s->ops[s->n_ops] = put_of(&pair, NULL);
+	s->ops[s->n_ops++].guard = STORE_GUARD_NONE;
 }
 
 static void put_aside(struct saving *s, struct saved_pair pair)
@@ -193,12 +210,7 @@ static void plan_newest(struct saving *s, const struct saved_pair *pairs,
 		s->written++;
 		put_copy(s, slot, pair_in_file(s, has));
 	}
-	s->ops[s->n_ops++] = (struct store_op){.kind = STORE_OP_PUT,
-					       .guard = STORE_GUARD_VERSION,
-					       .expect = has->version,
-					       .key = newest->key,
-					       .value = newest->value,
-					       .attrs = newest->attrs};
+	s->ops[s->n_ops++] = put_of(newest, has);
 }
 
 /* Plans the writes for the `n` values of one key. `has` is the key in the file,
@@ -206,16 +218,10 @@ static void plan_newest(struct saving *s, const struct saved_pair *pairs,
 static void plan_key(struct saving *s, const struct saved_pair *pairs, size_t n,
 		     const struct store_pair *has)
 {
-	struct store_op put = {.kind = STORE_OP_PUT,
-			       .guard = STORE_GUARD_ABSENT,
-			       .key = pairs[0].key,
-			       .value =
-				   has != NULL ? has->value : pairs[0].value,
-			       .attrs = pairs[0].attrs};
+	struct store_op put = put_of(&pairs[s->newest_wins ? n - 1 : 0], has);
 
-	if (s->newest_wins) {
-		put.value = pairs[n - 1].value;
-		put.attrs = pairs[n - 1].attrs;
+	if (has != NULL && !s->newest_wins) {
+		put.value = has->value;
 	}
 	for (size_t i = 0; i < n; i++) {
 		struct slice value = pairs[i].value;
@@ -240,8 +246,6 @@ static void plan_key(struct saving *s, const struct saved_pair *pairs, size_t n,
 		} else {
 			put_aside(s, pair_in_file(s, has));
 		}
-		put.guard = STORE_GUARD_VERSION;
-		put.expect = has->version;
 	}
 	s->ops[s->n_ops++] = put;
 }

@@ -29,6 +29,8 @@
 
 struct saved_pair {
 	struct slice key, value, attrs;
+	bool leased;
+	struct key_lease lease;
 	size_t order; /* private */
 };
 

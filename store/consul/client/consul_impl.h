@@ -42,11 +42,12 @@
 #define CONSUL_TTL_MAX_S 86400 /* the longest TTL of a session */
 
 /* What is known of sessions, sorted by id: whether one deletes its keys when it
- * ends. That never changes. */
+ * ends, and its TTL. Neither ever changes. */
 struct consul_sessions {
 	struct consul_session {
 		char id[CONSUL_SESSION];
 		bool deletes;
+		uint32_t ttl_s; /* 0: it has none */
 	} *all;
 	size_t n, cap;
 	size_t listed; /* how many the last complete list had */

@@ -4,9 +4,11 @@
  * because the server counts the operations first. */
 #include "store/consul/client/consul_impl.h"
 
+#include "store/internal/leases.h"
+
 bool consul_tracks_leases(const struct consul *c)
 {
-	return store_tells_leases(c->st) || c->st->lease != NULL;
+	return store_lists_leases(c->st) || c->st->lease != NULL;
 }
 
 void consul_set_ops(struct consul *c, uint32_t ops)

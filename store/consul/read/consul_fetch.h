@@ -59,7 +59,9 @@ struct consul_item {
 	struct slice session;
 	/* private: the session that an earlier read found, and nobody knew */
 	struct slice unknown_session;
+	bool is_session_hidden; /* private: the token may not read `session` */
 	/* Set with `leases`. */
+	struct key_lease lease;
 	bool leased; /* the key is deleted when that session ends */
 	bool own;    /* that session is the store's own lease */
 	/* Set by get: see txn_entry. */

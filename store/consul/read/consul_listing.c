@@ -1,6 +1,8 @@
 /* consul_listing.c: what a scan keeps from one page to the next. */
 #include "store/consul/read/consul_listing.h"
 
+#include "store/internal/leases.h"
+
 /* Listings are kept for so many scans, and for so long without use; their
  * values are dropped earlier. */
 #define LISTINGS_MAX 8
@@ -91,7 +93,7 @@ static void judge_sizes(struct portion *p)
 		bytes += p->items[i].value.n;
 	}
 	l->c->sizes_judged = n > 0;
-	if (store_tells_leases(l->c->st)) {
+	if (store_lists_leases(l->c->st)) {
 		return;
 	}
 	l->undecided = n > 0 && bytes / n >= LARGE_VALUE;

@@ -22,6 +22,7 @@
  * A named key that the token may not read is returned as unreadable, without an
  * index, as nobody knows whether it exists. */
 #include "store/consul/read/consul_listing.h"
+#include "store/internal/leases.h"
 #include "store/internal/page_dropped.h"
 
 struct scan {
@@ -150,6 +151,7 @@ static bool add_pair(struct scan *s, const struct consul_item *it)
 	p->index = it->index;
 	p->version.a = it->index;
 	p->leased = it->leased;
+	p->lease = it->lease;
 	p->own_lease = it->own;
 	p->other_lease =
 	    it->session.n > 0 && !consul_is_own_session(s->c, it->session);
@@ -178,7 +180,7 @@ static bool is_full(const struct scan *s)
 /* How the page's items are read. A check does not tell the session of a key. */
 static enum fetch_kind kind_of(const struct scan *s)
 {
-	return s->req->names_only && !store_tells_leases(s->c->st) ? FETCH_CHECK
+	return s->req->names_only && !store_lists_leases(s->c->st) ? FETCH_CHECK
 								   : FETCH_GET;
 }
 

@@ -5,7 +5,7 @@
  *   |       | no
  *   |   read the one that is missing, or all of them
  *   |       | some are still unknown
- *   `-- read their items again -- same session as before --> KV_DENIED
+ *   `-- read their items again -- same session as before --> it is hidden
  *
  * Servers leave out sessions that the token may not read, as if they did not
  * exist. But a key is never held by a session that does not exist. So when a
@@ -18,6 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "store/base/hash.h"
 #include "store/consul/read/consul_fetch.h"
 
 /* Sessions may have ended between two reads, but hardly so often. */
@@ -27,6 +28,41 @@
 #define SINGLE_MAX 1024
 /* The longest list of sessions: some 200,000. */
 #define SESSIONS_BYTES ((size_t)64 << 20)
+
+/* 0: the letter is not a unit. */
+static uint64_t unit_ms(char letter)
+{
+	switch (letter) {
+	case 'h':
+		return 3600000;
+	case 'm':
+		return 60000;
+	case 's':
+		return 1000;
+	default:
+		return 0;
+	}
+}
+
+/* Parses "1m30s", "10s" or "1h0m0s", as servers write a TTL, into ms. 0: it is
+ * something else. */
+static uint32_t read_ttl(const char *text)
+{
+	uint64_t total = 0;
+
+	while (text != NULL && *text != '\0') {
+		char *unit;
+		uint64_t n = strtoull(text, &unit, 10);
+		uint64_t ms = unit_ms(*unit);
+
+		if (unit == text || ms == 0 || n > CONSUL_TTL_MAX_S) {
+			return 0;
+		}
+		total += n * ms;
+		text = unit + 1;
+	}
+	return total <= (uint64_t)CONSUL_TTL_MAX_S * 1000 ? (uint32_t)total : 0;
+}
 
 /* ---- what is known ------------------------------------------------------- */
 
@@ -49,13 +85,15 @@ find_session(const struct consul_sessions *x, struct slice id)
 	return bsearch(&key, x->all, x->n, sizeof *x->all, compare);
 }
 
-static bool add_session(struct consul_sessions *x, const char *id, bool deletes)
+static bool add_session(struct consul_sessions *x, const char *id, bool deletes,
+			uint32_t ttl_ms)
 {
 	if (x->n == x->cap &&
 	    !kv_grow((void **)&x->all, &x->cap, x->n + 1, sizeof *x->all)) {
 		return false;
 	}
 	memcpy(x->all[x->n].id, id, CONSUL_SESSION);
+	x->all[x->n].ttl_s = ttl_ms / 1000;
 	x->all[x->n++].deletes = deletes;
 	return true;
 }
@@ -89,6 +127,7 @@ static int take_list(struct consul_sessions *x, struct slice reply, bool all,
 		const char *id = json_string_value(json_object_get(j, "ID"));
 		const char *what =
 		    json_string_value(json_object_get(j, "Behavior"));
+		const char *ttl = json_string_value(json_object_get(j, "TTL"));
 
 		if (id == NULL || strlen(id) != CONSUL_SESSION ||
 		    what == NULL) {
@@ -98,7 +137,8 @@ static int take_list(struct consul_sessions *x, struct slice reply, bool all,
 			break;
 		}
 		if (find_session(x, slice_str(id)) == NULL || all) {
-			if (!add_session(x, id, strcmp(what, "delete") == 0)) {
+			if (!add_session(x, id, strcmp(what, "delete") == 0,
+					 read_ttl(ttl))) {
 				rv = kv_fail(err, KV_NO_MEMORY,
 					     "consul: no memory for sessions");
 				break;
@@ -130,13 +170,23 @@ static bool set_leased(const struct consul *c, struct consul_item *it)
 
 	it->own = consul_is_own_session(c, it->session);
 	it->leased = it->session.n > 0;
+	it->lease = (struct key_lease){};
 	if (it->session.n == 0 || it->own ||
 	    (c->st->flags & STORE_HELD_IS_LEASED) != 0) {
 		return true;
 	}
 	s = find_session(&c->sessions, it->session);
-	it->leased = s != NULL && s->deletes;
-	return s != NULL;
+	if (s == NULL && !it->is_session_hidden) {
+		it->leased = false;
+		return false;
+	}
+	it->leased = s == NULL || s->deletes;
+	if (it->leased) {
+		memcpy(&it->lease.id, kv_hash(it->session).b,
+		       sizeof it->lease.id);
+		it->lease.ttl_s = s == NULL ? KEY_LEASE_UNKNOWN : s->ttl_s;
+	}
+	return true;
 }
 
 static bool is_read(const struct consul_item *it)
@@ -186,12 +236,20 @@ static void check_sessions(struct fetch *f)
 {
 	for (size_t i = 0; i < f->n; i++) {
 		struct consul_item *it = &f->items[i];
+		bool is_hidden;
 
 		if (!is_read(it) || set_leased(f->consul, it)) {
 			continue;
 		}
-		if (it->unknown_session.n > 0 &&
-		    slice_eq(it->unknown_session, it->session)) {
+		is_hidden = it->unknown_session.n > 0 &&
+			    slice_eq(it->unknown_session, it->session);
+		if (is_hidden &&
+		    (f->consul->st->flags & STORE_MIRRORS_LEASES) != 0) {
+			it->is_session_hidden = true;
+			(void)set_leased(f->consul, it);
+			continue;
+		}
+		if (is_hidden) {
 			fail_session(f, KV_DENIED,
 				     "the token may not read sessions, so it "
 				     "is unknown whether the key is deleted "
@@ -268,41 +326,6 @@ bool consul_is_session_id(const char *id)
 {
 	return strlen(id) == CONSUL_SESSION &&
 	       strspn(id, "0123456789abcdefABCDEF-") == CONSUL_SESSION;
-}
-
-/* 0: the letter is not a unit. */
-static uint64_t unit_ms(char letter)
-{
-	switch (letter) {
-	case 'h':
-		return 3600000;
-	case 'm':
-		return 60000;
-	case 's':
-		return 1000;
-	default:
-		return 0;
-	}
-}
-
-/* Parses "1m30s", "10s" or "1h0m0s", as servers write a TTL, into ms. 0: it is
- * something else. */
-static uint32_t read_ttl(const char *text)
-{
-	uint64_t total = 0;
-
-	while (text != NULL && *text != '\0') {
-		char *unit;
-		uint64_t n = strtoull(text, &unit, 10);
-		uint64_t ms = unit_ms(*unit);
-
-		if (unit == text || ms == 0 || n > CONSUL_TTL_MAX_S) {
-			return 0;
-		}
-		total += n * ms;
-		text = unit + 1;
-	}
-	return total <= (uint64_t)CONSUL_TTL_MAX_S * 1000 ? (uint32_t)total : 0;
 }
 
 int consul_read_grant(struct slice reply, struct consul_grant *out,

@@ -271,6 +271,7 @@ static struct store_change *add_change(struct consul_watch *cw, size_t *cap,
 	if (it != NULL && !ch->unreadable) {
 		ch->version.a = it->index;
 		ch->leased = it->leased;
+		ch->lease = it->lease;
 		ch->any_lease = it->session.n > 0;
 		if (it->flags != 0 && !store_carries_attrs(cw->c->st)) {
 			ch->dropped = STORE_ATTR_FLAGS;

@@ -265,8 +265,8 @@ static void call_lost(struct etcd_call *call, bool unseen)
 	finish_call(call);
 }
 
-/* LeaseKeepAlive is a stream, on which one request is sent. `etcd grpc-proxy`
- * cancels it as soon as our side ends, so that must wait for the answer. */
+/* LeaseKeepAlive is a stream. `etcd grpc-proxy` cancels it as soon as our side
+ * ends, so that must wait for the answers. */
 static bool is_stream(const struct etcd_call *call)
 {
 	return strcmp(call->path, ETCD_KEEP_ALIVE) == 0;
@@ -274,7 +274,7 @@ static bool is_stream(const struct etcd_call *call)
 
 static bool is_answered_stream(const struct etcd_call *call)
 {
-	return is_stream(call) && call->reply != NULL;
+	return is_stream(call) && call->has_all_answers;
 }
 
 static void grpc_message_cb(struct grpc_call *g, uint8_t *p, size_t n)
@@ -284,7 +284,8 @@ static void grpc_message_cb(struct grpc_call *g, uint8_t *p, size_t n)
 	kv_free(call->reply);
 	call->reply = p;
 	call->reply_n = n;
-	if (g->stream) {
+	if (g->stream && (call->answered == NULL || call->answered(call))) {
+		call->has_all_answers = true;
 		grpc_end_requests(g);
 	}
 }
@@ -597,6 +598,7 @@ void etcd_call_start(struct etcd_client *c, struct etcd_call *call)
 	call->reply = NULL;
 	call->refreshes = 0;
 	call->sent = call->reauthenticated = call->repeated = false;
+	call->has_all_answers = false;
 	memset(&call->grpc, 0, sizeof call->grpc);
 	list_init(&call->link);
 	list_push_back(&c->waiting, &call->link);

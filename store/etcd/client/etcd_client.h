@@ -29,6 +29,8 @@
  * costs the server a bcrypt hash, so after that the caller must back off. */
 #define ETCD_REFRESHES_MAX 10
 
+#define ETCD_GRANT "/etcdserverpb.Lease/LeaseGrant"
+#define ETCD_REVOKE "/etcdserverpb.Lease/LeaseRevoke"
 #define ETCD_KEEP_ALIVE "/etcdserverpb.Lease/LeaseKeepAlive"
 
 /* A revision that a server had reached, and the connection that showed it. */
@@ -99,6 +101,10 @@ struct etcd_call {
 	void (*done)(struct etcd_call *c);
 	/* May be NULL. The request has left; see grpc_call.left. */
 	void (*left)(struct etcd_call *c);
+	/* May be NULL. For ETCD_KEEP_ALIVE with several messages in `frame`:
+	 * `reply` has the next answer. True: it is the last one. If the call is
+	 * repeated, so are the answers. */
+	bool (*answered)(struct etcd_call *c);
 	/* out */
 	struct kv_err err;
 	enum etcd_remedy remedy;
@@ -122,6 +128,7 @@ struct etcd_call {
 	unsigned refreshes;
 	bool reauthenticated;
 	bool repeated;
+	bool has_all_answers;
 };
 
 void etcd_client_init(struct etcd_client *c);

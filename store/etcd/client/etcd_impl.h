@@ -7,6 +7,7 @@
 #ifndef KV_ETCD_IMPL_H
 #define KV_ETCD_IMPL_H
 
+#include "store/base/slice_map.h"
 #include "store/etcd/client/etcd_client.h"
 #include "store/etcd/client/etcd_keys.h"
 #include "store/etcd/client/etcd_near.h"
@@ -57,6 +58,7 @@ struct etcd {
 	bool has_limit;	    /* see etcd_limit.c */
 	struct list leases; /* lease calls that no request waits for */
 	struct sched_timer leases_end;
+	struct slice_map ttls; /* see etcd_ttls.c */
 };
 
 static inline struct etcd *etcd_of(const struct store *st)

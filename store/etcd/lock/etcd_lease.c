@@ -19,8 +19,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define GRANT "/etcdserverpb.Lease/LeaseGrant"
-#define REVOKE "/etcdserverpb.Lease/LeaseRevoke"
 /* How long closing a store waits until its locks are released. If it does not
  * succeed, they end when their time is over. */
 #define CLOSE_MS 2000
@@ -73,7 +71,7 @@ void lease_call_end(struct lease_call *c)
 void lease_call_cancel(struct lease_call *c, const char *what)
 {
 	/* A lease that was granted after all has no keys and does no harm. */
-	bool matters = c->call.mutates && strcmp(c->call.path, GRANT) != 0;
+	bool matters = c->call.mutates && strcmp(c->call.path, ETCD_GRANT) != 0;
 
 	etcd_call_cancel(&c->call);
 	(void)kv_fail(
@@ -96,7 +94,7 @@ bool lease_call_grant(struct lease_call *c, uint32_t ttl_ms, lease_done_cb done)
 	    ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
 
 	m.ttl = ((int64_t)ttl_ms + 999) / 1000;
-	return lease_call_send(c, GRANT, &m.base, true, done);
+	return lease_call_send(c, ETCD_GRANT, &m.base, true, done);
 }
 
 bool lease_call_take_grant(struct lease_call *c)
@@ -131,7 +129,7 @@ bool lease_call_revoke(struct lease_call *c, int64_t lease, lease_done_cb done)
 	    ETCDSERVERPB__LEASE_REVOKE_REQUEST__INIT;
 
 	m.id = lease;
-	return lease_call_send(c, REVOKE, &m.base, true, done);
+	return lease_call_send(c, ETCD_REVOKE, &m.base, true, done);
 }
 
 static bool keep_alive(struct lease_call *c, lease_done_cb done)

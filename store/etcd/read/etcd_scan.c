@@ -28,6 +28,7 @@
 #include <inttypes.h>
 
 #include "store/base/log.h"
+#include "store/etcd/leases/etcd_ttls.h"
 #include "store/etcd/read/etcd_span.h"
 
 #define FIRST_LIMIT 256
@@ -63,10 +64,7 @@ struct scan {
 	bool asked_limit;
 	bool asked_version;
 	bool keys_only; /* names_only, unless the leases would be missing */
-	/* For store_scan.lease_left: the leases that are yet to be looked up.
-	 */
-	int64_t *leases;
-	size_t n_leases;
+	struct etcd_ttls ttls;
 	struct etcd_span *span; /* NULL, or see explain_lost_view() */
 };
 
@@ -88,6 +86,7 @@ static void end_scan(struct scan *s, const struct kv_err *err)
 	if (req->err.status == KV_BACKEND_NOT_SUPPORTED) {
 		(void)kv_wrap(&req->err, "%s", s->e->st->uri->shown);
 	}
+	etcd_ttls_cancel(&s->ttls);
 	arena_free(&s->names);
 	kv_free(s->span);
 	kv_free(s);
@@ -181,10 +180,7 @@ static bool take_kvs(struct scan *s, const Etcdserverpb__RangeResponse *m)
 		pair->created = (uint64_t)kv->create_revision;
 		pair->other_lease =
 		    kv->lease != 0 && !etcd_is_own_lease(s->e, kv->lease);
-		if (s->req->lease_left && kv->lease != 0 &&
-		    s->n_leases < s->req->n_keys) {
-			s->leases[s->n_leases++] = kv->lease;
-		}
+		pair->lease.id = (uint64_t)kv->lease;
 		if (s->no_value) {
 			flag_too_large(pair);
 		} else {
@@ -223,6 +219,46 @@ static void set_origin(struct scan *s, const Etcdserverpb__ResponseHeader *h)
 	}
 }
 
+/* ---- TTLs ---------------------------------------------------------------- */
+
+static void ttls_cb(struct etcd_ttls *t)
+{
+	struct scan *s = kv_container_of(t, struct scan, ttls);
+
+	s->page->lease_left_ms =
+	    s->req->lease_left ? (uint64_t)t->most_left_s * 1000 : 0;
+	/* The time that is left is only for a message. */
+	end_scan(s, t->err.status != KV_OK && !s->req->lease_left ? &t->err
+								  : NULL);
+}
+
+static bool needs_ttls(const struct scan *s)
+{
+	return s->req->lease_left ||
+	       (etcd_wants_ttls(s->e) && !s->req->origin_only);
+}
+
+/* The page has all its pairs. Ends the scan when their TTLs are known. */
+static void end_page(struct scan *s)
+{
+	s->ttls = (struct etcd_ttls){.e = s->e, .done = ttls_cb};
+	for (size_t i = 0; needs_ttls(s) && i < s->page->n; i++) {
+		struct store_pair *pair = &s->page->pairs[i];
+		uint64_t since = s->req->lease_left ? UINT64_MAX : pair->index;
+
+		if (pair->lease.id != 0 &&
+		    !etcd_ttls_add(&s->ttls, &pair->lease, since)) {
+			end_no_memory(s);
+			return;
+		}
+	}
+	if (!etcd_ttls_start(&s->ttls)) {
+		ttls_cb(&s->ttls);
+	}
+}
+
+/* ---- pages --------------------------------------------------------------- */
+
 static void take_range(struct scan *s)
 {
 	Etcdserverpb__RangeResponse *m;
@@ -254,7 +290,7 @@ static void take_range(struct scan *s)
 		/* `count` has nothing to do with the limit. */
 		s->page->left = (uint64_t)m->count - m->n_kvs;
 	}
-	end_scan(s, NULL);
+	end_page(s);
 }
 
 static int take_named(struct scan *s, struct kv_err *err)
@@ -325,48 +361,6 @@ static int take_unslashed(struct scan *s, struct kv_err *err)
 	return KV_OK;
 }
 
-static void next_lease(struct scan *s);
-
-/* The page is good even if a lease cannot be looked up. */
-static void lease_cb(struct etcd_call *c)
-{
-	struct scan *s = kv_container_of(c, struct scan, call);
-	Etcdserverpb__LeaseTimeToLiveResponse *m;
-	struct kv_err err;
-
-	if (c->err.status == KV_OK) {
-		if (etcd_unpack(
-			&etcdserverpb__lease_time_to_live_response__descriptor,
-			&s->names, c->reply, c->reply_n, &m, &err) == KV_OK &&
-		    m->ttl >= 0 && m->ttl < INT64_MAX / 1000) {
-			/* The server rounds down to whole seconds. */
-			s->page->lease_left_ms =
-			    KV_MAX(s->page->lease_left_ms,
-				   (uint64_t)(m->ttl + 1) * 1000);
-		}
-		kv_free(c->reply);
-	}
-	next_lease(s);
-}
-
-/* Asks how long the next lease has left, or ends the scan. */
-static void next_lease(struct scan *s)
-{
-	Etcdserverpb__LeaseTimeToLiveRequest m =
-	    ETCDSERVERPB__LEASE_TIME_TO_LIVE_REQUEST__INIT;
-
-	if (s->n_leases == 0) {
-		end_scan(s, NULL);
-		return;
-	}
-	m.id = s->leases[--s->n_leases];
-	if (!etcd_call_send(s->e->client, &s->call,
-			    "/etcdserverpb.Lease/LeaseTimeToLive", &m.base,
-			    false, lease_cb)) {
-		end_no_memory(s);
-	}
-}
-
 /* Reads the next named keys, or ends the scan. If all keys were denied, a call
  * without keys gets the origin and index of the page. */
 static void next_named(struct scan *s)
@@ -374,7 +368,7 @@ static void next_named(struct scan *s)
 	if (s->at_key < s->req->n_keys || s->page->at == 0) {
 		send_request(s);
 	} else {
-		next_lease(s);
+		end_page(s);
 	}
 }
 
@@ -432,7 +426,7 @@ static bool retry_request(struct scan *s)
 		   pinned_revision(s) == 0 && s->at_key > 0) {
 		/* The revision was compacted after the first keys were read:
 		 * start again at the latest one. */
-		s->at_key = s->page->n = s->n_leases = 0;
+		s->at_key = s->page->n = 0;
 		s->revision = s->page->at = 0;
 	} else {
 		return false;
@@ -483,7 +477,7 @@ static bool may_lack_leases(const struct scan *s, uint64_t epoch)
 	bool is_listing =
 	    req->keys == NULL && !req->origin_only && !req->unslashed;
 
-	return is_listing && s->keys_only && store_tells_leases(s->e->st) &&
+	return is_listing && s->keys_only && store_lists_leases(s->e->st) &&
 	       epoch != s->e->lists_leases_epoch;
 }
 
@@ -776,13 +770,6 @@ static bool allocate_page(struct scan *s, const struct store_scan *req)
 	if (s->page == NULL) {
 		return false;
 	}
-	if (req->lease_left) {
-		s->leases = arena_alloc(&s->page->arena,
-					(req->n_keys + 1) * sizeof *s->leases);
-		if (s->leases == NULL) {
-			return false;
-		}
-	}
 	if (req->keys != NULL && !make_room(s->page, req->n_keys)) {
 		return false;
 	}
@@ -836,7 +823,7 @@ void etcd_scan_cancel(struct store_scan *req)
 
 	if (s->span != NULL) {
 		(void)etcd_span_cancel(s->span);
-	} else {
+	} else if (!etcd_ttls_is_busy(&s->ttls)) {
 		etcd_call_cancel(&s->call);
 	}
 	(void)kv_fail(&err, KV_CANCELED, "etcd: scan canceled");

@@ -258,6 +258,7 @@ static int take_event(struct taker *t, const struct message *m,
 		c->value = value;
 		c->version.a = c->index;
 		c->leased = t->e->leases && kv->lease != 0;
+		c->lease.id = c->leased ? (uint64_t)kv->lease : 0;
 		c->any_lease = kv->lease != 0;
 	}
 	t->bytes += sizeof *c + kv->key.len + kv->value.len;

@@ -83,7 +83,8 @@ static void wait_longer(struct etcd_watch *ew)
 static bool is_wanted(const struct etcd_watch *ew)
 {
 	return ew->next != NULL && ew->phase == WATCH_LIVE &&
-	       ew->init == NULL && wanted(ew) > ew->events.position &&
+	       ew->init == NULL && ew->held == NULL &&
+	       wanted(ew) > ew->events.position &&
 	       !etcd_events_are_held(&ew->events) &&
 	       watch_permit_state(ew->w) != PERMIT_AWAITED;
 }

@@ -248,6 +248,7 @@ static int make_init(struct etcd_watch *ew,
 	c->tx_end = true;
 	c->index = c->version.a = (uint64_t)m->kvs[0]->mod_revision;
 	c->leased = ew->events.leases && m->kvs[0]->lease != 0;
+	c->lease.id = c->leased ? (uint64_t)m->kvs[0]->lease : 0;
 	c->any_lease = m->kvs[0]->lease != 0;
 	return KV_OK;
 }

@@ -11,6 +11,7 @@ struct etcd_write {
 	struct store_write *req;
 	struct arena arena; /* for the request, then for the answer */
 	uint64_t lease;	    /* id of the store's lease, if an op is leased */
+	bool names_lease;   /* an op has a lease of its own */
 	size_t group; /* sent as nested transactions: ops in a group; else 0 */
 	/* One condition guards all ops: there is no key from the first to the
 	 * last one. */

@@ -10,7 +10,10 @@ void etcd_fill_op(struct etcd_write *w, struct etcd_parts *p,
 		etcdserverpb__put_request__init(&p->u.put);
 		p->u.put.key = key;
 		p->u.put.value = etcd_bytes(op->value);
-		if (op->leased) {
+		if (op->leased && op->lease.id != 0) {
+			p->u.put.lease = (int64_t)op->lease.id;
+			w->names_lease = true;
+		} else if (op->leased) {
 			const struct store_hold *h = w->e->st->lease;
 
 			p->u.put.lease = (int64_t)h->lease;

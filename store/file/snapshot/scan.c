@@ -37,6 +37,7 @@ static int add_pair(struct reading *r, const struct index_entry *entry)
 	pair->index = pair->version.a = record.revision;
 	pair->other_lease = record.is_leased;
 	pair->leased = record.is_leased && store_tells_leases(c->store);
+	pair->lease.ttl_s = pair->leased ? KEY_LEASE_UNKNOWN : 0;
 	r->bytes += entry->size;
 	return KV_OK;
 }

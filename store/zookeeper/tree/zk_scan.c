@@ -334,6 +334,9 @@ static int add_pair(struct scan *s, const struct zk_walk_node *n,
 	pair->index = zk_index(zk, &n->data);
 	pair->version = zk_version(&n->data.stat);
 	pair->leased = zk->leases && n->data.stat.ephemeral_owner != 0;
+	if (pair->leased) {
+		pair->lease.id = (uint64_t)n->data.stat.ephemeral_owner;
+	}
 	pair->own_lease =
 	    pair->leased && n->data.stat.ephemeral_owner == zk->lease_session;
 	pair->other_lease = n->data.stat.ephemeral_owner != 0 &&

@@ -299,7 +299,8 @@ static int add_to_batch(struct store_batch *b, size_t *cap,
 	c->inferred = is_inferred(change);
 	c->unwitnessed = change->unwitnessed;
 	c->leased = change->leased;
-	c->any_lease = change->is_ephemeral;
+	c->lease.id = change->leased ? change->owner : 0;
+	c->any_lease = change->owner != 0;
 	c->index = change->index;
 	c->version = change->version;
 	c->acl_stamp = change->acl_stamp;

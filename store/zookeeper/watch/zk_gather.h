@@ -32,13 +32,13 @@ struct zk_change {
 	uint64_t order; /* in which changes with the same index were found */
 	struct store_version version;
 	uint64_t acl_stamp;
+	uint64_t owner; /* the session of an ephemeral znode; else 0 */
 	enum zk_change_kind kind;
 	bool dropped;	/* the value was freed and must be read again */
 	bool wants_acl; /* the ACL must be read before it is returned */
 	bool lacks_acl; /* see store_change */
 	bool is_null;	/* the data is null */
 	bool leased;
-	bool is_ephemeral;
 	bool unwitnessed; /* see store_change */
 	bool skip; /* do not return it: the znode has changed since, and a later
 		      change says how */

@@ -180,8 +180,8 @@ bool zk_watch_put(struct zk_watch *zw, struct slice key,
 		change->lacks_acl =
 		    zw->zk->copy_acls && (acl.n == 0 || change->dropped);
 		change->wants_acl = change->lacks_acl && wants_acl(zw, d);
-		change->is_ephemeral = d->stat.ephemeral_owner != 0;
-		change->leased = zw->zk->leases && change->is_ephemeral;
+		change->owner = (uint64_t)d->stat.ephemeral_owner;
+		change->leased = zw->zk->leases && change->owner != 0;
 	}
 	return change_added(zw, change != NULL);
 }
@@ -231,6 +231,7 @@ static bool add_present(struct zk_watch *zw, struct store_batch *b,
 	c->lacks_acl = zw->zk->copy_acls;
 	c->any_lease = d->stat.ephemeral_owner != 0;
 	c->leased = zw->zk->leases && c->any_lease;
+	c->lease.id = c->leased ? (uint64_t)d->stat.ephemeral_owner : 0;
 	return true;
 }
 

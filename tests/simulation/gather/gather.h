@@ -85,6 +85,7 @@ enum gather_plant {
 /* What may happen in a seed. */
 struct gather_plan {
 	bool moves;  /* users move keys between sources, unchanged */
+	bool leases; /* keys of the sources may be leased */
 	bool bursts; /* users change several keys at once */
 	bool faults, pauses, reorders, filters, clients, outages;
 	enum conf_conflict conflict;

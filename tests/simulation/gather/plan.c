@@ -32,6 +32,8 @@ static void draw_world(struct gather *g, const struct seeds_run *run, size_t i)
 	c->max_key = 48;
 	c->write_timeout_ms = one_in(g, 3) ? 1000 : 200;
 	c->scan_page = 3;
+	c->leases = g->plan.leases;
+	c->named_leases = c->leases && run->number % 4 == 1;
 	g->sched.worlds[i] = w;
 }
 
@@ -50,6 +52,7 @@ static void draw_route(struct gather *g, size_t i, bool has_fuse)
 	r->conf = (struct conf_route){.name = r->name,
 				      .conflict = g->plan.conflict,
 				      .exclude = r->exclude,
+				      .lease_ttl = CONF_LEASE_TTL_MAX,
 				      .max_delete = off};
 	if (has_fuse) {
 		r->conf.max_delete =
@@ -89,6 +92,7 @@ void plan_draw(struct gather *g, const struct seeds_run *run)
 	trace_set_clock(&g->sched);
 	g->n = (size_t)sim_range(&g->rand, 2, ROUTES);
 	has_fuse = !one_in(g, 3);
+	g->plan.leases = run->number % 2 == 1;
 	draw_events(g);
 	for (size_t i = 0; i <= ROUTES; i++) {
 		draw_world(g, run, i);

@@ -9,13 +9,14 @@ static bool open_stores(struct gather *g, const struct gather_route *r)
 {
 	struct harness *h = &g->harness;
 	struct harness_route *ends = &h->routes[r->number];
+	unsigned flags = g->plan.leases ? STORE_LEASES : 0;
 	char uri[32];
 
 	/* The target reports this as the sender of a write. */
 	g->sched.client = (unsigned)r->number;
 	(void)snprintf(uri, sizeof uri, "fake://%s:1", r->name);
-	return harness_open_store(h, uri, 0, &ends->source) &&
-	       harness_open_store(h, "fake://target:1", 0, &ends->target);
+	return harness_open_store(h, uri, flags, &ends->source) &&
+	       harness_open_store(h, "fake://target:1", flags, &ends->target);
 }
 
 static bool open_route(struct gather *g, struct gather_route *r)

@@ -4,12 +4,18 @@
 /* The only value that is written more than once. */
 #define COMMON_VALUE "same"
 
-static struct slice new_value(struct gather *g)
+static struct slice new_value(struct gather *g, bool may_be_leased)
 {
 	char text[16];
+	int n = snprintf(text, sizeof text, "%u", ++g->values);
 
-	(void)snprintf(text, sizeof text, "%u", ++g->values);
-	return region_dup(g->target.region, slice_str(text));
+	if (may_be_leased && g->plan.leases && g->values % 3 != 0) {
+		if (g->values % 3 == 1) {
+			text[n++] = FAKE_LONG_LEASE;
+		}
+		text[n++] = FAKE_LEASED;
+	}
+	return region_dup(g->target.region, slice_of(text, (size_t)n));
 }
 
 static void write_key(struct fake_world *w, size_t key, struct slice value,
@@ -31,7 +37,8 @@ static void change_source(struct gather *g, size_t key)
 	struct slice value = {0};
 
 	if (sim_chance(&g->rand, 3, 5)) {
-		value = one_in(g, 6) ? slice_str(COMMON_VALUE) : new_value(g);
+		value =
+		    one_in(g, 6) ? slice_str(COMMON_VALUE) : new_value(g, true);
 	}
 	write_key(&any_route(g)->source, key, value, FAKE_OWNER);
 }
@@ -45,7 +52,7 @@ static void write_burst(struct gather *g, size_t first)
 	fake_begin(w);
 	for (size_t i = 0; i < n; i++) {
 		const char *name = key_names[(first + i) % KEYS];
-		struct slice value = new_value(g);
+		struct slice value = new_value(g, true);
 
 		if (i > 0 && !one_in(g, 4)) {
 			fake_end(w);
@@ -76,7 +83,7 @@ static void move_key(struct gather *g, size_t key)
 static void change_target(struct gather *g, size_t key)
 {
 	bool deletes = g->keys[key].value.n > 0 && one_in(g, 3);
-	struct slice value = deletes ? slice_str("") : new_value(g);
+	struct slice value = deletes ? slice_str("") : new_value(g, false);
 
 	g->counts->client_writes++;
 	write_key(&g->target, key, value, FAKE_FOREIGN);

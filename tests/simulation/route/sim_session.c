@@ -17,7 +17,8 @@ void sim_session_init(struct sim *sim)
 	/* An older state, or an older target, can have copies on the lease that
 	 * the ledger lacks. With `ha`, a damaged journal is such a state. The
 	 * default limit leaves a margin for them. */
-	if (!p->leases || p->older_state || p->target_eras || sim->ha != NULL) {
+	if (!p->leases || sim->target.kind.caps.named_leases ||
+	    p->older_state || p->target_eras || sim->ha != NULL) {
 		return;
 	}
 	/* Only ZooKeeper has the limit. Unlike Consul, it lists the top of what

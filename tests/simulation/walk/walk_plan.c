@@ -18,6 +18,7 @@ static void draw_kind(struct walk *w, struct fake_world *world)
 
 	c->told_deletes = !walk_one_in(w, 3);
 	c->leases = true;
+	c->named_leases = c->told_deletes;
 	c->max_ops = 4 + (uint32_t)walk_pick(w, 12);
 	c->scan_page = 2 + (uint32_t)walk_pick(w, 20);
 	c->write_timeout_ms = write_timeouts[walk_pick(w, 3)];
@@ -76,8 +77,8 @@ const char *plan_draw_settings(struct walk *w)
 					  ", conflict: stop", ", drift: keep",
 					  ", delete: never"};
 
-	if (w->has_sessions && !walk_one_in(w, 3)) {
-		return walk_one_in(w, 2) ? ", leases: keep" : ", leases: skip";
+	if (w->has_sessions && walk_one_in(w, 3)) {
+		return walk_one_in(w, 2) ? ", leases: drop" : ", leases: skip";
 	}
 	if (!walk_one_in(w, 6)) {
 		return usual[walk_pick(w, KV_COUNT(usual))];
@@ -182,7 +183,7 @@ void plan_draw(struct walk *w)
 	}
 	w->n_nodes = 1 + walk_pick(w, SITE_MACHINES);
 	w->has_ha = walk_one_in(w, 3);
-	w->has_sessions = walk_one_in(w, 4);
+	w->has_sessions = walk_one_in(w, 2);
 	w->members.are_listed = walk_one_in(w, 4);
 	w->renames = walk_one_in(w, w->n_trees == 1 ? 2 : 5);
 	w->fault_percent = fault_percents[walk_pick(w, 3)];

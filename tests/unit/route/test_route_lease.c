@@ -84,11 +84,6 @@ static void step_until(struct world *w, bool (*is)(const struct world *w))
 	assert_true(is(w));
 }
 
-static bool is_seeding(const struct world *w)
-{
-	return w->route->stage == STAGE_SEED;
-}
-
 /* ... whatever the policies say of keys that are gone. That they are is no sign
  * of another target, also when a probe knows of no other keys. */
 static void no_policy_minds(void **state)
@@ -116,7 +111,7 @@ static void no_policy_minds(void **state)
 		/* Gone at both sides is gone. */
 		del(&w->source, "/many7", FAKE_OWNER);
 		start(w);
-		step_until(w, is_seeding);
+		step_until(w, is_mirrored);
 		assert_false(env_has_new_target(&w->route->env));
 		settle(w);
 		assert_true(is_mirrored(w));
@@ -128,7 +123,7 @@ static void no_policy_minds(void **state)
 
 static bool has_lost(const struct world *w)
 {
-	return !w->route->env.leases.exists;
+	return !w->route->env.leases.has_session;
 }
 
 /* Nothing proves that it stands; then it turns out that it does. */
@@ -315,7 +310,7 @@ static void an_older_ledger_is_compared_once(void **state)
 
 static bool is_saved(const struct world *w)
 {
-	return w->route->lease.is_saved;
+	return w->route->env.leases.has_session;
 }
 
 /* The new lease is in the state, and nothing hangs on it yet. */
@@ -418,64 +413,17 @@ static void an_end_at_any_step_of_skip(void **state)
 
 /* ---- what cannot be ------------------------------------------------------ */
 
-static int open_status(struct world *w, bool follow, unsigned target_flags,
-		       struct kv_err *err)
+static void a_pair_cannot_skip(void **state KV_UNUSED)
 {
-	struct route_params p = {.sched = &w->sched.base,
-				 .state = w->state,
-				 .conf = &w->conf,
-				 .follow = follow};
-	struct route *r = NULL;
-	int rv;
-
-	assert_int_equal(store_open(&w->registry, &w->sched.base,
-				    "fake://source:1", w->store_flags, &w->from,
-				    err),
-			 KV_OK);
-	assert_int_equal(store_open(&w->registry, &w->sched.base,
-				    "fake://target:1", target_flags, &w->to,
-				    err),
-			 KV_OK);
-	p.source = w->from;
-	p.target = w->to;
-	rv = route_open(&p, &r, err);
-	w->closing = 2;
-	store_close(w->from, part_closed, w);
-	store_close(w->to, part_closed, w);
-	while (w->closing > 0) {
-		step(w);
-	}
-	return rv;
-}
-
-static void what_cannot_be_kept_is_refused(void **state)
-{
-	struct world *w = begin();
-	struct conf_route other = {.name = w->name};
+	char name[] = "route";
+	struct conf_route keeps = {.name = name};
+	struct conf_route skips = {.name = name, .leases = CONF_LEASES_SKIP};
 	struct kv_err err;
 
-	(void)state;
-	/* It would end, and its keys after it. */
-	assert_int_equal(open_status(w, false, STORE_LEASES, &err),
-			 KV_BAD_ARGUMENT);
-	assert_non_null(strstr(err.text, "60 s"));
-	w->target.kind.caps.leases = false;
-	assert_int_equal(open_status(w, true, STORE_LEASES, &err),
-			 KV_BAD_ARGUMENT);
-	w->target.kind.caps.leases = true;
-	w->store_flags = 0;
-	assert_int_equal(open_status(w, true, STORE_LEASES, &err),
-			 KV_BAD_ARGUMENT);
-	assert_int_equal(leases_check_pair(&w->conf, &other, &err),
-			 KV_BAD_ARGUMENT);
-	assert_int_equal(leases_check_pair(&other, &w->conf, &err),
-			 KV_BAD_ARGUMENT);
-	assert_int_equal(leases_check_pair(&other, &other, &err), KV_OK);
-	other.leases = CONF_LEASES_SKIP;
-	assert_int_equal(leases_check_pair(&other, &other, &err),
+	assert_int_equal(leases_check_pair(&keeps, &keeps, &err), KV_OK);
+	assert_int_equal(leases_check_pair(&keeps, &skips, &err),
 			 KV_BAD_ARGUMENT);
 	assert_non_null(strstr(err.text, "cannot skip leased keys"));
-	world_finish(w);
 }
 
 #define LEASE_CHECKS 200
@@ -538,6 +486,7 @@ static void writes_shrink_as_the_lease_grows(void **state)
 	struct world *w = begin();
 
 	(void)state;
+	w->target.kind.caps.named_leases = true;
 	w->target.kind.caps.max_lease_checks = LEASE_CHECKS;
 	set_many(w, 0, 60, true);
 	start(w);
@@ -569,7 +518,7 @@ int main(void)
 	    cmocka_unit_test(an_end_between_lease_and_reconcile),
 	    cmocka_unit_test(an_end_at_any_step),
 	    cmocka_unit_test(an_end_at_any_step_of_skip),
-	    cmocka_unit_test(what_cannot_be_kept_is_refused),
+	    cmocka_unit_test(a_pair_cannot_skip),
 	    cmocka_unit_test(writes_shrink_as_the_lease_grows),
 	};
 

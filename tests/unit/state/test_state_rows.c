@@ -1,5 +1,6 @@
 /* test_state_rows.c: the special kinds of ledger rows. The file and the journal
  * keep them, and a change of a row keeps its kind right. */
+#include "state/ledger/leased.h"
 #include "state/record/record_code.h"
 #include "tests/unit/state/test_state_world.h"
 
@@ -107,7 +108,8 @@ static void special_rows_count_as_their_base_kind(void **state KV_UNUSED)
 	assert_int_equal(counts.keys, ROWS);
 	assert_int_equal(counts.yielded, 2);
 	assert_int_equal(counts.overridden, 1);
-	OK(&w, state_ledger_leased(w.st, w.route, &w.arena, &got, &n, &w.err));
+	OK(&w, state_leased_page(w.st, w.route, slice_str(""), ROWS, &w.arena,
+				 &got, &n, &w.err));
 	assert_int_equal(n, 1);
 	assert_int_equal(got[0].kind, STATE_ROW_CLAIM);
 	world_tear_down(&w);

@@ -1,12 +1,13 @@
 /* session_count.c: counts the keys on the route's session at the target. */
-#include "agent/upkeep/session_count.h"
+#include "agent/upkeep/leases/session_count.h"
 
+#include "state/ledger/leased.h"
 #include "store/base/log.h"
 
 static void end(struct session_count *c)
 {
 	arena_free(&c->arena);
-	upkeep_end_stage(c->u, &c->err);
+	c->done(c);
 }
 
 static void reserve(struct session *s, struct slice key)
@@ -96,8 +97,9 @@ static void load_work(void *ctx)
 	const struct route_env *env = c->u->env;
 	int64_t *ids;
 
-	c->err.status = state_ledger_leased(env->state, env->route, &c->arena,
-					    &c->rows, &c->n_rows, &c->err);
+	c->err.status =
+	    state_leased_page(env->state, env->route, slice_str(""), SIZE_MAX,
+			      &c->arena, &c->rows, &c->n_rows, &c->err);
 	if (c->err.status == KV_OK) {
 		c->err.status = state_intents_load(env->state, env->route,
 						   &c->arena, &c->intents, &ids,

@@ -1,5 +1,5 @@
 /* session_count.h: finds the keys on the route's session
- * (context/keys/session.h), in the stage LEASE.
+ * (context/keys/session.h).
  *
  * The target is listed for that. The ledger alone would miss copies that a
  * restore has brought back, that a filter has excluded, or that a client has
@@ -12,6 +12,7 @@
 
 struct session_count {
 	struct upkeep *u;
+	void (*done)(struct session_count *c); /* see `err` and `is_done` */
 	bool is_done; /* since the route has loaded its state */
 
 	struct scope_job job;

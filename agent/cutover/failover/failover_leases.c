@@ -1,0 +1,341 @@
+/* failover_leases.c: deletes the copies of locks and registrations at the new
+ * primary, so that the applications get their locks at once.
+ *
+ *   etcd               revoke the leases of short keys; data keeps its own
+ *   ZooKeeper, Consul  save the data on the route's session --> end that
+ *
+ * It happens after the switch, when the route no longer renews them. It never
+ * fails a failover, because what is left runs out by itself. */
+#include "agent/cutover/cutover_int.h"
+#include "agent/upkeep/upkeep.h"
+#include "state/ledger/leased.h"
+#include "store/base/files/path.h"
+
+#define PAGE 1000
+#define READ_KEYS ((size_t)64)
+
+/* ---- what the ledger has ---- */
+
+void failover_note_primary(struct cutover *c)
+{
+	const struct agent_route *r = agent_find(c->agent, c->name);
+	const struct store_caps *caps;
+	struct kv_err err = {};
+
+	PRE(c->source == NULL);
+	/* A later stage reports why the store cannot be opened. */
+	if (r == NULL || r->conf.leases != CONF_LEASES_KEEP ||
+	    failover_open_primary(c, &r->conf, &err) != KV_OK) {
+		return;
+	}
+	caps = store_capabilities(c->source);
+	c->release.has_leases = caps->named_leases;
+	c->release.has_session = caps->leases && !caps->named_leases;
+	sources_put(&c->agent->sources, c->source, NULL, NULL);
+	c->source = NULL;
+}
+
+static bool has_copies_that_expire(const struct cutover *c)
+{
+	return c->release.has_session || c->release.has_leases;
+}
+
+typedef void row_visitor(void *ctx, const struct state_row *row);
+
+/* Visits the leased rows whose copies the failover deletes. */
+static int visit_expiring(const struct cutover *c, int64_t ledger,
+			  row_visitor *visit, void *ctx, struct kv_err *err)
+{
+	struct slice after = slice_str("");
+	struct arena pages[2] = {};
+	size_t n = has_copies_that_expire(c) ? PAGE : 0;
+	int status = KV_OK;
+
+	for (size_t at = 0; status == KV_OK && n == PAGE; at = 1 - at) {
+		struct state_row *rows;
+
+		arena_reset(&pages[at]); /* `after` is in the other one */
+		status = state_leased_page(c->agent->state, ledger, after, PAGE,
+					   &pages[at], &rows, &n, err);
+		for (size_t i = 0; status == KV_OK && i < n; i++) {
+			after = rows[i].key;
+			if (c->release.has_session ||
+			    lease_is_short(rows[i].lease)) {
+				visit(ctx, &rows[i]);
+			}
+		}
+	}
+	arena_free(&pages[0]);
+	arena_free(&pages[1]);
+	return status;
+}
+
+static void count_expiring(void *ctx, const struct state_row *row)
+{
+	struct failover_facts *f = ctx;
+
+	cutover_add_key(&f->expiring, row->key, NULL);
+	f->expiring_data += lease_is_short(row->lease) ? 0 : 1;
+}
+
+int failover_list_expiring(const struct cutover *c, int64_t ledger,
+			   struct failover_facts *f)
+{
+	return visit_expiring(c, ledger, count_expiring, f, NULL);
+}
+
+static void note_data(void *ctx, const struct state_row *row)
+{
+	struct cutover_release *r = ctx;
+
+	if (!lease_is_short(row->lease)) {
+		mem_grow((void **)&r->data, &r->cap_data, r->n_data + 1,
+			 sizeof *r->data);
+		r->data[r->n_data++] = slice_dup(&r->arena, row->key);
+	}
+}
+
+static int list_short_leases(struct cutover *c)
+{
+	struct cutover_release *r = &c->release;
+	struct state_lease_use *uses;
+	size_t n;
+
+	if (state_leases_in_use(c->agent->state, c->failover.ledger, &r->arena,
+				&uses, &n, &r->err) != KV_OK) {
+		return r->err.status;
+	}
+	r->leases = arena_alloc(&r->arena, (n + 1) * sizeof *r->leases);
+	for (size_t i = 0; i < n; i++) {
+		if (lease_is_short(uses[i].lease)) {
+			r->leases[r->n_leases++] =
+			    (struct store_named_lease){.id = uses[i].lease.id};
+		}
+	}
+	return KV_OK;
+}
+
+/* The route may have written more since the facts were found. */
+static void list_work(void *ctx)
+{
+	struct cutover *c = ctx;
+	struct cutover_release *r = &c->release;
+	struct state *st = c->agent->state;
+	struct state_details details;
+
+	if (r->has_leases) {
+		r->err.status = list_short_leases(c);
+		return;
+	}
+	r->err.status =
+	    state_details(st, c->failover.ledger, &details, &r->err);
+	if (r->err.status == KV_OK && details.leased + details.intents > 0) {
+		r->err.status = state_lease_load(st, c->failover.ledger,
+						 &r->session, &r->err);
+	}
+	if (r->err.status == KV_OK) {
+		r->err.status = visit_expiring(c, c->failover.ledger, note_data,
+					       r, &r->err);
+	}
+}
+
+void failover_begin_listing(struct cutover *c)
+{
+	if (c->failover.ledger != 0 && has_copies_that_expire(c)) {
+		cutover_begin_job(c, list_work);
+	}
+}
+
+/* ---- saving the data ---- */
+
+static void rescue_moved(void *ctx)
+{
+	scope_wake(&((struct cutover *)ctx)->scope);
+}
+
+static int open_file(struct cutover *c, struct kv_err *err)
+{
+	struct agent *a = c->agent;
+	char *name = kv_asprintf("%s-leased", c->name);
+	char *path = rescue_path(a->p.state_path, name,
+				 sched_wall(agent_sched(a)) / 1000);
+
+	c->st.saved_file = path_absolute(path);
+	kv_free(path);
+	kv_free(name);
+	return rescue_open(a->p.registry, c->source, c->st.saved_file,
+			   rescue_moved, c, &c->rescue, err);
+}
+
+enum cutover_result failover_check_listing(struct cutover *c)
+{
+	const struct agent_route *route = agent_find(c->agent, c->name);
+	struct cutover_release *r = &c->release;
+
+	if (r->err.status != KV_OK || r->n_leases + r->n_data == 0) {
+		return CUTOVER_PROCEED;
+	}
+	r->err.status =
+	    route == NULL
+		? kv_fail(&r->err, KV_CANCELED, "the route was removed")
+		: failover_open_primary(c, &route->conf, &r->err);
+	if (r->err.status == KV_OK && r->n_data > 0) {
+		r->err.status = open_file(c, &r->err);
+	}
+	return CUTOVER_PROCEED;
+}
+
+static void read_cb(struct named *read)
+{
+	struct cutover *c = read->data;
+
+	(void)scope_end(&c->release.busy);
+	c->release.err = read->err;
+}
+
+static void cancel_read(void *read)
+{
+	named_cancel(read);
+}
+
+static void read_next(struct cutover *c)
+{
+	struct cutover_release *r = &c->release;
+	size_t n = KV_MIN(r->n_data - r->n_read, READ_KEYS);
+
+	r->read = (struct named){
+	    .store = c->source, .with_acls = true, .cb = read_cb, .data = c};
+	for (size_t i = 0; i < n; i++) {
+		named_add(&r->read, r->data[r->n_read + i]);
+	}
+	scope_begin(&c->scope, &r->busy, cancel_read, &r->read);
+	named_start(&r->read);
+}
+
+/* Passes on what was read. False: the file has to catch up first. */
+static bool add_read_values(struct cutover *c)
+{
+	struct cutover_release *r = &c->release;
+
+	while (r->read.page != NULL && r->n_read < r->n_data &&
+	       named_has(&r->read, r->data[r->n_read])) {
+		const struct store_pair *pair =
+		    named_find(&r->read, r->data[r->n_read]);
+
+		if (rescue_is_full(c->rescue)) {
+			return false;
+		}
+		if (pair != NULL && pair->leased && !pair->unreadable) {
+			rescue_add(c->rescue, pair->key, pair);
+		}
+		r->n_read++;
+	}
+	named_free(&r->read);
+	return true;
+}
+
+enum cutover_result failover_save_data(struct cutover *c)
+{
+	struct cutover_release *r = &c->release;
+	const struct rescue_result *saved;
+
+	if (scope_is_pending(&r->busy)) {
+		return CUTOVER_WAIT;
+	}
+	if (c->rescue == NULL || r->err.status != KV_OK) {
+		return CUTOVER_PROCEED;
+	}
+	saved = rescue_result(c->rescue);
+	if (saved->err.status != KV_OK || saved->finished) {
+		r->err = saved->err;
+		c->st.is_saved = saved->finished && saved->keys > 0;
+		c->st.saved = saved->keys;
+		return CUTOVER_PROCEED;
+	}
+	if (!add_read_values(c)) {
+		return CUTOVER_WAIT;
+	}
+	if (r->n_read < r->n_data) {
+		read_next(c);
+	} else {
+		rescue_finish(c->rescue);
+	}
+	return CUTOVER_WAIT;
+}
+
+/* ---- ending the leases ---- */
+
+static void revoked_cb(struct store_leases *req)
+{
+	struct cutover *c = req->data;
+
+	(void)scope_end(&c->release.busy);
+	c->release.err = req->err;
+}
+
+static void revoke_leases(struct cutover *c)
+{
+	struct cutover_release *r = &c->release;
+
+	r->revoke = (struct store_leases){.action = STORE_REVOKE_LEASES,
+					  .leases = r->leases,
+					  .n = r->n_leases,
+					  .cb = revoked_cb,
+					  .data = c};
+	scope_begin(&c->scope, &r->busy, upkeep_cancel_request, &r->revoke.req);
+	if (store_leases(c->source, &r->revoke) != KV_OK) {
+		revoked_cb(&r->revoke);
+	}
+}
+
+static void take_session(struct cutover *c, const struct conf_route *conf)
+{
+	struct cutover_release *r = &c->release;
+	struct session_trial *t = &r->trial;
+
+	t->session = r->session.id;
+	t->ttl_ms = (uint32_t)r->session.ttl_ms;
+	if (store_open(c->agent->p.registry, agent_sched(c->agent),
+		       c->st.order.back ? conf->source : conf->target, 0,
+		       &t->store, &t->err) == KV_OK) {
+		session_trial_start(t, &c->scope);
+	}
+}
+
+void failover_begin_release(struct cutover *c)
+{
+	const struct agent_route *route = agent_find(c->agent, c->name);
+	const struct cutover_release *r = &c->release;
+
+	if (r->err.status != KV_OK || route == NULL) {
+		return;
+	}
+	if (r->n_leases > 0) {
+		revoke_leases(c);
+	} else if (r->session.id[0] != '\0') {
+		take_session(c, &route->conf);
+	}
+}
+
+enum cutover_result failover_await_release(struct cutover *c)
+{
+	struct cutover_release *r = &c->release;
+	const struct kv_err *err =
+	    r->err.status != KV_OK ? &r->err : &r->trial.err;
+
+	session_trial_end(&r->trial);
+	if (scope_is_pending(&r->busy) || session_trial_is_running(&r->trial)) {
+		return CUTOVER_WAIT;
+	}
+	if (err->status != KV_OK) {
+		cutover_find(c, FINDING_LEASES, 1,
+			     "the copies of locks were not deleted%s (%s); the "
+			     "applications get their locks when lease_ttl has "
+			     "passed",
+			     r->n_data > 0 && !c->st.is_saved
+				 ? ", and other leased keys were not saved"
+				 : "",
+			     err->text);
+	}
+	return CUTOVER_PROCEED;
+}
