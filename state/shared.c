@@ -91,6 +91,7 @@ static int read_rows(struct stake_reader *r, struct kv_err *err)
 		    .version_a = rows[i].version_a,
 		    .version_b = rows[i].version_b,
 		    .is_stale = state_row_is_stale(&rows[i]),
+		    .is_leased = rows[i].leased,
 		    .is_overridden = rows[i].kind == STATE_ROW_OVERRIDDEN};
 
 		if (is_stake(&rows[i])) {
@@ -126,6 +127,7 @@ static int read_intents(struct stake_reader *r, struct kv_err *err)
 					    .hash = in->hash,
 					    .version_a = in->left_a,
 					    .version_b = in->left_b,
+					    .is_leased = in->leased,
 					    .is_excluded = in->is_excluded,
 					    .intent_id = ids[i]};
 

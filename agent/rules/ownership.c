@@ -95,6 +95,26 @@ static const struct state_stake *find_later(struct state_stakes stakes,
 	return NULL;
 }
 
+/* The stake that explains why the target lacks the key, if no client has
+ * deleted it. A later route's leased copy may have expired. */
+static const struct state_stake *explain_absence(struct state_stakes stakes)
+{
+	const struct state_stake *s = find_stake(stakes, STAKE_HANDED, NULL);
+
+	if (s == NULL) {
+		s = find_stake(stakes, STAKE_DELETES, NULL);
+	}
+	for (size_t i = 0; s == NULL && i < stakes.n; i++) {
+		const struct state_stake *at = &stakes.at[i];
+
+		if (at->rank == RANK_LATER && at->is_leased &&
+		    (at->kind == STAKE_OWNS || at->kind == STAKE_PUTS)) {
+			s = at;
+		}
+	}
+	return s;
+}
+
 /* The hand-over that left this value. If it went to a later route, that one may
  * have put an equal value of its own since, which is not superseded. */
 static const struct state_stake *find_hand_over(struct state_stakes stakes,
@@ -120,8 +140,7 @@ const struct state_stake *ownership_explain(struct state_stakes stakes,
 	const struct state_stake *s;
 
 	if (!in->target.present) {
-		s = find_stake(stakes, STAKE_HANDED, NULL);
-		return s != NULL ? s : find_stake(stakes, STAKE_DELETES, NULL);
+		return explain_absence(stakes);
 	}
 	/* A reorder can leave two owners. We must not delete the other's copy.
 	 */

@@ -45,6 +45,7 @@ struct state_stake {
 	enum stake_kind kind;
 	struct kv_hash hash; /* of the value that it owns, was left, or puts */
 	bool is_stale;	     /* OWNS: its source may lack that value */
+	bool is_leased;	     /* OWNS, PUTS: the value may have expired */
 	bool is_excluded;    /* HANDED: see state_intent */
 	bool is_overridden;  /* WAITS: for a route, not a client */
 	int64_t intent_id;   /* 0 for a row */

@@ -193,7 +193,8 @@ static bool rests(const struct route *r, const struct fake_world *source)
 	struct route_status st;
 
 	route_status(r, &st);
-	return st.phase == ROUTE_FOLLOWING && st.saved == source->index;
+	return st.phase == ROUTE_FOLLOWING && st.saved == source->index &&
+	       !st.looks_for_hidden;
 }
 
 bool lab_rests(const struct lab *l)

@@ -43,6 +43,9 @@ static void settle(struct gather *g)
 {
 	uint64_t until = g->sched.now_ms + RECOVER_MS;
 
+	if (g->plan.leases) { /* the next renewal notices a lost one */
+		process_run_for(g, CONF_LEASE_TTL * 1000 / 3);
+	}
 	do {
 		process_run_for(g, 500);
 	} while (any_retries(g) && g->sched.now_ms < until && !run_failed());

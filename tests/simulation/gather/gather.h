@@ -39,6 +39,7 @@ extern const char *const key_names[KEYS];
 	X(reorders)             \
 	X(filter_changes)       \
 	X(client_writes)        \
+	X(expired)              \
 	X(transactions)         \
 	X(splits)               \
 	X(yielded)              \
@@ -266,6 +267,8 @@ void model_note_filter(struct gather *g, struct gather_route *r, size_t key,
 /* `writer` is NULL for a client. */
 void model_note_write(struct gather *g, const struct gather_route *writer,
 		      size_t key, struct slice value);
+/* For fake_world.expired. */
+void model_note_expired(struct fake_world *w, struct fake_key *key, void *ctx);
 void model_read_state(struct gather *g);
 /* The route with that row in the state file, or NULL. */
 struct gather_route *model_find_route(struct gather *g, int64_t id);

@@ -93,6 +93,17 @@ void model_note_write(struct gather *g, const struct gather_route *writer,
 	}
 }
 
+void model_note_expired(struct fake_world *w, struct fake_key *key, void *ctx)
+{
+	struct gather *g = ctx;
+
+	if (w == &g->target) {
+		trace("%.*s expires", VALUE_ARGS(key->key));
+		g->counts->expired++;
+		g->keys[key_number(key->key)] = (struct target_key){};
+	}
+}
+
 /* ---- the state file ---- */
 
 bool model_owns(const struct gather_route *r, size_t key)

@@ -17,6 +17,7 @@ static void draw_world(struct gather *g, const struct seeds_run *run, size_t i)
 	w->trace = trace_is_on() ? trace_world : NULL;
 	w->applied = check_applied;
 	w->unanswered = open_writes_note_lost;
+	w->expired = model_note_expired;
 	w->ctx = g;
 	w->kind.at = one_in(g, 2);
 	w->kind.czxid = !is_source && one_in(g, 2);
@@ -52,7 +53,6 @@ static void draw_route(struct gather *g, size_t i, bool has_fuse)
 	r->conf = (struct conf_route){.name = r->name,
 				      .conflict = g->plan.conflict,
 				      .exclude = r->exclude,
-				      .lease_ttl = CONF_LEASE_TTL_MAX,
 				      .max_delete = off};
 	if (has_fuse) {
 		r->conf.max_delete =

@@ -2,6 +2,8 @@
 #include "agent/write/shared.h"
 #include "gather.h"
 
+#include "store/internal/holder.h"
+
 #define DRAIN_MS 5000
 #define CLOSE_MS 60000
 
@@ -135,6 +137,7 @@ void process_stop(struct gather *g)
 void process_close_route(struct gather *g, struct gather_route *r)
 {
 	uint64_t until = g->sched.now_ms + CLOSE_MS;
+	struct store *target = g->harness.routes[r->number].target;
 
 	harness_close_route(&g->harness, r->number, DRAIN_MS);
 	while (route_of(g, r) != NULL) {
@@ -143,6 +146,11 @@ void process_close_route(struct gather *g, struct gather_route *r)
 			return;
 		}
 		process_step(g);
+	}
+	/* The agent would close the store, which stops renewing its session. */
+	if (target->lease != NULL) {
+		store_hold_lost(target->lease,
+				&(struct kv_err){.status = KV_CANCELED});
 	}
 }
 

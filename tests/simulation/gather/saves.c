@@ -19,8 +19,12 @@ static void finish_save(struct sim_event *e)
 	kv_free(save);
 	for (size_t i = 0; i < q->n; i++) {
 		size_t k = key_number(q->pairs[i].key);
+		struct slice value = {}, attrs;
 
-		if (k < KEYS && slice_eq(keys[k].value, q->pairs[i].value)) {
+		if (k < KEYS) {
+			fake_split(keys[k].value, &value, &attrs);
+		}
+		if (k < KEYS && slice_eq(value, q->pairs[i].value)) {
 			trace("saved: %s = %.*s", key_names[k],
 			      VALUE_ARGS(keys[k].value));
 			keys[k].is_saved = true;

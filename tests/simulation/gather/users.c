@@ -90,6 +90,18 @@ static void change_target(struct gather *g, size_t key)
 	model_note_write(g, NULL, key, value);
 }
 
+/* It may have ended already. The loss of a long one would take longer to
+ * notice than a lull lasts. */
+static void end_any_lease(struct gather *g)
+{
+	uint64_t id = 1 + sim_below(&g->rand, g->target.leases->id);
+	struct fake_lease *lease = fake_lease_find(&g->target, id);
+
+	if (lease != NULL && lease->ttl_ms <= CONF_LEASE_TTL * 1000) {
+		fake_lease_end(lease);
+	}
+}
+
 void users_act(struct gather *g)
 {
 	size_t key = (size_t)sim_below(&g->rand, KEYS);
@@ -97,7 +109,9 @@ void users_act(struct gather *g)
 	if (!one_in(g, 20)) {
 		return;
 	}
-	if (g->plan.clients && one_in(g, 8)) {
+	if (g->target.leases != NULL && one_in(g, 8)) {
+		end_any_lease(g);
+	} else if (g->plan.clients && one_in(g, 8)) {
 		change_target(g, key);
 	} else if (g->plan.bursts && one_in(g, 4)) {
 		write_burst(g, key);

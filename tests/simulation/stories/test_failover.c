@@ -133,7 +133,7 @@ static void a_target_that_lacks_most_keys_needs_force(void **state KV_UNUSED)
 	erase(west, "/app/a");
 	run(host_a, "failover app --dry-run", 0,
 	    "is incomplete\nit has 2 keys\n"
-	    "copied to it, but missing: 1 key, such as /a\nwarning");
+	    "copied to it, but missing: 1 key, such as /a\n");
 	erase(west, "/app/b");
 	run(host_a, "failover app --dry-run", 0, "failover app --force");
 	run(host_a, "failover app", 1, "lacks 2 of the 3 keys");

@@ -265,7 +265,8 @@ static void a_job_offers_it_back_with_a_hold(void **state KV_UNUSED)
 	put(east, "/app/k00000", "locked^");
 	run_job(1, "");
 	assert_int_equal(count_keys(disk, ".sqlite/a", "1"), 1);
-	assert_int_equal(count_keys(disk, "", ""), 2);
+	/* Only a following route replaces the copy of what is now a lock. */
+	assert_int_equal(count_keys(disk, "", ""), 1);
 	machine_write_conf(
 	    host_a, "routes:\n- {name: sync, source: 'fake://east:1/app', "
 		    "target: 'fake://west:1/app'}\n");

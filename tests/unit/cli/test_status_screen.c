@@ -108,7 +108,6 @@ static void warnings(void **state KV_UNUSED)
 	static const char *const causes[] = {
 		HEALTH("degraded", "why"), "'no_keys_reason': 'why'",
 		"'left_out_reason': 'why'", "'attrs_dropped_reason': 'why'",
-		"'leases_warning': 'why'",
 		"'error': 'why'", "'ha': {'unfit': 'why'}"};
 
 	for (size_t i = 0; i < KV_COUNT(causes); i++) {

@@ -69,7 +69,7 @@ static void test_all(void **state)
 		 "      - \"**/*.tmp\"\n"
 		 "    escape: percent\n"
 		 "    drift: keep\n"
-		 "    leases: keep\n"
+		 "    leases: drop\n"
 		 "    lease_ttl: 30\n"
 		 "    verify: {every: 12h, rate: 100, repair: yes}\n"
 		 "  - {name: two, source: 'sqlite:a', target: 'sqlite:b', "
@@ -97,7 +97,7 @@ static void test_all(void **state)
 	assert_int_equal(c->routes[0].escape, CONF_ESCAPE_PERCENT);
 	assert_int_equal(c->routes[0].drift, CONF_DRIFT_KEEP);
 	assert_int_equal(c->routes[0].line, 5);
-	assert_int_equal(c->routes[0].leases, CONF_LEASES_KEEP);
+	assert_int_equal(c->routes[0].leases, CONF_LEASES_DROP);
 	assert_int_equal(c->routes[0].lease_ttl, 30);
 	assert_int_equal(c->routes[0].verify_every_ms, 12 * 3600 * 1000);
 	assert_int_equal(c->routes[0].verify_rate, 100);
@@ -126,7 +126,7 @@ static void test_defaults(void **state)
 	assert_int_equal(c->routes[0].n_include, 0);
 	assert_int_equal(c->routes[0].escape, CONF_ESCAPE_NONE);
 	assert_int_equal(c->routes[0].drift, CONF_DRIFT_REPAIR);
-	assert_int_equal(c->routes[0].leases, CONF_LEASES_DROP);
+	assert_int_equal(c->routes[0].leases, CONF_LEASES_KEEP);
 	assert_int_equal(c->routes[0].lease_ttl, 0);
 	conf_free(c);
 }
@@ -181,7 +181,7 @@ static const struct {
     {HEAD "\n\n  delete: no\n", 7, "owned, never, all"},
     {HEAD "  escape: yes\n", 5, "none, percent"},
     {HEAD "  drift: fix\n", 5, "repair, keep"},
-    {HEAD "  leases: yes\n", 5, "drop, keep, skip"},
+    {HEAD "  leases: yes\n", 5, "keep, drop, skip"},
     {HEAD "  lease_ttl: 4\n", 5, "a time from 5s to 24h"},
     {HEAD "  lease_ttl: 60x\n", 5, "a time from 5s to 24h"},
     {HEAD "  lease_ttl: 86401\n", 5, "a time from 5s to 24h"},
@@ -543,7 +543,7 @@ static void test_eq(void **state)
 	    {"delete", "all"},	    {"max-delete", "7"},
 	    {"escape", "percent"},  {"drift", "keep"},
 	    {"include", "/a"},	    {"exclude", "/a"},
-	    {"leases", "skip"},	    {"leases", "keep"},
+	    {"leases", "skip"},	    {"leases", "drop"},
 	    {"lease-ttl", "7"},
 	};
 	struct conf_route a, b;

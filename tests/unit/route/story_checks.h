@@ -75,9 +75,14 @@ static bool is_on_our_lease(const char *key)
 {
 	const struct fake_rev *rev = target_key(key);
 	const struct store *to = *PART(to);
+	const struct fake_lease *lease =
+	    fake_lease_find(PART(target), rev->lease);
 
-	return fake_is_leased(rev->value) && to->lease != NULL &&
-	       rev->lease == to->lease->lease;
+	if (!fake_is_leased(rev->value) || lease == NULL) {
+		return false;
+	}
+	return lease->name != 0 ||
+	       (to->lease != NULL && rev->lease == to->lease->lease);
 }
 
 static unsigned times_created(const char *key)
@@ -250,6 +255,8 @@ static const char *value_of(const char *name)
 	}
 	TEXT("answer", kv_status_name(story.command.err.status))
 	TEXT("answer.text", story.command.err.text)
+	NUMBER("target.leases",
+	       PART(target)->leases == NULL ? 0 : PART(target)->leases->id)
 	NUMBER("now", PART(sched)->now_ms)
 	NUMBER("wall", sched_wall(&PART(sched)->base))
 	NUMBER("reconciled", the_world()->reconciles > 0)

@@ -471,7 +471,9 @@ static unsigned copy_many(struct world *w, unsigned want)
 
 		step(w);
 		n = many_at_target(w) - had;
-		assert_in_range(n * had, 0, LEASE_CHECKS);
+		/* Writes that are in flight together may overtake each other.
+		 */
+		assert_in_range(n * had, 0, LEASE_CHECKS * 3 / 2);
 		largest = KV_MAX(largest, n);
 		had += n;
 	}
@@ -497,9 +499,9 @@ static void writes_shrink_as_the_lease_grows(void **state)
 	set_many(w, 80, 100, true);
 	start(w);
 	assert_int_equal(copy_many(w, 100), 2);
-	/* They grow again when it shrinks. */
+	/* They grow again when it shrinks, which a renewal notices. */
 	set_many(w, 0, 100, false);
-	settle(w);
+	pass(w, TTL_MS / 2);
 	set_many(w, 0, 20, true);
 	assert_true(copy_many(w, 20) > 8);
 	finish(w);

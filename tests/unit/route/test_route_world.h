@@ -180,7 +180,8 @@ KV_UNUSED static bool rests(const struct world *w)
 
 	return st.phase == ROUTE_DONE ||
 	       (st.phase == ROUTE_FOLLOWING && st.saved == w->source.index &&
-		!w->route->u.trouble);
+		!w->route->u.trouble &&
+		vanished_has_checked(&w->route->vanished));
 }
 
 /* Until everything of the source is in the target and saved. */

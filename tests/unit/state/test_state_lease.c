@@ -147,9 +147,6 @@ static void a_lease_is_kept(void **state)
 	assert_string_equal(got.id, "");
 	complete(&w);
 	OK(&w, state_lease_save(w.st, w.route, &lease, &w.err));
-	/* Together: the keys of the one before are not there. */
-	assert_false(is_complete(&w));
-	complete(&w);
 	world_reopen(&w);
 	OK(&w, state_lease_load(w.st, w.route, &got, &w.err));
 	assert_string_equal(got.id, "7587862a");

@@ -6,14 +6,18 @@
 
 #define KEY(letter) {(const uint8_t *)"/" letter, 2}
 
-enum { CLAIM, OVERRIDDEN, REVIVED, STALE, YIELDED, ROWS };
+enum { CLAIM, OVERRIDDEN, REVIVED, STALE, YIELDED, LEASED, ROWS };
 
 static const struct state_row rows[ROWS] = {
     {.key = KEY("c"), .kind = STATE_ROW_CLAIM, .leased = true},
     {.key = KEY("o"), .kind = STATE_ROW_OVERRIDDEN, .source_index = 7},
     {.key = KEY("r"), .kind = STATE_ROW_REVIVED, .revived_index = 9},
     {.key = KEY("s"), .kind = STATE_ROW_STALE, .version_a = 3},
-    {.key = KEY("y"), .kind = STATE_ROW_YIELDED, .source_index = 7}};
+    {.key = KEY("y"), .kind = STATE_ROW_YIELDED, .source_index = 7},
+    {.key = KEY("z"),
+     .kind = STATE_ROW_CLAIM,
+     .leased = true,
+     .lease = {5, 60}}};
 
 static void expect_rows(const struct state_row *got, size_t n)
 {
@@ -21,6 +25,7 @@ static void expect_rows(const struct state_row *got, size_t n)
 	for (size_t i = 0; i < n; i++) {
 		assert_true(world_row_eq(&got[i], &rows[i]));
 		assert_int_equal(got[i].leased, rows[i].leased);
+		assert_true(key_lease_eq(got[i].lease, rows[i].lease));
 	}
 }
 
@@ -31,7 +36,7 @@ static void the_file_keeps_its_format(void **state KV_UNUSED)
 	    " revived_index, sum) FROM ledger ORDER BY key";
 	static const char *const stored[ROWS] = {
 	    "7 0 0 0 245582104",  "6 7 0 0 2471339007", "8 0 0 9 4288187318",
-	    "4 0 3 0 3574351184", "3 7 0 0 1241729000",
+	    "4 0 3 0 3574351184", "3 7 0 0 1241729000", "7 0 0 0 3888266000",
 	};
 	struct state_row *got;
 	struct world w;
@@ -62,17 +67,18 @@ static void the_file_keeps_its_format(void **state KV_UNUSED)
 
 static void the_journal_keeps_its_format(void **state KV_UNUSED)
 {
-	/* Each row: key, kind, index, both parts of the version, hash, lease,
-	 * the index of a revived key, and whether an ACL's record follows.
-	 */
+	/* Each row: key, kind, index, both parts of the version, hash, whether
+	 * it is leased (if so, with the ID and TTL), the index of a revived
+	 * key, and whether an ACL's record follows. */
 	/* clang-format off */
 	static const char stored[] =
-	    "\1\5" /* a commit with five rows */
-	    "\0\2/c" "\7" "\0" "\0"   "\0"   "\0" "\1" "\0"
+	    "\1\6" /* a commit with six rows */
+	    "\0\2/c" "\7" "\0" "\0"   "\0"   "\0" "\1\0\0" "\0"
 	    "\1\1o"  "\6" "\7" "\0"   "\0"   "\0" "\0" "\0"
 	    "\1\1r"  "\10" "\0" "\0"  "\0"   "\0" "\0" "\11" "\0"
 	    "\1\1s"  "\4" "\0" "\3"   "\0"   "\0" "\0" "\0"
 	    "\1\1y"  "\3" "\7" "\0"   "\0"   "\0" "\0" "\0"
+	    "\1\1z"  "\7" "\0" "\0"   "\0"   "\0" "\1\5\74" "\0"
 	    "\0\0\0\0\0\0\0\0\0\0\0\0\0"; /* and nothing else */
 	/* clang-format on */
 	struct record_entry entry = {.kind = RECORD_COMMIT,
@@ -110,7 +116,7 @@ static void special_rows_count_as_their_base_kind(void **state KV_UNUSED)
 	assert_int_equal(counts.overridden, 1);
 	OK(&w, state_leased_page(w.st, w.route, slice_str(""), ROWS, &w.arena,
 				 &got, &n, &w.err));
-	assert_int_equal(n, 1);
+	assert_int_equal(n, 2);
 	assert_int_equal(got[0].kind, STATE_ROW_CLAIM);
 	world_tear_down(&w);
 }

@@ -1,5 +1,6 @@
 # Leased keys under `leases: keep`, `drop` and `skip`. A value that ends in ^ is
-# leased. The route's lease at the target lasts one minute.
+# leased. The target has sessions, as ZooKeeper and Consul do, and the route's
+# lasts one minute. named_lease.story has a target like etcd.
 
 define three_keys LEASES
 set leases $1; source put /l1 1^; source put /l2 2^; source put /p 3
@@ -14,6 +15,25 @@ expect counters.conflicts = 0 and counters.repaired = 0
 
 define stop_until_expired
 stop; jump 1m+1; until /l1 = none; expect /l2 = none and /p != none
+
+== a route without leased keys has no session until a key needs one
+set leases keep; source put /p 1; start; settle; wait 5m
+stop; start; settle; expect target.leases = 0
+source put /l1 1^; settle; expect leased:/l1 = 1 and target.leases = 1
+
+== a copy goes with its original, whatever the route says about deletes
+vary fuse 0..1; set delete never; set relists $fuse; set max_delete 0
+three_keys keep; source delete /l1; source delete /p; settle
+expect /l1 = none and /l2 = 2^ and /p = 3
+
+== a single pass leaves short keys out, and quarantines data
+set one_shot 1; source put /token L^; three_keys keep
+expect /l1 = none and /token = none and /p = 3
+expect quarantine = 1 and target.leases = 0
+
+== a held route writes nothing that has vanished, until it goes on
+three_keys keep; ctl pause; target end_lease; wait 5m; expect /l1 = none
+ctl resume; until /l1 = 1^ and /l2 = 2^; settle; no_conflict_or_drift
 
 == leased keys share one lease, which is kept alive
 three_keys keep; all_mirrored
@@ -38,7 +58,7 @@ expect version:/l1 = $first and state.lease = 1; no_conflict_or_drift
 
 == a late restart puts the keys again
 three_keys keep; stop_until_expired; start; settle
-all_mirrored; expect reconciled.times = 1 and state.lease = 2
+all_mirrored; expect reconciled = 0 and state.lease = 2
 wait 2m; all_mirrored; no_conflict_or_drift
 
 # The state has the new lease, but the expired keys have not been put again.
@@ -51,24 +71,23 @@ vary older_keys 0..1
 lab leases; repeat $older_keys source put /old 1
 source put /job 1; start; settle; source delete /job; source put /l1..9 1^; settle
 target put /job theirs; crash_with_new_lease
-start; until count:/l = 9; wait 1m
+start; until count:/l = 9; wait 1m; reconcile; wait 1m
 expect held_keys = 0 and foreign = 1 and /job = theirs
 
 == they do not hide a loss of older keys either
-lab leases; set drift keep; source put /old 1; start; settle
-source put /l1..9 1^; settle; crash_with_new_lease; target delete /old
-start; until count:/l = 9; wait 1m; expect /old = 1
+lab leases; source put /old00..19 1; start; settle
+source put /l1..9 1^; settle; crash_with_new_lease; target delete /old00..19
+start; until count:/l = 9; wait 1m; expect count:/old = 20
 
 define raise_index
 target begin; target commit
 
-== a changed filter casts no doubt on the lease, so a restore is noticed
+== leased keys do not hide a restore, although they are the newest
 lab leases; source put /old 1; source put /job 1; source put /l0 1^; start; settle
 let backup = target.index
-source delete /job; source put /l1..9 1^; settle; crash
+source delete /job; source put /p1..9 1; source put /l1..9 1^; settle; crash
 target rewind $backup; repeat 20 raise_index
-set exclude /other; start; until count:/l = 10; wait 1m; expect held_keys = 1
-set exclude nothing
+start; until count:/l = 10; wait 1m; expect held_keys = 1 and count:/p = 9
 
 == a lost lease is replaced
 three_keys keep; target end_lease; expect /l1 = none
