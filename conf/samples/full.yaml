@@ -128,15 +128,14 @@ routes:
     keep_replaced: 30d
 
     # How to copy source keys that have a lease or session:
-    #   drop  as ordinary keys, deleted when the originals expire (default)
-    #   keep  attached to kvmirror's lease at the target, so that they also
-    #         expire if kvmirror is down for longer than lease_ttl
+    #   keep  so that the copies expire too (default)
+    #   drop  as ordinary keys, which never expire after a failover
     #   skip  not at all; earlier copies are deleted
-    # A standby needs skip, or copied locks never expire after a failover. Then
-    # a cutover does not wait for lock holders. See deploy/docs/reference/leases.md.
-    leases: drop
+    # See deploy/docs/reference/leases.md.
+    leases: keep
 
-    # How long kvmirror's lease lasts without being renewed: 5s to 24h.
+    # How long the copies of locks and registrations last while kvmirror is
+    # down: 5s to 24h.
     lease_ttl: 60s
 
     # The value stored at the prefix itself (in ZooKeeper, the data of the

@@ -52,7 +52,7 @@ static const struct option_row options[] = {
     {"jute_maxbuffer", OPTION_UINT, "1048575", NULL, false,
      "the servers' jute.maxbuffer, which limits the size of a value"},
     {"max_session_bytes", OPTION_UINT, NULL, NULL, false,
-     "with leases: keep, the limit on the total length of the ephemeral "
+     "the limit on the total length of the ephemeral "
      "copies' paths; 0: none (default: 90% of twice jute_maxbuffer)"},
     {NULL, OPTION_STR, NULL, NULL, false, NULL},
 };

@@ -9,19 +9,6 @@ from pathlib import Path
 
 FOLDERS = ("agent", "conf", "deploy", "state", "store")
 SUFFIXES = (".md", ".yaml", ".yml", ".sh", ".txt")
-# The routes in these files and folders lead to a standby store.
-STANDBYS = (
-    "deploy/docs/between-datacenters.md",
-    "deploy/docs/install.md",
-    "deploy/docs/kubernetes.md",
-    "deploy/docs/reference/deployments.md",
-    "deploy/docs/reference/disaster-recovery.md",
-    "deploy/docs/reference/high-availability.md",
-    "deploy/docs/reference/packages.md",
-    "deploy/docs/reference/systemd.md",
-    "deploy/helm/",
-    "deploy/kubernetes/",
-)
 # Of those, the ones whose agent has a persistent disk.
 PERSISTENT = (
     "deploy/docs/between-datacenters.md",
@@ -51,7 +38,7 @@ def can_go_back(source):
     return not source.lstrip("'\"").startswith(("dir:", "file:"))
 
 
-def route_faults(text, is_standby, is_persistent):
+def route_faults(text, is_persistent):
     for item in ITEM.finditer(text):
         margin, body = item.groups()
         settings = re.sub("#.*", "", body.replace("\n" + margin, "\n"))
@@ -63,8 +50,6 @@ def route_faults(text, is_standby, is_persistent):
             yield f"the route from {source[1]} lacks `rollback: strict`"
         if not re.search(r"verify:[\s{]*(every: )?24h", settings):
             yield f"the route from {source[1]} lacks a daily `verify`"
-        if is_standby and "leases: skip" not in settings:
-            yield f"the route from {source[1]} lacks `leases: skip`"
 
 
 def paste_faults(text):
@@ -85,9 +70,8 @@ def main(root):
     code = 0
     for path in sorted(shipped_files(root)):
         text = path.read_text(encoding="utf-8")
-        is_standby = str(path.relative_to(root)).startswith(STANDBYS)
         is_persistent = str(path.relative_to(root)).startswith(PERSISTENT)
-        faults = list(route_faults(text, is_standby, is_persistent))
+        faults = list(route_faults(text, is_persistent))
         if path.suffix == ".md":
             faults += paste_faults(text)
         for fault in faults:

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # People copy examples. Each route from a store has a daily `verify`. A route to a
-# standby has `leases: skip`, and `rollback: strict` if its agent has a persistent disk.
+# standby has `rollback: strict` if its agent has a persistent disk.
 # The manual's blocks have nothing that serves only a test, and replace no secret.
 EXAMPLES=$(dirname "${BASH_SOURCE[0]}")/examples.py
 
@@ -22,7 +22,7 @@ routes:
       every: 24h
 END
 	sed 's/^./# &/' "$1/conf/a.yaml" | put "$1/deploy/values.yaml"
-	sed '$a\    leases: skip' "$1/conf/a.yaml" | put "$1/deploy/kubernetes/a.yaml"
+	put "$1/deploy/kubernetes/a.yaml" <"$1/conf/a.yaml"
 }
 bad_commented_out() { sed -i 's/verify/# &/' "$1/conf/a.yaml"; }
 bad_no_verify() { sed -i /every/d "$1/conf/a.yaml"; }
@@ -30,7 +30,6 @@ bad_other_route() { sed -i 's|dir:config|zk://a|' "$1/conf/a.yaml"; }
 bad_one_line() { echo '  - {name: b, source: "zk://a"}' >>"$1/conf/a.yaml"; }
 bad_in_comment() { sed -i /every/d "$1/deploy/values.yaml"; }
 bad_not_strict() { put "$1/deploy/kubernetes/overlays/production/a.yaml" <"$1/deploy/kubernetes/a.yaml"; }
-bad_standby() { sed -i /leases/d "$1/deploy/kubernetes/a.yaml"; }
 
 guide_with() { printf '```sh\n%s\n```\n' "$2" | put "$1/deploy/docs/a.md"; }
 bad_prompt() { guide_with "$1" '> routes:'; }

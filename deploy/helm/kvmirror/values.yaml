@@ -9,8 +9,6 @@ config:
   #    target: etcd://etcd-b:2379/app?user=mirror&password=file:/run/secrets/kvmirror/etcd
   #    rollback: strict
   #    verify: {every: 24h}
-  #    # Copied locks would never expire after a failover. See deploy/docs/reference/leases.md.
-  #    leases: skip
 
 # We recommend 2, which needs `ha` in the configuration. The pods then run on different
 # nodes without a state volume, and one takes over within seconds if the other is lost.

@@ -10,4 +10,3 @@ routes:
     verify: {every: 24h}
     # Copied locks would never expire after a failover. With skip, a cutover does
     # not wait for lock holders.
-    leases: skip
