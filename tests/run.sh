@@ -128,6 +128,7 @@ fetch_needed() {
 		kubernetes) "$ROOT/tests/deploy/get-kubernetes.sh" ;;
 		release-tools) "$ROOT/tests/deploy/get-release-tools.sh" ;;
 		traefik) "$ROOT/tests/fixtures/get-traefik.sh" ;;
+		vault) "$ROOT/tests/fixtures/get-vault.sh" ;;
 		*) "$ROOT/tests/fixtures/get-program.sh" "$name" ;;
 		esac 2>&1 | tee "$ASAN/get-$name.log" || say "could not fetch $name"
 	done

@@ -52,6 +52,8 @@
 #   zkacls   ZooKeeper to ZooKeeper: what copying the ACLs of ZK_KEYS open znodes
 #            costs in a first copy and in a second sync (zk_acls.sh)
 #   zkacllag the same for one change, with the source 50 ms away
+#   leases   LEASE_KEYS (100000) leased keys between two etcds with passwords: first
+#            copy, memory, lag, and the cost of idling and renewing (leases.sh)
 #   consultarget  first copy, file to Consul, beside one client's bare
 #            transactions
 #   consulseed    first copy, Consul to Consul, beside the naive scheme: the
@@ -162,7 +164,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover refill pause group turns zkread zkmem zkseed zkresume zklag \
-	zktarget zklist zkacls zkacllag consultarget consulseed consulstream far thin traffic heartbeat audit servers grow memory behind ha hacost haidle team history backup inspect replaced dir file snapshot}
+	zktarget zklist zkacls zkacllag leases consultarget consulseed consulstream far thin traffic heartbeat audit servers grow memory behind ha hacost haidle team history backup inspect replaced dir file snapshot}
 
 build_bench() {
 	PATH=$("$ROOT/deploy/get-toolchain.sh") || exit
@@ -787,6 +789,8 @@ part_consulstream() {
 . "$ROOT/tests/bench/zk_list.sh"
 # shellcheck source=tests/bench/zk_acls.sh
 . "$ROOT/tests/bench/zk_acls.sh"
+# shellcheck source=tests/bench/leases.sh
+. "$ROOT/tests/bench/leases.sh"
 
 type -P etcd >/dev/null || "$FIXTURES/get-program.sh" etcd
 need_etcd

@@ -44,8 +44,8 @@ still_shows() {
 	check "after it was written to" released_shows "$@"
 }
 
-# lease_and_revision KEY: those of the copy.
-lease_and_revision() { ectl new get "$1" -w fields | grep -E '^"(Lease|ModRevision)"' | paste -sd' '; }
+# copy_field KEY FIELD: as etcdctl shows it.
+copy_field() { ectl new get "$1" -w fields | sed -n "s/^\"$2\" : //p"; }
 logged_a_comparison() { grep -q '"msg":"reconcile"' agent.log; }
 
 # A doubted source is compared again, but does not count as replaced, which would hold the route.
@@ -104,25 +104,28 @@ continue_claimed() {
 	await 30 released_shows claimed app '.keys == 9 and .foreign == 0 and .conflicts == 0'
 }
 
-# leased_copy_goes_on NAME BEFORE: the agent has taken the lease over, with its copy.
+has_other_lease() { [ "$(copy_field "$1" Lease)" != "$2" ]; }
+
+# leased_copy_goes_on NAME LEASE: the copy moves from that lease to one of its own, and is
+# not deleted meanwhile.
 leased_copy_goes_on() {
-	await 30 grep -q "attached to the lease" agent.log
+	await 30 has_other_lease "/$1/member" "$2"
 	await 30 released_shows "$1" app '.phase == "FOLLOWING" and .leased == 1 and .foreign == 0'
-	equal "the copy" "$2" "$(lease_and_revision "/$1/member")"
-	check "delete" ectl old del "/$1/member"
+	check "it is leased" test "$(copy_field "/$1/member" Lease)" -gt 0
+	check "it was changed in place" test "$(copy_field "/$1/member" Version)" -gt 1
+check "delete" ectl old del "/$1/member"
 	await 30 server_has new "/$1/member" ''
 }
 
 continue_leased() {
 	local before
 
-	before=$(lease_and_revision /leased/member)
+	before=$(copy_field /leased/member Lease)
 	check "the leased copy" key_shows leased app /member .row.leased
 	check "the plain one" key_shows leased app /plain '.row.leased == false'
 	start_situation leased app
 	leased_copy_goes_on leased "$before"
 	check "no conflict" released_shows leased app '.conflicts == 0'
-	refuse "no full comparison" 1 logged_a_comparison
 }
 
 # Neither key counts as refused, as one would for which the target has no room.
@@ -148,7 +151,7 @@ continue_full() { still_shows full app '.quarantine == 1 and .refused == 1'; }
 continue_journaled() {
 	local before
 
-	before=$(lease_and_revision /journaled/member)
+	before=$(copy_field /journaled/member Lease)
 	check "the leader's file" released_shows journaled app "$QUARANTINED and .paused != null"
 	rm journaled.db
 	start_situation journaled
@@ -156,7 +159,6 @@ continue_journaled() {
 	check "resume" kv_with journaled ctl resume app
 	leased_copy_goes_on journaled "$before"
 	contest_ends journaled
-	refuse "no full comparison" 1 logged_a_comparison
 }
 
 # Only the note shows that the copy is the route's own. The key was created and deleted

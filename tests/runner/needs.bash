@@ -76,6 +76,7 @@ integration_needs() {
 	[[ $text != *'git init'* ]] || apt git
 	[[ $text != *get-kubernetes* ]] || echo get:kubernetes
 	[[ $text != *get-traefik* ]] || echo get:traefik
+	[[ $text != *get-vault* ]] || echo get:vault
 	[[ $text != *need_patroni* ]] || patroni_needs
 	[[ $text != *need_proxies* ]] || proxy_needs
 	[[ $text != *age-keygen* ]] || apt age

@@ -12,7 +12,7 @@ set(LONG_TESTS
   "^unit/test_state_(crash|damage)$|^simulation/(walk-[12]|seeds-.*)$ 150"
   "^unit/test_(route_scripts|journal_lead)$ 60"
   "^conformance/.*/(server|data)$|^tsan/test_zk|^pairs/.*/line$|^released/(middle/)?test_ 60"
-  "^integration/test_(acls|acl_outcomes|numbers|remedies|route_names|migration|readme)$|^unit/test_sqlite_history$ 60"
+  "^integration/test_(acls|acl_outcomes|numbers|lease_outcomes|lease_storms|remedies|route_names|migration|readme)$|^unit/test_sqlite_history$ 60"
   "^integration/test_etcd_(past|snapshot)$ 60"
   "^(integration|pairs)/ 20") # the run ends with short tests that never wait
 

@@ -81,6 +81,13 @@ void leases_await(struct route_leases *l, struct lease_wait *w,
 		  struct sched_task *task);
 /* It need not be waiting. */
 void leases_leave(struct lease_wait *w);
+/* Does the target refuse a lease or session until a person acts? Then only the
+ * leased keys have to wait, in the quarantine. */
+static inline bool leases_are_refused(const struct kv_err *err)
+{
+	return err->status == KV_DENIED || err->status == KV_BAD_ARGUMENT;
+}
+
 /* A request has ended. After an error, nothing is wanted any more. */
 void leases_answer(struct route_leases *l, const struct kv_err *err);
 

@@ -24,12 +24,17 @@ static bool is_busy(const struct renewal *r)
 	return scope_job_is_pending(&r->job) || scope_is_pending(&r->asking);
 }
 
-/* Other parts report a target that does not answer, or a state that fails. */
 static void note_failure(struct renewal *r, const struct kv_err *err)
 {
-	LOG_DEBUG("leases were not renewed",
-		  LOG_S("route", r->u->env->conf->name),
-		  LOG_S("reason", err->text));
+	/* Other parts report a target that does not answer, or a state that
+	 * fails. */
+	if (leases_are_refused(err) && !r->is_refused) {
+		LOG_WARN("the target refuses to renew leases, so their copies "
+			 "expire",
+			 LOG_S("route", r->u->env->conf->name),
+			 LOG_S("reason", err->text));
+	}
+	r->is_refused = leases_are_refused(err);
 	r->retry_ms = now_ms(r) + RETRY_MS;
 	leases_of(r)->due_ms = 0;
 	if (r->is_stage) {
@@ -94,6 +99,8 @@ static void renewed_cb(struct store_leases *req)
 	if (req->err.status != KV_OK) {
 		blame_store(&req->err, COUNT_TARGET);
 		note_failure(r, &req->err);
+	} else {
+		r->is_refused = false;
 	}
 	for (size_t i = 0; req->err.status == KV_OK && i < req->n; i++) {
 		note_answer(r, &req->leases[i]);

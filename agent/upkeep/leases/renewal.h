@@ -16,8 +16,9 @@
 
 struct renewal {
 	struct upkeep *u;
-	bool must_load; /* the leases of the ledger */
-	bool is_stage;	/* the stage RENEW waits until none is due */
+	bool must_load;	 /* the leases of the ledger */
+	bool is_stage;	 /* the stage RENEW waits until none is due */
+	bool is_refused; /* the last request was */
 	struct scope_job job;
 	struct scope_work asking;
 	struct scope_timer timer;

@@ -27,12 +27,11 @@ static void wake(void *ctx)
 static void end(struct route_session *s, const struct kv_err *err)
 {
 	struct route_leases *leases = &s->u->env->leases;
-	/* Then only the leased keys have to wait, in the quarantine. */
-	bool is_denied = err->status == KV_DENIED;
+	bool is_refused = leases_are_refused(err);
 
 	s->is_busy = false;
 	leases->has_session = s->exists && err->status == KV_OK;
-	if (leases->has_session || is_denied) {
+	if (leases->has_session || is_refused) {
 		s->must_attach = false;
 	} else {
 		scope_timer_start(s->u->run, &s->retry, RETRY_MS, wake, s);
@@ -40,7 +39,7 @@ static void end(struct route_session *s, const struct kv_err *err)
 	leases_answer(leases, err);
 	if (s->is_stage) {
 		s->is_stage = false;
-		upkeep_end_stage(s->u, is_denied ? &(struct kv_err){} : err);
+		upkeep_end_stage(s->u, is_refused ? &(struct kv_err){} : err);
 	}
 }
 

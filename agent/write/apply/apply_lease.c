@@ -19,13 +19,13 @@ void apply_refuse_put(struct apply *a, struct batch_item *it,
 /* Quarantines the puts that lack their lease, so that the others go on. */
 static void refuse_waiting(struct apply *a, const struct kv_err *err)
 {
-	bool is_denied = err->status == KV_DENIED;
-	const char *what = is_denied ? ENV_NO_RIGHT : ENV_NO_ROOM;
+	bool is_refused = leases_are_refused(err);
+	const char *what = is_refused ? ENV_NO_RIGHT : ENV_NO_ROOM;
 	char *reason = kv_asprintf(
-	    "%s: its copy needs a lease or session (%s); %s", what, err->text,
-	    is_denied
-		? "allow that (session:write in Consul), or " LEASE_REMEDIES
-		: "it is tried again");
+	    "%s: its copy needs a lease or session (%s); %s%s", what, err->text,
+	    err->status == KV_DENIED ? "allow that (session:write in Consul), "
+				     : "",
+	    is_refused ? "or " LEASE_REMEDIES : "it is tried again");
 
 	for (size_t i = 0; i < a->batch->n; i++) {
 		struct batch_item *it = &a->batch->items[i];
@@ -34,8 +34,8 @@ static void refuse_waiting(struct apply *a, const struct kv_err *err)
 		    !leases_have(&a->env->leases, it->content.lease)) {
 			env_count_no_room(a->env, err->status, what, err->text);
 			apply_refuse_put(a, it,
-					 is_denied ? STATE_CAUSE_NO_RIGHT
-						   : STATE_CAUSE_NO_ROOM,
+					 is_refused ? STATE_CAUSE_NO_RIGHT
+						    : STATE_CAUSE_NO_ROOM,
 					 reason);
 		}
 	}
@@ -49,7 +49,7 @@ bool apply_has_leases(struct apply *a)
 	bool has_all = true;
 
 	kv_err_clear(&a->lease_wait.err);
-	if (err.status == KV_DENIED || err.status == KV_NO_SPACE) {
+	if (leases_are_refused(&err) || err.status == KV_NO_SPACE) {
 		refuse_waiting(a, &err);
 	} else if (err.status != KV_OK) {
 		apply_trouble(a, &err);

@@ -135,7 +135,7 @@ run_expecting "listed" 0 status --state "$T/shut.state" --list quarantine
 check "the reason" grep '^/k[[:space:]].*does not let it be read' out
 
 # ---- ephemerals ----------------------------------------------------------------
-note "ephemerals, as plain keys that go with them"
+note "ephemerals, whose copies go with them"
 mkfifo life
 exec 8<>life
 proc_start owner bash -c "exec '$ZKHAND' $(zk_endpoints a) <life"
@@ -147,7 +147,7 @@ run_expecting "not there" 1 store exists "sqlite:$T/skip.db" /goes
 route a /eph b /eph
 follow
 equal "mirrored" 2 "$(zk_do b <<<'get /eph/goes')"
-equal "as a plain one" 0 "$(zk_do b <<<'stat /eph/goes' | cut -d' ' -f5)"
+equal "as an ephemeral one" 1 "$(zk_do b <<<'stat /eph/goes' | cut -d' ' -f5)"
 proc_kill owner
 exec 8>&-
 await 30 target_is /goes ""

@@ -90,11 +90,11 @@ expect_etcd_put bare/name 1
 echo "not a database, but long enough to be taken for one" >broken.db
 for how in piped at_terminal; do
 	expect_etcd_put "/$how/leased" theirs
-	$how 0 sync "$E/odd" "$E/$how"
-	one_line_with "--leases skip"
+	$how 0 sync "$E/odd" "$E/$how" --leases drop
+	one_line_with "--leases drop"
 	one_line_with "replaced.sqlite"
-	$how 0 diff "$E/odd" "$E/$how-repaired" --repair
-	one_line_with "--leases skip"
+	$how 0 diff "$E/odd" "$E/$how-repaired" --repair --leases drop
+	one_line_with "--leases drop"
 	for command in sync "sync --dry-run" diff; do
 		# shellcheck disable=SC2086
 		$how 1 $command "$E/bare" "$E/none"

@@ -32,9 +32,6 @@ both_stores_have() {
 
 note "settings that need an agent"
 put_key "$OLD" /key 1
-write_job_routes "leases: keep"
-pass_ends 2
-said "route 'app': with \`leases: keep\`"
 printf 'ha: true\nroutes: [{name: app, source: "%s", target: "%s"}]\n' "$OLD" "$NEW" >run.yaml
 pass_ends 2
 said "route 'app': the file has \`ha\`"

@@ -28,7 +28,7 @@ far_keys_and_sessions() {
 }
 far_has_only() { [ "$(far_keys_and_sessions)" = "$1" ]; }
 
-# try_across NAME TOP_LEVEL_SETTING LEASES: leaves the agent running.
+# try_across NAME TOP_LEVEL_SETTING: leaves the agent running.
 try_across() {
 	local before
 
@@ -36,10 +36,10 @@ try_across() {
 		state: $1.state
 		$2
 		routes:
-		  - {name: into, source: "$NEAR/near?dc=dc1", target: "$NEAR/$1/into?dc=dc2", leases: $3}
-		  - {name: out, source: "$NEAR/app?dc=dc2", target: "$NEAR/$1/out?dc=dc1", leases: $3}
+		  - {name: into, source: "$NEAR/near?dc=dc1", target: "$NEAR/$1/into?dc=dc2"}
+		  - {name: out, source: "$NEAR/app?dc=dc2", target: "$NEAR/$1/out?dc=dc1"}
 		  - {name: direct, source: "$(consul_uri far /other)?dc=dc2",
-		     target: "$NEAR/$1/direct", leases: $3}
+		     target: "$NEAR/$1/direct"}
 	END
 	start_here
 	await 60 fails_with_advice
@@ -61,13 +61,20 @@ said "$ADVICE"
 check "the agent's own" "$KVMIRROR" store lock "$NEAR?dc=dc1" /l -- true
 
 note "ha"
-try_across ha "ha: {ttl: 60s}" drop
+try_across ha "ha: {ttl: 60s}"
 refuse "no lock, no switch" 1 kv_here cutover out --dry-run --accept-differences
 stop_agent
 
-note "leases: keep"
-try_across keep "" keep
-check "a switch needs no lease" kv_here cutover out --quiet 0.1 --accept-differences
+note "only the leased keys of a route need a session"
+session=$(consul_call near PUT /v1/session/create '{"Behavior":"delete"}' | jq -r .ID)
+equal "a lock" true "$(consul_call near PUT "/v1/kv/locks/lock?acquire=$session" me)"
+equal "a plain key" true "$(consul_call near PUT /v1/kv/locks/plain 1)"
+echo "{state: locks.state, routes: [{name: locks, source: '$NEAR/locks', target: '$NEAR/locks?dc=dc2'}]}" >run.yaml
+start_here
+await 60 run_field_is quarantine 1
+await 60 key_is "$(consul_uri far /locks)" /plain 1
+check "the route goes on" release_phase_is locks FOLLOWING
+check "the reason" grep -q "^/lock.*$ADVICE" <(kv_here status --list quarantine)
 stop_agent
 
 note "a closed port"

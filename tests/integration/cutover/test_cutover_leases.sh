@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # test_cutover_leases.sh: while clients hold leases at the source, nothing is
-# switched, however often both sides are compared. Later, `leases: keep` holds the
-# other way, too.
+# switched, however often both sides are compared. Later, the same holds the other way.
 #
 #   etcd a --app--> etcd b, then a <--app-back-- b
 . "$(dirname "$0")/../../fixtures/lib.sh"
@@ -14,12 +13,12 @@ KVMIRROR=$KVMIRROR_RELEASE
 cat >"$T/run.yaml" <<-END
 	state: $T/run.state
 	routes:
-	  - {name: app, source: "$(etcd_uri a /app)", target: "$(etcd_uri b /app)",
-	     leases: keep, lease_ttl: 30}
+	  - {name: app, source: "$(etcd_uri a /app)", target: "$(etcd_uri b /app)"}
 END
 # register_on_lease ETCD KEY: sets LEASE.
 register_on_lease() {
-	LEASE=$(ectl "$1" lease grant 600 | cut -d ' ' -f 2)
+	LEASE=$(ectl "$1" lease grant 60 | cut -d ' ' -f 2)
+	proc_start "holder-$LEASE" etcdctl --endpoints "$(etcd_endpoints "$1")" lease keep-alive "$LEASE"
 	ectl "$1" put "--lease=$LEASE" "/app$2" here >/dev/null || fail "put $2"
 }
 leased() { ectl "$1" get "/app$2" -w json | jq -e '.kvs[0].lease > 0'; }

@@ -48,7 +48,7 @@ printf '%s\n' "put /closed/a 1" "put /closed/b 1" "leave /closed/b r" | zk_do z 
 	yaml_route app "$A/app" "$B/app" ', exclude: ["/tmp/**"], delete: never'
 	yaml_route typo "$A/ap" "$B/typo"
 	yaml_route moved "$A/moved" "$B/moved" ', drift: keep, conflict: target-wins'
-	yaml_route held "$A/held" "$B/held"
+	yaml_route held "$A/held" "$B/held" ", leases: drop"
 	yaml_route closed "$Z/closed" "$B/closed"
 	for ((i = 0; i < ROUNDS; i++)); do
 		[ $((i % 2)) = 0 ] && from=$Z || from=$A
@@ -104,7 +104,7 @@ note "a lease that nobody renews"
 lease() { ectl a lease grant "$1" | cut -d ' ' -f 2; }
 ectl a put "--lease=$(lease 7200)" /held/lock 1 >/dev/null
 check "it may be revoked in time" cutover_route held --dry-run
-said_like "such as /lock: .* up to [12] h.* left.*leases: drop.*keep.*leases: skip"
+said_like "such as /lock: .* up to [12] h.* left.*leases: skip"
 refuse "it is not" 1 cutover_route held --timeout 0.3 --accept-differences
 said_like "aborted: .* up to [12] h.* left"
 

@@ -232,8 +232,8 @@ both_have "db=host=db1 heartbeat=3"
 note "the refill that status shows, with a filter, a lock and another client's keys"
 proc_kill follower
 rm app.db*
-sed -i 's|leases: skip|leases: keep\n    exclude: ["/local/**"]|' kvmirror.yaml
-check "a lock" ectl src put /app/lock me --lease "$(ectl src lease grant 600 | cut -d ' ' -f 2)"
+echo '    exclude: ["/local/**"]' >>kvmirror.yaml
+check "a lock" ectl src put /app/lock me --lease "$(ectl src lease grant 60 | cut -d ' ' -f 2)"
 start_mirroring
 put_app dst /local/x 1
 put_app dst /theirs 1
@@ -249,7 +249,7 @@ for round in 1 2; do
 done
 
 note "under rollback: follow, the refill also brings back what the route has replaced"
-check "a lock" ectl src put /app/lock me --lease "$(ectl src lease grant 600 | cut -d ' ' -f 2)"
+check "a token" ectl src put /app/token me --lease "$(ectl src lease grant 600 | cut -d ' ' -f 2)"
 check "wait" "$KVMIRROR" wait app -c kvmirror.yaml
 proc_kill follower
 sed -i 's/rollback: strict/rollback: follow/' kvmirror.yaml
@@ -257,13 +257,13 @@ wipe src
 put_app src /db default
 serve run -c kvmirror.yaml
 await 30 conf_shows kvmirror '.held_keys == 2 and .advice.reason == "deletes_held"'
-await 30 keys_are dst "db=default heartbeat=3 local/x=1 lock=me theirs=1"
+await 30 keys_are dst "db=default heartbeat=3 local/x=1 theirs=1 token=me"
 await 30 reports ".*# Bring back"
 check "the failover admits it" conf_shows kvmirror '.advice.ways[0].overwrites == "target"'
 paste_refill app kvmirror.yaml
-equal "the source" "db=host=db1 heartbeat=3" "$(keys src)"
+equal "the source" "db=host=db1 heartbeat=3 token=me" "$(keys src)"
 put_app src /db host=db2
 PATH=$(dirname "$KVMIRROR"):$PATH run_printed "a second paste" "$(grep -e -replaced.sqlite refill.sh)"
-equal "the source" "db=host=db2 heartbeat=3" "$(keys src)"
+equal "the source" "db=host=db2 heartbeat=3 token=me" "$(keys src)"
 
 echo PASS

@@ -244,7 +244,7 @@ brokers zk
 note "the walk-through, while they write"
 play "$PAGE" "1. Inspect the source" 1 console
 block "$PAGE" "2. Choose the settings" 1 yaml |
-	sed "s|zk://.*|${SRC//&/\\&}|; s|etcd://.*|${DST//&/\\&}|; s/leases: skip/leases: drop/" >kvmirror.yaml
+	sed "s|zk://.*|${SRC//&/\\&}|; s|etcd://.*|${DST//&/\\&}|" >kvmirror.yaml
 play "$PAGE" "3. Copy and follow" 1 console
 play "$PAGE" "3. Copy and follow" 2 console
 interrupt_follower
@@ -253,12 +253,10 @@ play "$PAGE" "3. Copy and follow" 1 console
 play "$PAGE" "3. Copy and follow" 2 console
 registered_at_etcd() { [ "$(etcdctl get --prefix /app/brokers/ids/ --keys-only | grep -c .)" = "$1" ]; }
 check "the brokers can be found in etcd" registered_at_etcd "$BROKERS"
-sed -i 's/leases: drop/leases: skip/' kvmirror.yaml
-type_quoted "$PAGE" 'ctl reload .*'
-await 30 registered_at_etcd 0
 play "$PAGE" "4. Switch" 1 console
 with_person stop_and_press_enter play "$PAGE" "4. Switch" 3 console
 brokers_have_ended
+check "their registrations have ended with them" registered_at_etcd 0
 at_etcd | same_as_expected "etcd"
 
 note "they go on at etcd, while the ensemble loses a member, and gets it back"

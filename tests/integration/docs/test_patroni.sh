@@ -2,7 +2,7 @@
 # test_patroni.sh: after each emergency, a real application works again. Patroni runs
 # two PostgreSQL nodes on the source of the recovery guide's route. The source dies,
 # is restored from a snapshot, and is rebuilt at a new address. Every command that
-# recovers it is pasted from kvmirror's output.
+# recovers it is pasted from kvmirror's output. Last, it is restored from a backup.
 
 # PostgreSQL detaches from its parent. In these namespaces it still ends with the test.
 NAMESPACES=(unshare --map-root-user --net --ipc --pid --fork --kill-child --mount-proc)
@@ -119,5 +119,13 @@ patroni_start rebuilt
 patroni_works 4MB
 refill_under_patroni rebuilt 5MB
 
+note "it is restored from a backup that was made while the leader held its lock"
+check "backup" kvmirror sync "$(etcd_uri rebuilt /app)" sqlite:backup.db --stateless
 stop_agent
+read -r LEADER REPLICA <<<"$REPLICA $LEADER"
+patroni_stop
+etcd_start restored
+check "restore" kvmirror sync sqlite:backup.db "$(etcd_uri restored /app)" --stateless
+patroni_start restored
+patroni_works 5MB
 echo PASS

@@ -13,7 +13,7 @@ a_deleted_prefix_comes_back() {
 
 	uri=$(etcd_uri e /shop)
 	put_many e /shop/item 250
-	check "lock" ectl e put /shop/item/lock me --lease "$(new_lease_at e)"
+	check "lock" ectl e put /shop/item/lock me --lease "$(ectl e lease grant 60 | cut -d ' ' -f 2)"
 	check "a delete on purpose" ectl e del /shop/item/k00007
 	before=$(server_revision e)
 	check "the mistake" ectl e del --prefix /shop/item/
@@ -51,7 +51,7 @@ a_view_is_a_store() {
 	run_expecting "get" 0 store get "$view" /item/k00001
 	out_is "the old value" 1
 	run_expecting "diff" 1 diff "$view" "$uri"
-	out_is "the differences" $'changed /item/k00001\nmissing /item/lock'
+	out_is "the differences" 'changed /item/k00001'
 	run_expecting "inspect" 0 inspect "$view"
 	out_has "inspect" "250 keys"
 	run_expecting "a dry run" 0 sync "$view" "$uri" --dry-run --leases skip
@@ -62,13 +62,13 @@ a_view_is_a_store() {
 	check "a newer key" ectl e put /shop/newer 1
 	run_expecting "a whole restore" 0 sync "$view" "$uri" --delete all --json
 	equal "its report" "$PAST null 2 1" \
-		"$(jq -r '"\(.at.revision) \(.at.time) \(.replaced.values) \(.made_lasting)"' out)"
+		"$(jq -r '"\(.at.revision) \(.at.time) \(.replaced.values) \(.skipped_leased)"' out)"
 	check "the old value is back" etcd_has /shop/item/k00001 1
 	check "the newer key is gone" etcd_has /shop/newer ''
 	check "the live lock stays" etcd_has /shop/live me
 
 	check "a new holder" ectl e put /shop/item/lock you --lease "$(new_lease_at e)"
-	run_expecting "a restore onto a live lock" 1 sync "$view" "$uri"
+	run_expecting "a restore onto a live lock" 1 sync "$view" "$uri" --leases drop
 	check "it is left alone" etcd_has /shop/item/lock you
 
 	expect_error "no match" 1 "nothing to restore" sync "$view" "$uri" --include /none

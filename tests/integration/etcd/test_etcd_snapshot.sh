@@ -53,10 +53,11 @@ a_restore_deletes_nothing() {
 	local uri sum
 
 	uri=$(etcd_uri e /copy) sum=$(cksum <full.db)
-	run_expecting "restore" 0 sync 'file:full.db?prefix=/app' "$uri"
-	err_has "leased keys" "--leases skip"
-	equal "keys" 1404 "$(count_at_etcd e /copy/)"
-	run_expecting "diff" 0 diff 'file:full.db?prefix=/app' "$uri"
+	run_expecting "restore" 1 sync 'file:full.db?prefix=/app' "$uri"
+	err_has "leased keys" "/lock was not copied"
+	equal "keys, without the lock" 1403 "$(count_at_etcd e /copy/)"
+	run_expecting "with the lock" 0 sync 'file:full.db?prefix=/app' "$uri" --leases drop
+	run_expecting "diff" 0 diff 'file:full.db?prefix=/app' "$uri" --leases drop
 	check "delete" ectl e del /copy/lock
 	check "put" ectl e put /copy/newer 1
 	run_expecting "an older one" 0 sync "file:full.db?prefix=/app&at=r$EARLY" "$uri" --leases skip

@@ -34,7 +34,8 @@ check "save" ectl e snapshot save snap.db
 run_expecting "the snapshot's revision" 0 sync file:snap.db sqlite:copy.db --json
 shows_as_server "all keys" file:snap.db e '' "$(jq .at.revision out)"
 check "there are hundreds" test "$(wc -l <found.txt)" -gt 150
-check "some are leased" test "$(jq .made_lasting out)" -gt 0
+run_expecting "inspect" 0 inspect file:snap.db --json
+check "some are leased" test "$(jq .leased out)" -gt 0
 
 check "the mistake" kube -n shop delete secret db
 run_expecting "restore" 0 sync 'file:snap.db?prefix=/registry' "$(etcd_uri e /registry)" \

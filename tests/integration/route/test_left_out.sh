@@ -356,7 +356,7 @@ unlease_value() {
 copy_is() { [ "$(sql "copy-$1" "SELECT key, value FROM kv ORDER BY key" |
 	xargs)" = "$2" ]; }
 
-# leaves_out FROM: a single pass counts them; with skip their copies go, but not
+# leaves_out FROM: with drop, a single pass counts them; with skip their copies go, but not
 # what somebody put in the place of one.
 leaves_out() {
 	local from to="sqlite:$T/copy-$1.db"
@@ -366,9 +366,9 @@ leaves_out() {
 	put_value "$1" /leased/plain 1
 	lease_value "$1" /leased/held 2
 	lease_value "$1" /leased/taken 3
-	exits_saying "$1: counted" 0 "2 keys are attached to a lease or session" sync "$from" "$to"
-	equal "$1: said once" 1 "$(grep -c "example /held.*--leases skip" "$T/err")"
-	exits_saying "$1: counted again" 0 "example /held" sync "$from" "$to" --json
+	exits_saying "$1: counted" 0 "2 keys are attached to a lease or session" sync "$from" "$to" --leases drop
+	equal "$1: said once" 1 "$(grep -c "example /held.*--leases drop" "$T/err")"
+	exits_saying "$1: counted again" 0 "example /held" sync "$from" "$to" --leases drop --json
 	equal "$1: in JSON" 2 "$(jq .made_lasting "$T/out")"
 	copy_is "$1" "/held|2 /plain|1 /taken|3" || fail "$1: not all are there"
 
@@ -379,7 +379,7 @@ leaves_out() {
 		fail "$1: $(sql "copy-$1" "SELECT key, value FROM kv")"
 	check "$1: somebody's" "$KVMIRROR" store delete "$to" /taken
 	exits_saying "$1: equal" 0 "" diff "$from" "$to" --leases skip
-	exits_saying "$1: but for them" 1 "" diff "$from" "$to"
+	exits_saying "$1: but for them" 1 "" diff "$from" "$to" --leases drop
 
 	agent_start "skip-$1" sync "$from" "$to" --leases skip --follow
 	lease_value "$1" /leased/new 4
@@ -420,7 +420,7 @@ for i in {1..60}; do
 done | { echo && cat && printf '\n\n'; } | ectl e txn >/dev/null
 store_put e /many/plain 1
 store_put e /many/short 1
-exits_saying "many" 0 "60 keys" sync "$(prefix_uri e /many)" "sqlite:$T/copy-many.db"
+exits_saying "many" 0 "60 keys" sync "$(prefix_uri e /many)" "sqlite:$T/copy-many.db" --leases drop
 store_del e /many/short
 exits_saying "as planned" 0 "" sync "$(prefix_uri e /many)" "sqlite:$T/copy-many.db" \
 	--leases skip --dry-run

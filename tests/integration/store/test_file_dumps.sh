@@ -31,17 +31,17 @@ v2_put /app/members 'dir=true&ttl=600'
 v2_put /app/members/a value=1
 v2_put /other value=%FF
 v2_call '/app?recursive=true' >app.json
-check "sync" kvmirror sync 'file:app.json?prefix=/app' "$E/all"
+check "sync" kvmirror sync 'file:app.json?prefix=/app' "$E/all" --leases drop
 said "names that begin with _"
 said "not UTF-8"
-said "--leases skip"
+said "--leases drop makes"
 ! grep -q 'recursive=true\|U+FFFD\|own prefix' check.out || fail "a needless warning: $(cat check.out)"
 equal "the keys" "/a /blank /db/main/host /lock /members/a" "$(names_in "$E/all")"
 check "a value" etcd_has /all/db/main/host $'"a"\nü'
 check "sorted by jq, from a pipe" kvmirror sync 'file:-?prefix=/app' "$E/skip" --leases skip < <(jq -S . app.json)
 said "left out 2 leased keys"
 equal "the keys without a TTL" "/a /blank /db/main/host" "$(names_in "$E/skip")"
-check "the root" kvmirror sync file:- "$E/root" < <(v2_call '/?recursive=true')
+check "the root" kvmirror sync file:- "$E/root" --leases drop < <(v2_call '/?recursive=true')
 said_like 'U+FFFD.*/other'
 check "its keys" kvmirror diff "$E/all" "$E/root/app"
 equal "one key" /app/a "$(v2_call /app/a | names_in file:-)"
@@ -145,9 +145,11 @@ check "put" consul_call c PUT '/v1/kv/app/flags?flags=18446744073709551615' $'\x
 check "put" consul_call c PUT /v1/kv/app/folder/
 check "put" consul_call c PUT "/v1/kv/app/lock?acquire=$session" 1
 consul_call c GET '/v1/kv/?recurse' >consul.json
-check "sync" kvmirror sync 'file:consul.json?prefix=/app' "$C/copy"
-said "--leases skip"
-check "the copy" kvmirror diff "$C/app" "$C/copy"
+refuse "a session's TTL is unknown" 1 kvmirror sync 'file:consul.json?prefix=/app' "$C/copy"
+said "/lock was not copied"
+check "sync" kvmirror sync 'file:consul.json?prefix=/app' "$C/copy" --leases drop
+said "--leases drop makes"
+check "the copy" kvmirror diff "$C/app" "$C/copy" --leases drop
 check "?pretty" kvmirror sync 'file:-?prefix=/app&format=consul-api' "$C/skip" --leases skip \
 	< <(consul_call c GET '/v1/kv/app/?recurse&pretty')
 said "left out 1 leased key"

@@ -90,8 +90,8 @@ check "put" ectl e put /app/leased 1 --lease "$(ectl e lease grant 600 | cut -d'
 ectl e get --prefix '' -w json >etcd.json
 refuse "names without a slash" 1 kvmirror sync file:etcd.json "$E/all"
 said "?raw_prefix="
-said "--leases skip"
-check "the copy" kvmirror diff "$E/app" "$E/all/app"
+said "/app/leased was not copied"
+check "the copy" kvmirror diff "$E/app" "$E/all/app" --exclude /leased
 equal "raw_prefix" 1 "$(kvmirror store get 'file:etcd.json?raw_prefix=' /bare/a)"
 check "skip" kvmirror sync 'file:etcd.json?prefix=/app' "$E/skip" --leases skip
 check "a leased key" etcd_has /skip/leased ''

@@ -1,9 +1,11 @@
 """play.py TABLE PATTERN: runs rows side by side.
 
 TABLE is a module that adds them. It names a SAMPLE of them, and has a pattern for those that are NOT_ON_3_4.
+If its rows need more than two ZooKeepers, it also has a function new_case.
 """
 import concurrent.futures
 import contextlib
+import functools
 import importlib
 import os
 import re
@@ -40,6 +42,15 @@ def play(name, case):
     sys.stdout.write(report or f"# {name}: {time.monotonic() - began:.0f} s\n")  # in one piece, because threads call this
 
 
+@functools.cache
+def zookeepers():
+    return Server("old"), Server("new")
+
+
+def new_case(name, number):
+    return Case(name, number, *zookeepers())
+
+
 def main():
     table, pattern = importlib.import_module(sys.argv[1]), sys.argv[2]
     names = [name for name in ROWS if re.search(pattern, name)]
@@ -49,8 +60,7 @@ def main():
         names = table.SAMPLE
     if os.environ.get("KVTEST_ZK") == "3.4":
         names = [name for name in names if not re.search(table.NOT_ON_3_4, name)]
-    servers = Server("old"), Server("new")
-    cases = {name: Case(name, number, *servers) for number, name in enumerate(names)}
+    cases = {name: getattr(table, "new_case", new_case)(name, number) for number, name in enumerate(names)}
     with concurrent.futures.ThreadPoolExecutor(ROWS_AT_ONCE) as pool:
         list(pool.map(play, cases, cases.values()))
     failed = sorted(name for name, case in cases.items() if case.faults)

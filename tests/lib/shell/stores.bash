@@ -118,7 +118,7 @@ follow() {
 		--follow --log-level info "$@"
 	await 30 follows_since "${before:-0}"
 }
-follow_with_leases() { follow --leases keep --lease-ttl $TTL "$@"; }
+follow_with_leases() { follow --lease-ttl $TTL "$@"; }
 follows_since() {
 	[ "$(status updated_ms)" -ne "$1" ] && phase_is FOLLOWING
 }

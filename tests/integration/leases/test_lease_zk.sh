@@ -34,7 +34,7 @@ put_leased_x "$L2" /d/l2 two
 ectl e put /x/d/p plain >/dev/null
 
 note "etcd to ZooKeeper: dropped, then kept: the same keys, without a conflict"
-follow
+follow --leases drop
 await 30 zk_is /d/l2 two
 zk_plain /l1 || fail "/l1 is ephemeral"
 follow_stop
@@ -44,7 +44,7 @@ await 30 zk_leased /d/l2
 zk_plain /d/p || fail "/d/p is ephemeral"
 await 30 status_is leased 2
 status_is conflicts 0 || fail "conflicts: $(status conflicts)"
-check "diff" "$KVMIRROR" diff "$SOURCE" "$TARGET" --leases keep
+check "diff" "$KVMIRROR" diff "$SOURCE" "$TARGET"
 
 note "a lease of the source ends; keys change what they are"
 ectl e lease revoke "$L2" >/dev/null
@@ -142,7 +142,6 @@ for reader in fast general; do
 	proc_kill "$AGENT"
 	: >"$T/$AGENT.log"
 	follow_with_leases
-	await 30 agent_logged "attached to the lease"
 	equal "the lease" "$LEASE" "$(etcd_lease /e1)"
 
 	note "its owner goes, and another one comes"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# test_lease_consul.sh: leases: keep between Consul and etcd, both ways: keys of a
+# test_lease_consul.sh: leased keys between Consul and etcd, both ways: keys of a
 # session on a lease, keys of a lease on a session; taken, let go, gone with the
 # agent, attached to again, put again. At the end, with a second Consul that has
 # ACLs: a token's rights to sessions, and the refusal of an open target.
@@ -35,10 +35,10 @@ c_is_there() { [ -n "$(consul_field "$1" ModifyIndex)" ]; }
 c_is_gone() { ! c_is_there "$1"; }
 c_is_held() { [ -n "$(c_session "$1")" ]; }
 c_is_plain() { c_is_there "$1" && ! c_is_held "$1"; }
-# session [SERVER]: one that deletes its keys; its id.
+# session [SERVER]: one that deletes its keys, and has no TTL; its id.
 session() {
 	consul_call "${1:-c}" PUT /v1/session/create \
-		'{"Behavior":"delete","TTL":"1h","LockDelay":"0s"}' |
+		'{"Behavior":"delete","LockDelay":"0s"}' |
 		sed 's/.*"ID":"\([^"]*\)".*/\1/'
 }
 # consul_put KEY VALUE [acquire=ID|release=ID]
@@ -69,7 +69,7 @@ await 30 e_is_leased /t/l1
 await 30 e_is_leased /t/l2
 await 30 e_is_plain /t/p
 await 30 status_is leased 2
-check "diff" "$KVMIRROR" diff "$SOURCE" "$TARGET" --leases keep
+check "diff" "$KVMIRROR" diff "$SOURCE" "$TARGET"
 
 note "they are taken and let go, and no value changes"
 consul_put /s/p plain "acquire=$S"
@@ -93,7 +93,6 @@ VERSION=$(e_version /t/l1)
 proc_kill "$AGENT"
 : >"$T/$AGENT.log"
 follow_with_leases
-agent_logged "attached to the lease" || fail "it is another lease"
 # For longer than it stands when nobody renews it.
 UNTIL=$((SECONDS + TTL + 5))
 await $((TTL + 15)) has_passed
@@ -121,7 +120,7 @@ await 30 c_is_held /to/l2
 await 30 c_is_plain /to/p
 equal "one session" "$(c_session /to/l1)" "$(c_session /to/l2)"
 await 30 status_is leased 2
-check "diff" "$KVMIRROR" diff "$SOURCE" "$TARGET" --leases keep
+check "diff" "$KVMIRROR" diff "$SOURCE" "$TARGET"
 
 note "a key becomes plain, another one leased"
 etcd_put /from/l2 two
@@ -194,10 +193,9 @@ export KVTEST_TOKEN
 S=$(session d)
 consul_call d PUT "/v1/kv/s/l1?acquire=$S" one >/dev/null
 mirror "$(consul_uri d '/s?token=env:KVTEST_TOKEN')" "$(etcd_uri e '/d?acls=open')"
-refuse "sessions that cannot be read" 3 "$KVMIRROR" sync "$SOURCE" "$TARGET" \
-	--state "$STATE" --follow --leases keep
+refuse "sessions that cannot be read" 1 "$KVMIRROR" sync "$SOURCE" "$TARGET" --state "$STATE"
 grep -q "session:read" "$T/check.out" || fail "it does not say which right"
-check "without leases" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state "$STATE"
+check "without leases" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state "$STATE" --leases drop
 e_is_plain /d/l1 || fail "/d/l1 is not there"
 KVTEST_TOKEN=$(token more "$KEYS session_prefix \\\"\\\" { policy = \\\"read\\\" }")
 follow_with_leases
@@ -219,7 +217,7 @@ open_consul_refused() {
 	said "$4"
 	said acls=open
 	equal "$1: what a stranger finds" '' "$(consul_call c GET "/v1/kv/$1?keys")"
-	check "$1: acls=open" "$KVMIRROR" sync "$SOURCE" "$target&acls=open" --stateless
+	check "$1: acls=open" "$KVMIRROR" sync "$SOURCE" "$target&acls=open" --stateless --leases drop
 	equal "$1: the accepted copy" one "$(consul_call c GET "/v1/kv/$1/l1?raw")"
 }
 open_consul_refused ignored-token token=env:KVTEST_TOKEN 0 "the target also answers without one"
