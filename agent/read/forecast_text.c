@@ -170,8 +170,9 @@ static void describe_refused(struct forecast *f)
 static const char *lease_advice(enum conf_leases leases)
 {
 	if (leases == CONF_LEASES_KEEP) {
-		return "the copies expire too, and a single pass leaves out "
-		       "locks and registrations";
+		return "their copies expire too, or are quarantined if they "
+		       "cannot; a single pass leaves out locks and "
+		       "registrations";
 	}
 	if (leases == CONF_LEASES_SKIP) {
 		return "--leases skip leaves such keys out";

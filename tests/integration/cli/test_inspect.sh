@@ -96,7 +96,7 @@ check "cutover" "$KVMIRROR" cutover zk -c c.yaml --dry-run --json
 equal "cutover" "$LOST" "$(inspect_findings)"
 check "failover" "$KVMIRROR" failover zk -c c.yaml --dry-run --json
 equal "failover" '"counters_lost 2 /ids"' "$(inspect_findings)"
-equal "the copy that it would delete" '["/live/1"]' "$(grep '^{"' "$T/check.out" | tail -n 1 | jq -c .expiring.keys)"
+equal "the copy that it would delete" '["/live/1"]' "$(grep '^{"' "$T/check.out" | tail -n 1 | jq -c '[.expiring.keys[].key]')"
 check "failover" "$KVMIRROR" failover etcd -c c.yaml --dry-run --json
 equal "a source without leases" '"revision 1 null"' "$(inspect_findings)"
 not_said kubelets

@@ -148,6 +148,7 @@ broker_etcd() {
 			"/admin/etcd$B-$n" "e$B.$n"
 		echo "-$old"
 	done >>"wrote$B"
+	etcdctl lease revoke "$lease" >/dev/null
 }
 
 # brokers WHERE: all of them begin, and each has written something.

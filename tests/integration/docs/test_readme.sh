@@ -96,6 +96,7 @@ play "$MIGRATE" "1. Inspect the source" 1 console
 play "$MIGRATE" "3. Copy and follow" 1 console
 play "$MIGRATE" "3. Copy and follow" 2 console
 play "$MIGRATE" "4. Switch" 1 console
+echo quit >&8 # as --freeze would end the service
 set_db_znode() { zk_do z <<<"put /app/config/db $1"; }
 write_until_freeze host=db1 set_db_znode
 play "$MIGRATE" "4. Switch" 2 console

@@ -76,11 +76,11 @@ a_restore_deletes_nothing() {
 	expect_error "a forgotten prefix" 2 "'file:full.db?prefix=/app'" sync file:full.db "$(etcd_uri e /app)"
 	expect_error "the same with raw_prefix" 2 "'file:full.db?raw_prefix=/app/'" \
 		sync file:full.db "$(etcd_uri e)?raw_prefix=/app/"
-	run_expecting "nested on purpose" 0 sync 'file:full.db?prefix=/' "$(etcd_uri e /app)" --dry-run
-	run_expecting "a new place" 0 sync file:full.db "$(etcd_uri e /new)" --dry-run
+	run_expecting "nested on purpose" 0 sync 'file:full.db?prefix=/' "$(etcd_uri e /app)" --dry-run --leases skip
+	run_expecting "a new place" 0 sync file:full.db "$(etcd_uri e /new)" --dry-run --leases skip
 	err_has "a warning" "only one URI has a prefix"
 	expect_error "the root" 2 "add prefix=/app to the target's URI" sync 'file:full.db?prefix=/app' "$(etcd_uri e)"
-	run_expecting "the root on purpose" 0 sync 'file:full.db?prefix=/app' "$(etcd_uri e)?prefix=/" --dry-run --prefix-value skip
+	run_expecting "the root on purpose" 0 sync 'file:full.db?prefix=/app' "$(etcd_uri e)?prefix=/" --dry-run --prefix-value skip --leases skip
 	tar -cf full.tar full.db
 	expect_error "a tar archive" 1 "unpack it first" inspect 'file:full.tar?at=r5'
 	printf '\xfd7zXZ\0' >full.xz

@@ -92,7 +92,7 @@ equal "nothing is written" "" "$(names_in "$E/app")$(names_in "$E/prod")$(names_
 echo '{"app": {"a": 1}}' >settings.json
 for uris in "file:app.json?prefix=/ $C/app" "file:app.json?prefix=/app/ $C/app/db" "file:app.json $C/ap" \
 	"file:app.json?prefix=/app $C/db" "file:settings.json $C/app" "sqlite:whole.db?prefix=/ $C/all" "sqlite:whole.db $C/a/all"; do
-	check "$uris" kvmirror sync "${uris% *}" "${uris#* }" --dry-run
+	check "$uris" kvmirror sync "${uris% *}" "${uris#* }" --dry-run --leases skip
 done
 
 note "another export under the same name"
