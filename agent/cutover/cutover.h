@@ -113,6 +113,11 @@ struct failover_count {
 	struct cutover_keys missing, changed;
 	/* Keys that the route has left alone since a cutover or a conflict. */
 	struct cutover_keys left_alone;
+	/* Leased copies that the failover deletes, and how many of them are
+	 * data, which it saves first. */
+	struct cutover_keys expiring;
+	uint64_t expiring_data;
+	struct cutover_keys expired; /* data that is gone already */
 	/* The ledger has told cutover_status.old_only. */
 	bool knows_old_only;
 	char unread[KV_ERR_TEXT_MAX]; /* why it is not done, or "" */
@@ -132,10 +137,6 @@ struct failover_facts {
 	uint64_t index, ms;
 	struct cutover_keys held, quarantined;
 	char counters_behind[KV_ERR_TEXT_MAX]; /* a warning, or "" */
-	/* Leased copies that the failover deletes, and how many of them are
-	 * data, which it saves first. */
-	struct cutover_keys expiring;
-	uint64_t expiring_data;
 };
 
 /* What decides the fate of the keys that differ, after --forget. */

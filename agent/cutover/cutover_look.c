@@ -256,6 +256,16 @@ static bool try_to_write(struct cutover *c)
 	return false;
 }
 
+/* A rejoin replaces leased data, and leaves other leased keys to their clients.
+ */
+static bool is_clients(const struct cutover *c, const struct store_pair *p)
+{
+	if (c->st.order.kind == CUTOVER_REJOIN && lease_is_data(p)) {
+		return false;
+	}
+	return p->leased || p->other_lease;
+}
+
 /* ---- all keys ---- */
 
 /* Counts the page's keys, and those that will not be the same in the new store.
@@ -269,8 +279,7 @@ static void note_page(struct cutover *c, const struct store_page *page)
 
 		if (lease_is_data(p) && cutover_carries_data(c)) {
 			(void)key_table_add(&c->carried, p->key);
-		} else if ((p->leased || p->other_lease) &&
-			   filter_pass(conf, p->key)) {
+		} else if (is_clients(c, p) && filter_pass(conf, p->key)) {
 			cutover_add_key(&c->st.clients, p->key, NULL);
 		}
 		if (c->st.order.kind == CUTOVER_REJOIN) {

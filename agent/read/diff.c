@@ -440,8 +440,9 @@ static bool is_short(const struct store_pair *pair)
 	return pair != NULL && pair->leased && lease_is_short(pair->lease);
 }
 
-/* Short keys come and go, and a single pass leaves them out. A folder has other
- * leased keys as plain files. */
+/* Short keys come and go, and a single pass leaves them out; but a permanent
+ * key in the place of one would block its client. A folder has other leased
+ * keys as plain files. */
 static bool lease_excuses(const struct diff *d, const struct merge_item *item)
 {
 	const struct store_pair *source = item->source, *target = item->target;
@@ -450,7 +451,8 @@ static bool lease_excuses(const struct diff *d, const struct merge_item *item)
 		return false;
 	}
 	if (is_short(source != NULL ? source : target)) {
-		return true;
+		return target == NULL || target->leased ||
+		       !store_tells_leases(d->p.target);
 	}
 	return source != NULL && source->leased && target != NULL &&
 	       !store_tells_leases(d->p.target) &&

@@ -267,6 +267,9 @@ static void add_count(json_t *object, const struct failover_count *count)
 	report_keys(object, "missing", &count->missing);
 	report_keys(object, "changed", &count->changed);
 	report_keys(object, "left_alone", &count->left_alone);
+	report_keys(object, "expiring", &count->expiring);
+	json_add_uint(object, "expiring_data", count->expiring_data);
+	report_keys(object, "expired", &count->expired);
 	json_add_text(object, "read_error",
 		      count->unread[0] == '\0' ? NULL : count->unread);
 	json_add_text(object, "write_error",
@@ -290,8 +293,6 @@ static void add_failover(json_t *object, const struct cutover_status *st)
 		add_known(object, "complete_ms", st->facts.ms);
 		report_keys(object, "held", &st->facts.held);
 		report_keys(object, "quarantined", &st->facts.quarantined);
-		report_keys(object, "expiring", &st->facts.expiring);
-		json_add_uint(object, "expiring_data", st->facts.expiring_data);
 		if (st->is_saved) {
 			json_add_text(object, "saved_file", st->saved_file);
 			json_add_uint(object, "saved_keys", st->saved);

@@ -323,8 +323,6 @@ void route_stream_init(struct route *r)
 {
 	follow_init(&r->follow, &r->env, r);
 	r->follow.dropped = &r->seed.dropped;
-	if (r->p.follow) {
-	}
 	r->follow.ready = on_ready;
 	r->follow.asked = r->p.follow ? on_asked : NULL;
 	r->follow.confirmed = on_up_to_date;

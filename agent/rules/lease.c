@@ -65,6 +65,14 @@ bool lease_is_data(const struct store_pair *pair)
 	       pair->lease.ttl_s != KEY_LEASE_UNKNOWN;
 }
 
+struct key_lease lease_of_row(const struct state_row *row)
+{
+	bool is_known = row->lease.id != 0 || row->lease.ttl_s != 0;
+
+	return is_known ? row->lease
+			: (struct key_lease){.ttl_s = KEY_LEASE_UNKNOWN};
+}
+
 uint32_t lease_ttl_of_copy(const struct lease_policy *p, struct key_lease lease)
 {
 	return lease_is_short(lease) ? p->short_ttl_s : lease.ttl_s;
@@ -76,7 +84,8 @@ uint32_t lease_ttl_of_copy(const struct lease_policy *p, struct key_lease lease)
 struct key_lease lease_of_copy(const struct lease_policy *p,
 			       struct key_lease original)
 {
-	uint64_t parts[] = {p->trees, lease_ttl_of_copy(p, original)};
+	uint64_t parts[] = {p->trees + p->avoids_originals,
+			    lease_ttl_of_copy(p, original)};
 	uint64_t mask = hash_of(slice_of(parts, sizeof parts)) | 1;
 	uint64_t id = (original.id ^ mask) & INT64_MAX;
 

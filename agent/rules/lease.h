@@ -34,7 +34,10 @@ struct lease_policy {
 	enum lease_holder holder;
 	uint64_t trees;	      /* a hash of both, in either order */
 	uint32_t short_ttl_s; /* lease_ttl */
-	bool is_single_pass;  /* the caller sets these two */
+	/* The target has denied the use of a lease. An original's lease can
+	 * have keys to which kvmirror has no right. */
+	bool avoids_originals;
+	bool is_single_pass; /* the caller sets these two */
 	bool is_paired;
 };
 
@@ -54,9 +57,14 @@ static inline bool lease_is_short(struct key_lease lease)
 /* Is the key leased, and known to be data? `pair` may be NULL. */
 bool lease_is_data(const struct store_pair *pair);
 
+/* A leased row's lease. Its TTL is unknown if 1.1 has written the row, or if it
+ * comes from a note in the journal. */
+struct key_lease lease_of_row(const struct state_row *row);
+
 /* The lease of a copy, as the ledger has it: an ID that is derived from the
  * original's, and the original's TTL. The opposite direction derives the
- * original's ID again, so a key that is copied back returns to its lease. */
+ * original's ID again, so a key that is copied back returns to its lease,
+ * unless the route `avoids_originals`. */
 struct key_lease lease_of_copy(const struct lease_policy *p,
 			       struct key_lease original);
 /* The TTL with which that lease is granted. */

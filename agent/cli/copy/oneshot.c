@@ -231,8 +231,7 @@ int oneshot_report(const struct oneshot *o)
 	    CLI_DIFFERENT,
 	    "%s: %" PRIu64 " leased %s left alone; to "
 	    "replace one, delete it at the target and run the command again",
-	    o->command, o->spared,
-	    plural(o->spared, "key differs and is", "keys differ and are"));
+	    o->command, o->spared, plural(o->spared, "key is", "keys are"));
 }
 
 void oneshot_warn(const struct oneshot *o)

@@ -135,6 +135,10 @@ void failover_print_flaws(struct out *o, const json_t *c, const char *lead)
 			  "%sheld deletes, which a failover cancels", lead);
 	result_print_list(o, c, "quarantined",
 			  "%squarantined, so missing or out of date", lead);
+	result_print_list(o, c, "expired",
+			  "%sleased keys with a TTL above a minute, whose "
+			  "copies have expired",
+			  warning);
 	result_print_list(o, c, "expiring",
 			  "%sleased copies, which a failover deletes", lead);
 	if (json_number_of(c, "expiring_data") > 0) {
@@ -178,7 +182,8 @@ void failover_print_rejoin(struct out *o, const json_t *c, const char *store,
 	}
 	result_print_list(
 	    o, c, "clients",
-	    "%sleft alone, because they belong to other clients' sessions",
+	    "%sleft alone, because they belong to other clients' sessions, "
+	    "until the primary's key of that name replaces them",
 	    lead);
 }
 

@@ -100,6 +100,17 @@ void leases_doubt_copies(struct route_leases *l)
 	}
 }
 
+bool leases_try_others(struct route_leases *l)
+{
+	if (l->policy.holder != HOLDER_NAMED_LEASE ||
+	    l->policy.avoids_originals || !l->may_have_originals) {
+		return false;
+	}
+	l->policy.avoids_originals = l->must_move = true;
+	leases_doubt_copies(l);
+	return true;
+}
+
 void leases_note_lost(struct route_leases *l, uint64_t id)
 {
 	struct route_lease *entry = leases_find(l, id);

@@ -271,8 +271,7 @@ static void facts_work(void *ctx)
 	struct arena arena = {0};
 
 	if (state_summary_of(st, c->st.from, &arena, &s, NULL) == KV_OK &&
-	    s != NULL && list_facts(st, s, &arena, f, NULL) == KV_OK &&
-	    failover_list_expiring(c, s->route, f) == KV_OK) {
+	    s != NULL && list_facts(st, s, &arena, f, NULL) == KV_OK) {
 		const struct state_checkpoint *cp = &s->checkpoint;
 
 		c->failover.ledger = s->route;

@@ -27,6 +27,7 @@ struct comparison {
 	struct key_table intended;
 	struct state *state;
 	int64_t ledger;
+	const struct cutover_release *release;
 	bool has_prefix_key; /* the scan would return STORE_PREFIX_KEY */
 	size_t at;	     /* the next pair of the page */
 };
@@ -129,6 +130,9 @@ static void compare_row(struct comparison *x, const struct state_row *row)
 	if (pair != NULL && is_at_source(x, row)) {
 		x->count->is_extra[x->at] = false;
 	}
+	if (row->leased && state_row_is_ours(row)) {
+		failover_count_leased(x->release, row, pair != NULL, found);
+	}
 	if (is_left_alone(row)) {
 		cutover_add_key(&found->left_alone, row->key, NULL);
 	}
@@ -184,6 +188,7 @@ static void compare_work(void *ctx)
 			       .state = c->agent->state,
 			       .has_prefix_key =
 				   store_carries_prefix_value(c->source),
+			       .release = &c->release,
 			       .ledger = c->failover.ledger};
 	struct slice after = c->count.scan.after;
 	struct arena pages[2] = {0};

@@ -4,7 +4,7 @@
  *   etcd               revoke the leases of short keys; data keeps its own
  *   ZooKeeper, Consul  save the data on the route's session --> end that
  *
- * It happens after the switch, when the route no longer renews them. It never
+ * It ends them after the switch, when the route no longer renews them. It never
  * fails a failover, because what is left runs out by itself. */
 #include "agent/cutover/cutover_int.h"
 #include "agent/upkeep/upkeep.h"
@@ -35,64 +35,50 @@ void failover_note_primary(struct cutover *c)
 	c->source = NULL;
 }
 
-static bool has_copies_that_expire(const struct cutover *c)
+void failover_count_leased(const struct cutover_release *r,
+			   const struct state_row *row, bool is_present,
+			   struct failover_count *found)
 {
-	return c->release.has_session || c->release.has_leases;
+	bool is_data = !lease_is_short(lease_of_row(row));
+
+	if (!is_present) {
+		if (is_data && !state_row_is_stale(row)) {
+			cutover_add_key(&found->expired, row->key, NULL);
+		}
+	} else if (r->has_session || (r->has_leases && !is_data)) {
+		cutover_add_key(&found->expiring, row->key, NULL);
+		found->expiring_data += is_data ? 1 : 0;
+	}
 }
 
-typedef void row_visitor(void *ctx, const struct state_row *row);
-
-/* Visits the leased rows whose copies the failover deletes. */
-static int visit_expiring(const struct cutover *c, int64_t ledger,
-			  row_visitor *visit, void *ctx, struct kv_err *err)
+static int list_data(struct cutover *c)
 {
+	struct cutover_release *r = &c->release;
 	struct slice after = slice_str("");
 	struct arena pages[2] = {};
-	size_t n = has_copies_that_expire(c) ? PAGE : 0;
+	size_t n = PAGE;
 	int status = KV_OK;
 
 	for (size_t at = 0; status == KV_OK && n == PAGE; at = 1 - at) {
 		struct state_row *rows;
 
 		arena_reset(&pages[at]); /* `after` is in the other one */
-		status = state_leased_page(c->agent->state, ledger, after, PAGE,
-					   &pages[at], &rows, &n, err);
+		status = state_leased_page(c->agent->state, c->failover.ledger,
+					   after, PAGE, &pages[at], &rows, &n,
+					   &r->err);
 		for (size_t i = 0; status == KV_OK && i < n; i++) {
 			after = rows[i].key;
-			if (c->release.has_session ||
-			    lease_is_short(rows[i].lease)) {
-				visit(ctx, &rows[i]);
+			if (!lease_is_short(lease_of_row(&rows[i]))) {
+				mem_grow((void **)&r->data, &r->cap_data,
+					 r->n_data + 1, sizeof *r->data);
+				r->data[r->n_data++] =
+				    slice_dup(&r->arena, after);
 			}
 		}
 	}
 	arena_free(&pages[0]);
 	arena_free(&pages[1]);
 	return status;
-}
-
-static void count_expiring(void *ctx, const struct state_row *row)
-{
-	struct failover_facts *f = ctx;
-
-	cutover_add_key(&f->expiring, row->key, NULL);
-	f->expiring_data += lease_is_short(row->lease) ? 0 : 1;
-}
-
-int failover_list_expiring(const struct cutover *c, int64_t ledger,
-			   struct failover_facts *f)
-{
-	return visit_expiring(c, ledger, count_expiring, f, NULL);
-}
-
-static void note_data(void *ctx, const struct state_row *row)
-{
-	struct cutover_release *r = ctx;
-
-	if (!lease_is_short(row->lease)) {
-		mem_grow((void **)&r->data, &r->cap_data, r->n_data + 1,
-			 sizeof *r->data);
-		r->data[r->n_data++] = slice_dup(&r->arena, row->key);
-	}
 }
 
 static int list_short_leases(struct cutover *c)
@@ -115,7 +101,6 @@ static int list_short_leases(struct cutover *c)
 	return KV_OK;
 }
 
-/* The route may have written more since the facts were found. */
 static void list_work(void *ctx)
 {
 	struct cutover *c = ctx;
@@ -134,14 +119,14 @@ static void list_work(void *ctx)
 						 &r->session, &r->err);
 	}
 	if (r->err.status == KV_OK) {
-		r->err.status = visit_expiring(c, c->failover.ledger, note_data,
-					       r, &r->err);
+		r->err.status = list_data(c);
 	}
 }
 
 void failover_begin_listing(struct cutover *c)
 {
-	if (c->failover.ledger != 0 && has_copies_that_expire(c)) {
+	if (c->failover.ledger != 0 &&
+	    (c->release.has_session || c->release.has_leases)) {
 		cutover_begin_job(c, list_work);
 	}
 }
@@ -226,7 +211,11 @@ static bool add_read_values(struct cutover *c)
 			return false;
 		}
 		if (pair != NULL && pair->leased && !pair->unreadable) {
-			rescue_add(c->rescue, pair->key, pair);
+			struct store_pair plain = *pair;
+
+			/* No single `sync` can put it on a session. */
+			plain.leased = false;
+			rescue_add(c->rescue, pair->key, &plain);
 		}
 		r->n_read++;
 	}

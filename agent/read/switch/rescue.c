@@ -193,7 +193,9 @@ void rescue_add(struct rescue *r, struct slice key,
 	b->pairs[b->n++] =
 	    (struct saved_pair){.key = slice_dup(&b->arena, key),
 				.value = slice_dup(&b->arena, old->value),
-				.attrs = slice_dup(&b->arena, old->attrs)};
+				.attrs = slice_dup(&b->arena, old->attrs),
+				.leased = old->leased,
+				.lease = old->lease};
 	b->bytes += key.n + old->value.n + old->attrs.n;
 	step(r);
 }

@@ -26,9 +26,12 @@ static bool is_busy(const struct renewal *r)
 
 static void note_failure(struct renewal *r, const struct kv_err *err)
 {
+	bool may_heal =
+	    err->status == KV_DENIED && leases_try_others(leases_of(r));
+
 	/* Other parts report a target that does not answer, or a state that
 	 * fails. */
-	if (leases_are_refused(err) && !r->is_refused) {
+	if (leases_are_refused(err) && !r->is_refused && !may_heal) {
 		LOG_WARN("the target refuses to renew leases, so their copies "
 			 "expire",
 			 LOG_S("route", r->u->env->conf->name),
@@ -268,6 +271,7 @@ void renewal_loaded(struct renewal *r)
 {
 	r->is_stage = false;
 	r->must_load = leases_of(r)->has_copies;
+	leases_of(r)->may_have_originals = r->must_load;
 }
 
 void renewal_begin_stage(struct renewal *r)

@@ -22,10 +22,9 @@ static void begin_again_later(struct vanished *v)
 	scope_timer_start(v->u->run, &v->retry, RETRY_MS, wake, v);
 }
 
-/* Has the copy vanished, or is it about to? If another client has changed it,
- * that is drift, which a comparison finds. */
-static bool needs_rewrite(const struct route_env *env,
-			  const struct state_row *row,
+/* Has the copy vanished, or is it on a wrong or unknown lease? If another
+ * client has changed it, that is drift, which a comparison finds. */
+static bool needs_rewrite(const struct vanished *v, const struct state_row *row,
 			  const struct store_pair *copy)
 {
 	struct store_version version = {row->version_a, row->version_b};
@@ -36,7 +35,10 @@ static bool needs_rewrite(const struct route_env *env,
 	if (!store_version_eq(copy->version, version)) {
 		return false;
 	}
-	if (env->leases.policy.holder == HOLDER_SESSION) {
+	if (v->moves_all || lease_of_row(row).ttl_s == KEY_LEASE_UNKNOWN) {
+		return true;
+	}
+	if (v->u->env->leases.policy.holder == HOLDER_SESSION) {
 		return copy->other_lease;
 	}
 	return copy->lease.id != row->lease.id;
@@ -52,7 +54,7 @@ static void hand_over_vanished(struct vanished *v)
 		struct slice source_key;
 
 		if (row->kind != STATE_ROW_OWNED ||
-		    !needs_rewrite(env, row, named_find(&v->read, row->key)) ||
+		    !needs_rewrite(v, row, named_find(&v->read, row->key)) ||
 		    mapping_to_source(env->mapping, row->key, &v->arena,
 				      &source_key, NULL) != KV_OK) {
 			continue;
@@ -69,9 +71,10 @@ static void end_page(struct vanished *v)
 	if (v->after.n > 0) {
 		return;
 	}
-	v->is_under_way = false;
+	v->is_under_way = v->moves_all = false;
 	if (v->found > 0) {
-		LOG_INFO("leased copies have vanished, and are written again",
+		LOG_INFO("leased copies have vanished or need another lease, "
+			 "and are written again",
 			 LOG_S("route", v->u->env->conf->name),
 			 LOG_U("keys", v->found));
 	}
@@ -155,7 +158,8 @@ void vanished_step(struct vanished *v)
 	}
 	v->handed = 0;
 	if (!v->is_under_way && leases->doubts_copies) {
-		leases->doubts_copies = false;
+		v->moves_all = v->moves_all || leases->must_move;
+		leases->doubts_copies = leases->must_move = false;
 		v->is_under_way = true;
 		v->after = slice_str("");
 		v->found = 0;

@@ -15,6 +15,7 @@
 struct vanished {
 	struct upkeep *u;
 	bool is_under_way;
+	bool moves_all; /* see route_leases.must_move */
 	uint64_t found; /* in this pass */
 	struct scope_job job;
 	struct scope_work reading;

@@ -89,8 +89,8 @@ bool apply_lease_has_room(const struct route_env *env,
 			  const struct batch_item *it, struct lease_load *load);
 /* The write is sent: counts the keys that it adds to leases. */
 void apply_count_lease_keys(struct apply *a);
-/* The write has failed with KV_CANNOT_LOCK. Was a lost lease the cause? */
-bool apply_note_lost_lease(struct apply *a);
+/* Has the write failed because a lease was lost, or may not be used? */
+bool apply_needs_other_lease(struct apply *a);
 
 /* ---- apply_session.c: the target limits the keys on the route's lease */
 

@@ -101,20 +101,26 @@ void apply_count_lease_keys(struct apply *a)
 	}
 }
 
-bool apply_note_lost_lease(struct apply *a)
+bool apply_needs_other_lease(struct apply *a)
 {
 	struct route_leases *leases = &a->env->leases;
+	int status = a->write.err.status;
 	bool is_lost = false;
 
 	for (size_t i = 0; i < a->write.n_ops; i++) {
 		const struct store_op *op = &a->ops[i];
 
-		if (op->leased && a->write.lacks_lease) {
+		if (!op->leased) {
+			continue;
+		}
+		if (status != KV_CANNOT_LOCK) {
+			return status == KV_DENIED && leases_try_others(leases);
+		}
+		if (a->write.lacks_lease) {
 			/* The server does not say which one it lacks. */
 			leases_note_lost(leases, op->lease.id);
 			is_lost = true;
-		} else if (op->leased &&
-			   leases->policy.holder == HOLDER_SESSION) {
+		} else if (leases->policy.holder == HOLDER_SESSION) {
 			is_lost = !leases->has_session;
 		}
 	}

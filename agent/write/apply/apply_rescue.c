@@ -126,7 +126,7 @@ void apply_rescue_start(struct apply *a)
 					.value = it->replaced,
 					.attrs = it->replaced_attrs,
 					.leased = it->replaces_leased,
-					.lease = it->row.lease};
+					.lease = it->replaced_lease};
 	}
 	a->request = REQUEST_RESCUE;
 	replaced_save(a->env->disk.replaced, q);

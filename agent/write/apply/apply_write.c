@@ -348,7 +348,7 @@ static void write_result(struct apply *a)
 	struct kv_err blamed = a->write.err, *err = &blamed;
 
 	blame_store(err, COUNT_TARGET);
-	if (err->status == KV_CANNOT_LOCK && apply_note_lost_lease(a)) {
+	if (apply_needs_other_lease(a)) {
 		ops_results(a, false);
 		apply_step(a); /* it gets another lease, and is sent again */
 		return;

@@ -88,6 +88,73 @@ def a_failover_frees_the_locks(case, kinds):
         case.expect_equal("with the saved keys", case.new.content(), PLAIN | {"/token": ("t", False)})
 
 
+@rows(**FROM_ETCD)
+def a_failover_back_does_the_same(case, kinds):
+    case.choose(*reversed(kinds))
+    case.old.put("/plain", "1")
+    case.start()
+    case.cutover()
+    case.new.put("/lock", "me", case.new.hold())
+    case.new.put("/token", "t", case.new.hold(HOUR_S))
+    case.await_content(case.old, PLAIN | LOCK | TOKEN)
+    case.wait("app-back")
+    printed = case.command("failover", "app", "--back", "--force")
+    case.expect_equal("the primary", case.old.content(), PLAIN | (TOKEN if kinds[1] == "etcd" else {}))
+    case.expect_equal("a token is saved", "Saved 1" in printed, kinds[1] != "etcd")
+
+
+@row
+def a_failover_names_tokens_that_have_expired(case):
+    fill(case, ("etcd", "consul"))
+    case.start()
+    case.agent.stop()
+    case.new.end(case.new.dump()["/token"][1])
+    done = json.loads(case.run("failover", "app", "--force", "--json", "-c", case.agent.conf).stdout.splitlines()[-1])
+    case.expect_equal("expired", [each["key"] for each in done["expired"]["keys"]], ["/token"])
+    case.expect_equal("data that it saves", done["expiring_data"], 0)
+
+
+@row
+def a_rejoin_deletes_a_revoked_token(case):
+    fill(case, ("etcd", "etcd"))
+    case.old.put("/revoked", "t", case.old.hold(HOUR_S))
+    case.start()
+    case.command("failover", "app", "--force")
+    case.new.end(case.new.dump()["/revoked"][1])
+    saved = re.search(r"sqlite:\S+", case.command("failover", "app", "--rejoin"))[0]
+    case.wait("app-back")
+    case.expect_equal("the old store", case.old.content(), PLAIN | LOCK | TOKEN)
+    case.sync(saved, case.new.uri())
+    case.expect_equal("the TTL of the saved token", case.new.ttl("/revoked"), HOUR_S)
+
+
+@row
+def an_undo_makes_no_token_permanent(case):
+    fill(case, ("etcd", "etcd"))
+    case.new.put("/token", "theirs", case.new.hold(HOUR_S))
+    undo = re.search(r"kvmirror (sync sqlite:.*)", case.sync(case.old.uri(), case.new.uri()))[1]
+    case.new.delete("/token")
+    case.run(*shlex.split(undo), "--meta-prefix", case.meta_prefix, codes=(1,))
+    case.expect_equal("the target", case.new.content(), PLAIN)
+
+
+@row
+def a_copy_on_a_forgotten_lease_is_no_success(case):
+    fill(case, ("etcd", "etcd"))
+    case.sync(case.old.uri(), case.new.uri(), "--stateless")
+    case.sync(case.old.uri(), case.new.uri(), "--stateless")
+    case.old.put("/token", "t")
+    case.expect_words(case.sync(case.old.uri(), case.new.uri(), "--stateless", codes=(1,)), "/token")
+
+
+@row
+def diff_reports_a_permanent_lock(case):
+    fill(case, ("etcd", "etcd"))
+    case.sync(case.old.uri(), case.new.uri())
+    case.new.put("/lock", "me")
+    case.expect_words(case.run("diff", case.old.uri(), case.new.uri(), codes=(1,)).stdout, "/lock")
+
+
 @rows(**TO_ETCD)
 def a_cutover_waits_for_locks_and_carries_tokens(case, kinds):
     lock, _ = fill(case, kinds)
