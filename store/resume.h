@@ -15,9 +15,10 @@
 struct store_known {
 	/* The list has every key below the watch's directory that existed at
 	 * the index `after` of the watch. It may also have keys that were
-	 * deleted or created since. This is true for a list that was saved at a
-	 * `settled` batch. The backend may then read only the listed keys
-	 * again, and treat all others as new. */
+	 * deleted or created since, and lack keys whose delete the caller has
+	 * applied since. This is true for a list that was saved at a `settled`
+	 * batch. The backend may then read only the listed keys again, and
+	 * treat all others as new. */
 	bool complete;
 	/* 0, or the run (see store_origin) in which the store had every listed
 	 * key whose index is known. If the server is still in that run, a

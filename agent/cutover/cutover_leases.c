@@ -14,10 +14,9 @@
 
 bool cutover_carries_data(const struct cutover *c)
 {
-	const struct route_env *env = route_env_of(c->live->route);
-
 	return c->st.order.kind == CUTOVER_PLANNED &&
-	       env->leases.policy.holder == HOLDER_NAMED_LEASE;
+	       route_env_of(c->live->route)->leases.policy.holder ==
+		   HOLDER_NAMED_LEASE;
 }
 
 static void end_round(struct cutover *c)

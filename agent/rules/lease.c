@@ -125,7 +125,7 @@ bool lease_ends_with_original(const struct lease_policy *p,
 		return false;
 	}
 	if (p->holder == HOLDER_NAMED_LEASE) {
-		return lease_is_short(row->lease);
+		return lease_is_short(lease_of_row(row));
 	}
 	return p->holder == HOLDER_SESSION;
 }

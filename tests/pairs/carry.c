@@ -497,9 +497,9 @@ static bool when_source_has_leases(const struct suite *s)
 	return !is(s, SOURCE, PLACE_SQLITE);
 }
 
-/* etcd's lease, Consul's session, ZooKeeper's ephemeral: a plain key at the
- * target, which goes when the source's goes. */
-static void leased_keys_are_plain(struct suite *s)
+/* The copy of a leased key is leased too, except in a file, and goes with its
+ * original. */
+static void leased_keys_stay_leased(struct suite *s)
 {
 	struct mortal m = {.hand = NULL};
 
@@ -508,7 +508,7 @@ static void leased_keys_are_plain(struct suite *s)
 	give_birth(s, &m);
 	suite_follow(s, NULL);
 	AWAIT(s, suite_is(s, TARGET, "/mortal", "alive"));
-	CHECK(s, is_plain(s));
+	CHECK(s, is_plain(s) == is(s, TARGET, PLACE_SQLITE));
 	let_die(s, &m);
 	AWAIT(s, suite_is(s, TARGET, "/mortal", NULL));
 	CHECK(s, suite_is(s, TARGET, "/stays", "v"));
@@ -739,7 +739,8 @@ static const struct row rows[] = {
     {"carries_long_names", carries_long_names, when_source_is_sqlite},
     {"carries_values", carries_values, NULL},
     {"carries_flags", carries_flags, when_source_is_consul},
-    {"leased_keys_are_plain", leased_keys_are_plain, when_source_has_leases},
+    {"leased_keys_stay_leased", leased_keys_stay_leased,
+     when_source_has_leases},
     {"null_data", null_data, when_source_is_zk},
     {"kinds_of_znodes", kinds_of_znodes, when_source_is_zk},
     {"access_lists", access_lists, when_source_is_zk},

@@ -397,6 +397,21 @@ static const struct store_pair *known_find(const struct fake_watch *fw,
 	return NULL;
 }
 
+/* A route reads leased keys again when it starts, and so may apply a delete
+ * before the watch has read its list. */
+static bool is_ended_lease(const struct fake_watch *fw,
+			   const struct fake_key *k)
+{
+	bool is_deleted = false;
+
+	for (size_t i = 0; i < k->n; i++) {
+		is_deleted |=
+		    !k->revs[i].present && k->revs[i].index > fw->w->after;
+	}
+	return is_deleted &&
+	       fake_is_leased(fake_at(fw->fs->w, k, fw->w->after)->value);
+}
+
 /* Known keys that are said to be all of them: are they? Nobody who talks to
  * this server can know of another era, or of keys that it has hidden. */
 static void check_complete(const struct fake_watch *fw)
@@ -409,7 +424,8 @@ static void check_complete(const struct fake_watch *fw)
 
 		if (!fw->w->known->complete || w->era > 0 ||
 		    w->kind.caps.denies_keys || !in_dir(fw, k->key) ||
-		    fake_at(w, k, fw->w->after) == NULL) {
+		    fake_at(w, k, fw->w->after) == NULL ||
+		    is_ended_lease(fw, k)) {
 			continue;
 		}
 		if (known_find(fw, fake_client_key(fw->fs, k->key)) == NULL) {

@@ -195,9 +195,8 @@ static void report_skipped(const struct oneshot *o)
 	}
 	(void)cli_complain(CLI_OK,
 			   "%s: left out %s that would expire within a minute, "
-			   "such as locks; %s copies those too",
-			   o->command, keys,
-			   is_file ? "`kvmirror run`" : "--follow");
+			   "such as locks",
+			   o->command, keys);
 }
 
 int oneshot_report(const struct oneshot *o)

@@ -103,7 +103,7 @@ void leases_doubt_copies(struct route_leases *l)
 bool leases_try_others(struct route_leases *l)
 {
 	if (l->policy.holder != HOLDER_NAMED_LEASE ||
-	    l->policy.avoids_originals || !l->may_have_originals) {
+	    l->policy.avoids_originals) {
 		return false;
 	}
 	l->policy.avoids_originals = l->must_move = true;

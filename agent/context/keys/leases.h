@@ -47,12 +47,10 @@ struct route_leases {
 	bool wants_session;
 
 	struct list waits;
-	bool has_copies;	 /* the ledger may have leased rows */
-	bool doubts_copies;	 /* some of these may have vanished */
-	bool may_have_originals; /* a lease existed before the route granted it
-				  */
-	bool must_move;		 /* all of them are to be read again */
-	uint64_t left_out;	 /* short keys, by the last single pass */
+	bool has_copies;    /* the ledger may have leased rows */
+	bool doubts_copies; /* some of these may have vanished */
+	bool must_move;	    /* all of them are to be read again */
+	uint64_t left_out;  /* short keys, by the last single pass */
 };
 
 void leases_init(struct route_leases *l, struct lease_policy policy,
@@ -73,8 +71,8 @@ void leases_renew_soon(struct route_leases *l, struct route_lease *entry);
 void leases_note_lost(struct route_leases *l, uint64_t id);
 void leases_note_row(struct route_leases *l, const struct state_row *row);
 void leases_doubt_copies(struct route_leases *l);
-/* The target has denied a request that used leases. True: the copies move to
- * other leases, which may help. */
+/* A target that has originals has denied a request that used leases. True: the
+ * copies move to other leases, which may help. */
 bool leases_try_others(struct route_leases *l);
 
 /* Can a copy of a key with this lease be written now? If not, its lease is

@@ -42,7 +42,7 @@ void failover_count_leased(const struct cutover_release *r,
 	bool is_data = !lease_is_short(lease_of_row(row));
 
 	if (!is_present) {
-		if (is_data && !state_row_is_stale(row)) {
+		if (!lease_is_short(row->lease) && !state_row_is_stale(row)) {
 			cutover_add_key(&found->expired, row->key, NULL);
 		}
 	} else if (r->has_session || (r->has_leases && !is_data)) {
@@ -71,7 +71,8 @@ static int list_data(struct cutover *c)
 			if (!lease_is_short(lease_of_row(&rows[i]))) {
 				mem_grow((void **)&r->data, &r->cap_data,
 					 r->n_data + 1, sizeof *r->data);
-				r->data[r->n_data++] =
+				r->data[r->n_data] = rows[i];
+				r->data[r->n_data++].key =
 				    slice_dup(&r->arena, after);
 			}
 		}
@@ -123,11 +124,25 @@ static void list_work(void *ctx)
 	}
 }
 
-void failover_begin_listing(struct cutover *c)
+static void begin_listing(struct cutover *c)
 {
 	if (c->failover.ledger != 0 &&
 	    (c->release.has_session || c->release.has_leases)) {
 		cutover_begin_job(c, list_work);
+	}
+}
+
+void failover_begin_listing_back(struct cutover *c)
+{
+	if (c->st.order.back) {
+		begin_listing(c);
+	}
+}
+
+void failover_begin_listing(struct cutover *c)
+{
+	if (!c->st.order.back) {
+		begin_listing(c);
 	}
 }
 
@@ -191,10 +206,20 @@ static void read_next(struct cutover *c)
 	r->read = (struct named){
 	    .store = c->source, .with_acls = true, .cb = read_cb, .data = c};
 	for (size_t i = 0; i < n; i++) {
-		named_add(&r->read, r->data[r->n_read + i]);
+		named_add(&r->read, r->data[r->n_read + i].key);
 	}
 	scope_begin(&c->scope, &r->busy, cancel_read, &r->read);
 	named_start(&r->read);
+}
+
+/* Data is saved without its lease, because no single `sync` can put it on a
+ * session. A key that may be a lock must not come back in that way. */
+static void save_value(struct cutover *c, const struct state_row *row,
+		       struct store_pair copy)
+{
+	copy.lease.ttl_s = lease_of_row(row).ttl_s;
+	copy.leased = copy.lease.ttl_s == KEY_LEASE_UNKNOWN;
+	rescue_add(c->rescue, copy.key, &copy);
 }
 
 /* Passes on what was read. False: the file has to catch up first. */
@@ -203,19 +228,15 @@ static bool add_read_values(struct cutover *c)
 	struct cutover_release *r = &c->release;
 
 	while (r->read.page != NULL && r->n_read < r->n_data &&
-	       named_has(&r->read, r->data[r->n_read])) {
+	       named_has(&r->read, r->data[r->n_read].key)) {
 		const struct store_pair *pair =
-		    named_find(&r->read, r->data[r->n_read]);
+		    named_find(&r->read, r->data[r->n_read].key);
 
 		if (rescue_is_full(c->rescue)) {
 			return false;
 		}
 		if (pair != NULL && pair->leased && !pair->unreadable) {
-			struct store_pair plain = *pair;
-
-			/* No single `sync` can put it on a session. */
-			plain.leased = false;
-			rescue_add(c->rescue, pair->key, &plain);
+			save_value(c, &r->data[r->n_read], *pair);
 		}
 		r->n_read++;
 	}

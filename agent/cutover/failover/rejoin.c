@@ -221,7 +221,8 @@ static bool has_lost_mark(const struct cutover *c)
 static const char *sign_of_loss(const struct cutover *c)
 {
 	const struct adopt_replaced *found = &c->adopt->replaced;
-	uint64_t lost = found->deleted.n;
+	/* Leased keys may have expired. */
+	uint64_t lost = found->deleted.n - found->deleted_leased;
 	bool lacks_most = 100 * lost > LOST_PERCENT * (lost + found->at_both);
 
 	if (found->at_source == 0 && lost > 0) {

@@ -46,6 +46,7 @@ struct adopt_replaced {
 	 * have again. */
 	uint64_t at_source; /* keys */
 	uint64_t at_both;
+	uint64_t deleted_leased; /* of `deleted` */
 };
 
 /* A key that the pass's source may have removed by itself. */

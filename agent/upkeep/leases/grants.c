@@ -16,7 +16,7 @@ static void note_granted(struct grants *g, const struct store_named_lease *done)
 	if (done->is_new) {
 		leases_note_renewed(leases, entry, done->ttl_s, g->sent_ms);
 	} else { /* it may be about to run out */
-		entry->is_saved = leases->may_have_originals = true;
+		entry->is_saved = true;
 		leases_renew_soon(leases, entry);
 	}
 }

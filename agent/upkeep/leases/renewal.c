@@ -1,6 +1,7 @@
 /* renewal.c: renews the etcd leases of the route's copies. */
 #include "agent/upkeep/leases/renewal.h"
 
+#include "agent/write/marks/marks.h"
 #include "store/base/log.h"
 
 #define PAGE_LEASES 4096
@@ -26,8 +27,9 @@ static bool is_busy(const struct renewal *r)
 
 static void note_failure(struct renewal *r, const struct kv_err *err)
 {
-	bool may_heal =
-	    err->status == KV_DENIED && leases_try_others(leases_of(r));
+	bool may_heal = err->status == KV_DENIED &&
+			marks_target_was_primary(r->u->env->marks) &&
+			leases_try_others(leases_of(r));
 
 	/* Other parts report a target that does not answer, or a state that
 	 * fails. */
@@ -37,7 +39,7 @@ static void note_failure(struct renewal *r, const struct kv_err *err)
 			 LOG_S("route", r->u->env->conf->name),
 			 LOG_S("reason", err->text));
 	}
-	r->is_refused = leases_are_refused(err);
+	r->is_refused = leases_are_refused(err) && !may_heal;
 	r->retry_ms = now_ms(r) + RETRY_MS;
 	leases_of(r)->due_ms = 0;
 	if (r->is_stage) {
@@ -271,7 +273,6 @@ void renewal_loaded(struct renewal *r)
 {
 	r->is_stage = false;
 	r->must_load = leases_of(r)->has_copies;
-	leases_of(r)->may_have_originals = r->must_load;
 }
 
 void renewal_begin_stage(struct renewal *r)

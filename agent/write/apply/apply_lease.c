@@ -1,6 +1,7 @@
 /* apply_lease.c: a leased put waits until the target has its lease, or the
  * route's session. See agent/context/keys/leases.h. */
 #include "agent/write/apply/apply_int.h"
+#include "agent/write/marks/marks.h"
 
 bool apply_is_leased_put(const struct batch_item *it)
 {
@@ -114,7 +115,9 @@ bool apply_needs_other_lease(struct apply *a)
 			continue;
 		}
 		if (status != KV_CANNOT_LOCK) {
-			return status == KV_DENIED && leases_try_others(leases);
+			return status == KV_DENIED &&
+			       marks_target_was_primary(a->env->marks) &&
+			       leases_try_others(leases);
 		}
 		if (a->write.lacks_lease) {
 			/* The server does not say which one it lacks. */

@@ -202,4 +202,11 @@ struct mark_write {
 bool mark_write_start(struct mark_write *w) KV_MUSTCHECK;
 void mark_write_cancel(struct mark_write *w);
 
+/* Has the route's target been the primary? `m` may be NULL. */
+static inline bool marks_target_was_primary(const struct marks *m)
+{
+	return m != NULL &&
+	       (m->is_way_back || m->cut_row[MARK_SOURCE].index != 0);
+}
+
 #endif /* KV_MARKS_H */

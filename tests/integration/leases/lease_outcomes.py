@@ -129,6 +129,17 @@ def a_rejoin_deletes_a_revoked_token(case):
 
 
 @row
+def a_primary_whose_tokens_have_ended_is_not_wiped(case):
+    case.choose("etcd", "etcd")
+    case.old.put("/token", "t", case.old.hold(HOUR_S))
+    case.start()
+    case.command("failover", "app", "--force")
+    case.new.end(case.new.dump()["/token"][1])
+    case.command("failover", "app", "--rejoin")
+    case.expect_equal("the old store", case.old.content(), {})
+
+
+@row
 def an_undo_makes_no_token_permanent(case):
     fill(case, ("etcd", "etcd"))
     case.new.put("/token", "theirs", case.new.hold(HOUR_S))

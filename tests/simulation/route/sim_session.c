@@ -73,12 +73,13 @@ void sim_session_check_sum(const struct sim *sim)
 {
 	const struct route_env *env = &sim->agent.route->env;
 	uint64_t counted = env->session.bytes_on + env->session.bytes_reserved;
+	const struct store_hold *session = env->target->lease;
 	uint64_t real;
 
 	if (env->session.limit == 0) {
 		return;
 	}
-	real = bytes_on(sim, env->target->lease->lease);
+	real = session == NULL ? 0 : bytes_on(sim, session->lease);
 	if (counted != real) {
 		run_fail(
 		    "the session has %llu bytes, but the route counts %llu",
