@@ -187,9 +187,11 @@ static uint64_t reported_lag_ms(const struct route *r)
 
 bool route_looks_for_hidden(const struct route *r)
 {
+	bool checks_copies = r->p.follow && !vanished_has_checked(&r->vanished);
+
 	return auditor_need(&r->auditor) != AUDIT_REGULAR ||
 	       !hidden_has_looked(&r->hidden) || !room_has_tried(&r->room) ||
-	       (r->p.follow && !vanished_has_checked(&r->vanished));
+	       checks_copies;
 }
 
 void route_status(const struct route *r, struct route_status *out)

@@ -45,13 +45,6 @@ int store_leases(struct store *st, struct store_leases *req)
 	return req_submitted(&req->req, st->ops->leases(st, req), &req->err);
 }
 
-bool store_op_needs_own_lease(const struct store *st, const struct store_op *op)
-{
-	bool names_lease = st->caps.named_leases && op->lease.id != 0;
-
-	return op->leased && !names_lease && !st->caps.records_leases;
-}
-
 bool store_lists_leases(const struct store *st)
 {
 	return store_tells_leases(st) &&

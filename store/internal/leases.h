@@ -3,7 +3,7 @@
 #ifndef KV_STORE_INTERNAL_LEASES_H
 #define KV_STORE_INTERNAL_LEASES_H
 
-#include "store/store.h"
+#include "store/store_ops.h"
 
 enum store_leases_action {
 	STORE_GRANT_LEASES, /* creates those that do not exist */
@@ -45,8 +45,14 @@ size_t store_distinct_leases(struct store_named_lease *leases, size_t n);
 int store_named_lease_order(const void *a, const void *b);
 
 /* Does the operation attach its key to the lease of store_lease()? */
-bool store_op_needs_own_lease(const struct store *st,
-			      const struct store_op *op);
+static inline bool store_op_needs_own_lease(const struct store *st,
+					    const struct store_op *op)
+{
+	bool names_lease = st->caps.named_leases && op->lease.id != 0;
+
+	return op->leased && !names_lease && !st->caps.records_leases;
+}
+
 /* Must a listing of names report which keys are leased? */
 bool store_lists_leases(const struct store *st);
 

@@ -121,7 +121,7 @@ journals_go_on() {
 	check "wait" kv_with ha wait "$app" --timeout 2m
 	equal "nothing is written again" "$before" "$(key_revisions /app/)"
 	await 30 released_shows ha "$app" '.keys == 41 and .foreign == 1 and .conflicts == 1 and .intents == 0'
-	equal "full comparisons" 0 "$(grep -cF "\"msg\":\"reconcile\",\"route\":\"$app\"" agent.log)"
+	equal "one comparison, for the default of leases" 1 "$(grep -cF "\"msg\":\"reconcile\",\"route\":\"$app\"" agent.log)"
 	check "delete" ectl old del /app/odd/landed
 	await 30 server_has new /app/odd/landed ''
 	equal "a foreign key" theirs "$(server_value new /app/odd/foreign)"

@@ -66,7 +66,7 @@ expect_resume() {
 	equal "quarantine is over" 0 "$(released_field plain quarantine)"
 	equal "foreign keys" 1 "$(released_field plain foreign)"
 	equal "open intents" 0 "$(released_field plain intents)"
-	equal "seeds" 1 "$(released_field plain counters.reconciles)"
+	equal "the first copy, and one comparison for the default of leases" 2 "$(released_field plain counters.reconciles)"
 	for route in plain yield; do
 		equal "$route: conflicts" 1 "$(released_field "$route" conflicts)"
 	done

@@ -165,13 +165,13 @@ void route_session_loaded(struct route_session *s,
 {
 	struct route_env *env = s->u->env;
 	bool may_have_copies = env->leases.has_copies && saved->id[0] != '\0';
+	bool is_in_use = s->exists || may_have_copies;
 
 	s->saved = *saved;
 	s->count.is_done = false;
 	env->leases.has_session = false;
 	s->must_attach = env->leases.policy.holder == HOLDER_SESSION &&
-			 env->follows && !s->u->dry_run &&
-			 (s->exists || may_have_copies);
+			 env->follows && !s->u->dry_run && is_in_use;
 }
 
 void route_session_begin_stage(struct route_session *s)

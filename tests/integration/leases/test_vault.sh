@@ -13,7 +13,7 @@ API=127.0.0.1:${PORTS[0]} CLUSTER=127.0.0.1:${PORTS[1]}
 TOKEN=none
 
 vault_call() { curl -sf --noproxy '*' -H "X-Vault-Token: $TOKEN" -X "$1" "http://$API/v1/$2" ${3:+-d "$3"}; }
-uri_of() { "${1%_*}_uri" "$1" "/$2"; }
+vault_uri() { "${1%_*}_uri" "$1" "/$2"; }
 
 # vault_start SERVER PATH
 vault_start() {
@@ -57,9 +57,9 @@ vault_works_on() {
 	equal "the secret" hunter2 "$(vault_call GET secret/db | jq -r .data.password)"
 }
 
-# mirror SOURCE TARGET PATH
-mirror() {
-	echo "routes: [{name: $3, source: '$(uri_of "$1" "$3")', target: '$(uri_of "$2" "$3")'}]" >run.yaml
+# mirror_vault SOURCE TARGET PATH
+mirror_vault() {
+	echo "routes: [{name: $3, source: '$(vault_uri "$1" "$3")', target: '$(vault_uri "$2" "$3")'}]" >run.yaml
 	start_here
 	check "wait" kv_here wait "$3" --timeout 60s
 }
@@ -71,8 +71,8 @@ done
 for kind in etcd consul; do
 	note "$kind: a backup, and a failover"
 	vault_initialize ${kind}_old $kind
-	mirror ${kind}_old ${kind}_new $kind
-	check "backup" "$KVMIRROR" sync "$(uri_of ${kind}_old $kind)" sqlite:$kind.db
+	mirror_vault ${kind}_old ${kind}_new $kind
+	check "backup" "$KVMIRROR" sync "$(vault_uri ${kind}_old $kind)" sqlite:$kind.db
 	proc_kill vault
 	check "failover" kv_here failover $kind --force
 	vault_works_on ${kind}_new $kind
@@ -80,14 +80,14 @@ for kind in etcd consul; do
 	stop_agent
 
 	note "$kind: a restore"
-	check "restore" "$KVMIRROR" sync sqlite:$kind.db "$(uri_of ${kind}_old restored)"
+	check "restore" "$KVMIRROR" sync sqlite:$kind.db "$(vault_uri ${kind}_old restored)"
 	vault_works_on ${kind}_old restored
 	proc_kill vault
 done
 
 note "a cutover from Consul to etcd, and back"
 vault_initialize consul_old moved
-mirror consul_old etcd_new moved
+mirror_vault consul_old etcd_new moved
 proc_stop vault
 check "cutover" kv_here cutover moved --quiet 0.2
 vault_works_on etcd_new moved

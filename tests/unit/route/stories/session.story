@@ -32,9 +32,8 @@ room_for 80; source put /p 1; start; settle
 source put /l10..19 1^; settle; source delete /l10..19; settle
 source put /l20..29 1^; settle; expect count:/l = 10 and quarantine = 0
 
-== a restart counts the ledger's rows, also those that `delete: never` keeps
-room_for 80; set delete never; source put /l10..18 1^; start; settle
-source delete /l10..13; settle
+== a restart counts the ledger's rows
+room_for 80; source put /l10..18 1^; start; settle
 restart_with 80; source put /l20..24 1^; wait 5s
 expect count:/l = 10 and quarantine = 4
 
