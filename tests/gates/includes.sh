@@ -8,7 +8,7 @@
 # those before it.
 ORDER_agent='rules journal context write read upkeep route survey team process cutover report admin cli'
 ORDER_zookeeper='client tree watch write lock'
-ORDER_etcd='client read watch write lock'
+ORDER_etcd='client leases read watch write lock'
 ORDER_consul='client read watch write lock'
 
 # in_order FILE INCLUDE BASE ORDER: both below BASE, the one not above the other.
