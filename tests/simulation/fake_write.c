@@ -64,6 +64,12 @@ static bool is_failure(const struct store_op *op)
 					op->guard == STORE_GUARD_NONE);
 }
 
+/* A file only records a key's lease, which is not played. */
+static bool is_leased(const struct fake_world *w, const struct store_op *op)
+{
+	return op->leased && !w->kind.caps.records_leases;
+}
+
 /* What the server keeps of a put. */
 static struct slice whole_of(struct fake_world *w, const struct store_op *op)
 {
@@ -72,7 +78,7 @@ static struct slice whole_of(struct fake_world *w, const struct store_op *op)
 	uint8_t *p;
 
 	w->counts->planted += op->attrs.n > 0 && !attrs;
-	if (fake_is_meta(op->key) || (!attrs && !op->leased)) {
+	if (fake_is_meta(op->key) || (!attrs && !is_leased(w, op))) {
 		return op->value;
 	}
 	p = region_alloc(w->region, n + op->attrs.n + 2);
@@ -83,7 +89,7 @@ static struct slice whole_of(struct fake_world *w, const struct store_op *op)
 		memcpy(p + n, op->attrs.p, op->attrs.n);
 		n += op->attrs.n;
 	}
-	if (op->leased) {
+	if (is_leased(w, op)) {
 		w->counts->leased_put++;
 		p[n++] = FAKE_LEASED;
 	}
@@ -126,7 +132,7 @@ static void perform(struct fake_world *w, struct store_op *op, uint64_t lease)
 	if (op->kind == STORE_OP_PUT) {
 		fake_put(w, op->key, whole_of(w, op), FAKE_AGENT);
 		fake_bind(w, op->key,
-			  op->leased ? lease_for(w, op, lease)->id : 0);
+			  is_leased(w, op) ? lease_for(w, op, lease)->id : 0);
 		w->counts->ops_put++;
 	} else {
 		fake_delete(w, op->key, FAKE_AGENT);
@@ -149,8 +155,8 @@ static bool has_no_lease(struct fake_world *w, struct store_op *ops, size_t n,
 	bool lacks_one = false;
 
 	for (size_t i = 0; i < n; i++) {
-		lacks_one |=
-		    ops[i].leased && lease_for(w, &ops[i], lease) == NULL;
+		lacks_one |= is_leased(w, &ops[i]) &&
+			     lease_for(w, &ops[i], lease) == NULL;
 	}
 	if (!lacks_one) {
 		return false;

@@ -69,14 +69,6 @@ void apply_write_withdraw(struct apply *a);
 
 /* ---- apply_lease.c */
 
-bool apply_is_leased_put(const struct batch_item *it);
-/* apply_refuse() for a put that was decided, but not sent. */
-void apply_refuse_put(struct apply *a, struct batch_item *it,
-		      enum state_cause cause, const char *reason);
-/* Does the target have the leases of all puts? If not, they are requested, and
- * the batch waits. */
-bool apply_has_leases(struct apply *a);
-
 /* What the leased puts of one write cost: see store_caps.max_lease_checks. */
 struct lease_load {
 	uint64_t checks;
@@ -92,8 +84,11 @@ void apply_count_lease_keys(struct apply *a);
 /* Has the write failed because a lease was lost, or may not be used? */
 bool apply_needs_other_lease(struct apply *a);
 
-/* ---- apply_session.c: the target limits the keys on the route's lease */
+/* ---- apply_session.c */
 
+/* Does the target have the leases of all puts? If not, they are requested, and
+ * the batch waits. */
+bool apply_has_leases(struct apply *a);
 /* Reserves room for the leased puts, and quarantines those that find none. */
 void apply_session_reserve(struct apply *a);
 /* Call this for each item that is done, when its batch is saved. */

@@ -1,76 +1,7 @@
-/* apply_lease.c: a leased put waits until the target has its lease, or the
- * route's session. See agent/context/keys/leases.h. */
+/* apply_lease.c: what the leases of its puts mean for one write: its cost at
+ * the target, and its failure. */
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/marks/marks.h"
-
-bool apply_is_leased_put(const struct batch_item *it)
-{
-	return it->step == ITEM_WRITE && !it->is_delete && it->content.leased;
-}
-
-void apply_refuse_put(struct apply *a, struct batch_item *it,
-		      enum state_cause cause, const char *reason)
-{
-	/* These are decided when the key is tried again. */
-	it->conflict = false;
-	it->rescue = SAVE_NOT;
-	apply_refuse(a, it, cause, reason);
-}
-
-/* Quarantines the puts that lack their lease, so that the others go on. */
-static void refuse_waiting(struct apply *a, const struct kv_err *err)
-{
-	bool is_refused = leases_are_refused(err);
-	const char *what = is_refused ? ENV_NO_RIGHT : ENV_NO_ROOM;
-	char *reason = kv_asprintf(
-	    "%s: its copy needs a lease or session (%s); %s%s", what, err->text,
-	    err->status == KV_DENIED ? "allow that (session:write in Consul), "
-				     : "",
-	    is_refused ? "or " LEASE_REMEDIES : "it is tried again");
-
-	for (size_t i = 0; i < a->batch->n; i++) {
-		struct batch_item *it = &a->batch->items[i];
-
-		if (apply_is_leased_put(it) &&
-		    !leases_have(&a->env->leases, it->content.lease)) {
-			env_count_no_room(a->env, err->status, what, err->text);
-			apply_refuse_put(a, it,
-					 is_refused ? STATE_CAUSE_NO_RIGHT
-						    : STATE_CAUSE_NO_ROOM,
-					 reason);
-		}
-	}
-	kv_free(reason);
-}
-
-bool apply_has_leases(struct apply *a)
-{
-	struct route_leases *leases = &a->env->leases;
-	struct kv_err err = a->lease_wait.err;
-	bool has_all = true;
-
-	kv_err_clear(&a->lease_wait.err);
-	if (leases_are_refused(&err) || err.status == KV_NO_SPACE) {
-		refuse_waiting(a, &err);
-	} else if (err.status != KV_OK) {
-		apply_trouble(a, &err);
-		return false;
-	}
-	for (size_t i = 0; i < a->batch->n; i++) {
-		const struct batch_item *it = &a->batch->items[i];
-
-		if (apply_is_leased_put(it) &&
-		    !leases_want(leases, it->content.lease)) {
-			has_all = false;
-		}
-	}
-	if (has_all) {
-		leases_leave(&a->lease_wait);
-	} else {
-		leases_await(leases, &a->lease_wait, &a->task);
-	}
-	return has_all;
-}
 
 bool apply_lease_has_room(const struct route_env *env,
 			  const struct batch_item *it, struct lease_load *load)

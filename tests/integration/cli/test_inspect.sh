@@ -104,7 +104,6 @@ stop_agent
 check "put" ectl b put /two/registry/pods/a v
 check "failover without an agent" "$KVMIRROR" failover etcd -c c.yaml --dry-run
 said "clients that remember a revision, such as Kubernetes' controllers and kubelets"
-said "if clients had locks"
 check "to ZooKeeper" inspect "$ZK" "$(zk_uri z '/copy?digest=env:LOGIN')" --json
 equal "lost counters" '[]' "$(inspect_json '[.findings[] | select(.kind == "counters_lost")]')"
 

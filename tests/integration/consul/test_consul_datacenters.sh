@@ -69,10 +69,10 @@ note "only the leased keys of a route need a session"
 session=$(consul_call near PUT /v1/session/create '{"Behavior":"delete"}' | jq -r .ID)
 equal "a lock" true "$(consul_call near PUT "/v1/kv/locks/lock?acquire=$session" me)"
 equal "a plain key" true "$(consul_call near PUT /v1/kv/locks/plain 1)"
-echo "{state: locks.state, routes: [{name: locks, source: '$NEAR/locks', target: '$NEAR/locks?dc=dc2'}]}" >run.yaml
+echo "{state: locks.state, routes: [{name: locks, source: '$NEAR/locks', target: '$NEAR/copies?dc=dc2'}]}" >run.yaml
 start_here
 await 60 run_field_is quarantine 1
-await 60 key_is "$(consul_uri far /locks)" /plain 1
+await 60 key_is "$(consul_uri far /copies)" /plain 1
 check "the route goes on" release_phase_is locks FOLLOWING
 check "the reason" grep -q "^/lock.*$ADVICE" <(kv_here status --list quarantine)
 stop_agent

@@ -9,7 +9,7 @@ APP=$(consul_uri c /app)
 export CONSUL_HTTP_ADDR=$SERVER
 
 consul() { check "consul $*" "$KVTEST_CONSUL" "$@"; }
-consul_contents() { "$KVTEST_CONSUL" kv export app/; }
+consul_contents() { "$KVTEST_CONSUL" kv export app/ | jq 'map(select(.key != "app/job/.lock"))'; }
 entry() { consul_call c GET "/v1/kv/app/$1" | jq -r '.[0] | "\(.Value | @base64d) \(.Flags)"'; }
 job_is_locked() { consul_call c GET /v1/kv/app/job/.lock | grep '"Session"'; }
 

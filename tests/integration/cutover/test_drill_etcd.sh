@@ -13,7 +13,14 @@ etcd_contents() { ectl e get --prefix /app/ -w json | jq -c '[.kvs[] | select(.l
 app_value() { ectl e get --print-value-only "/app$1"; }
 now() { date -u +%FT%T.%3NZ; }
 put_items() { etcd txn < <(echo && seq 12 | sed "s|.*|put /app/billing/eu/& $1|" && printf '\n\n'); }
-put_on_new_lease() { etcd put --lease "$(ectl e lease grant 3000 | cut -d ' ' -f 2)" "$1" holder; }
+# put_on_new_lease KEY: a lock, whose holder keeps it alive.
+put_on_new_lease() {
+	local lease
+
+	lease=$(ectl e lease grant 60 | cut -d ' ' -f 2)
+	etcd put --lease "$lease" "$1" holder
+	proc_start "holder-$lease" etcdctl --endpoints "$SERVER" lease keep-alive "$lease"
+}
 
 put_items old
 etcd put /app/billing top
@@ -23,7 +30,7 @@ put_on_new_lease /app/lock/1
 start_backup etcd --exclude '/cache/**'
 
 note "a plain copy of an idle file is complete"
-copy_is_complete() { rm -f copy.db* && cp etcd.db copy.db && [ "$(sqlite3 copy.db 'SELECT count(*) FROM kv')" = 15 ]; }
+copy_is_complete() { rm -f copy.db* && cp etcd.db copy.db && [ "$(sqlite3 copy.db 'SELECT count(*) FROM kv')" = 16 ]; }
 await 20 copy_is_complete
 
 note "a moment that the backup has confirmed, and one in a pause"
@@ -87,7 +94,7 @@ note "the server is wiped"
 wipe_server etcd e
 followed_until() { "$KVMIRROR" sync "$1" "$APP" --dry-run --json --quiet | tail -n 1 | jq -r .backup.followed_until; }
 until=$(followed_until sqlite:etcd.db)
-refuse "a backup that holds the deletes" 1 "$KVMIRROR" sync "$APP" sqlite:etcd.db --leases skip --exclude '/cache/**' --state backup.state
+refuse "a backup that holds the deletes" 1 "$KVMIRROR" sync "$APP" sqlite:etcd.db --exclude '/cache/**' --state backup.state
 equal "its time" "$until" "$(followed_until sqlite:etcd.db)"
 restore etcd
 equal "everything" "$before" "$(etcd_contents)"

@@ -82,8 +82,9 @@ occupy() {
 
 	case ${STORE_KIND[$1]} in
 	etcd)
-		id=$(ectl "$1" lease grant 600 | cut -d' ' -f2)
+		id=$(ectl "$1" lease grant 60 | cut -d' ' -f2)
 		check "a leased key" ectl "$1" put --lease "$id" "$2" mine
+		proc_start "holder-$id" etcdctl --endpoints "$(etcd_endpoints "$1")" lease keep-alive "$id"
 		;;
 	consul)
 		id=$(consul_call "$1" PUT /v1/session/create '{"Behavior":"delete"}' | jq -r .ID)

@@ -149,7 +149,7 @@ void orders_act(struct sim *sim)
 	if (!sim->person.steers || !can_steer(sim)) {
 		return;
 	}
-	if (sim->agent.status.hold != 0 && one_in(sim, 40)) {
+	if (sim->agent.status.hold != 0 && one_in(sim, 5)) {
 		give(sim, ROUTE_ORDER_RELEASE);
 		return;
 	}
