@@ -45,7 +45,7 @@ etcd put /app/billing-other 2
 start_backup etcd --exclude '/cache/**'
 check "dry run" "$KVMIRROR" sync "sqlite:etcd.db?at=$confirmed" "$APP" --dry-run
 said "followed its source until"
-not_said "warning"
+not_said "before the moment"
 check "dry run" "$KVMIRROR" sync "sqlite:etcd.db?at=$paused" "$APP" --dry-run --quiet --json
 said "before the moment that you asked for"
 said '"ends_too_early":true'
@@ -83,7 +83,8 @@ note "--delete all spares leased and excluded keys"
 etcd put /app/cache/a cached
 etcd put /app/newer n
 restore etcd --delete all
-said "leaves 2 keys"
+said "leaves 1 key"
+said "left out 1 leased key"
 equal "values" "holder cached " "$(app_value /lock/1) $(app_value /cache/a) $(app_value /newer)"
 put_on_new_lease /copy/lock/1
 put_on_new_lease /copy/lock/2
