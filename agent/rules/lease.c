@@ -93,6 +93,12 @@ struct key_lease lease_of_copy(const struct lease_policy *p,
 				  .ttl_s = original.ttl_s};
 }
 
+static bool leaves_out(const struct lease_policy *p, struct key_lease lease)
+{
+	return p->is_single_pass && p->holder != HOLDER_RECORD &&
+	       lease_is_short(lease);
+}
+
 bool lease_is_routes(const struct lease_policy *p,
 		     const struct store_pair *source,
 		     const struct store_pair *target,
@@ -105,7 +111,10 @@ bool lease_is_routes(const struct lease_policy *p,
 	if (state_row_is_ours(row) && row->lease.id == target->lease.id) {
 		return true;
 	}
+	/* A restore meets live locks on the very leases that it would derive.
+	 */
 	return source != NULL && source->leased &&
+	       !leaves_out(p, source->lease) &&
 	       lease_of_copy(p, source->lease).id == target->lease.id;
 }
 
@@ -128,12 +137,6 @@ bool lease_ends_with_original(const struct lease_policy *p,
 		return lease_is_short(lease_of_row(row));
 	}
 	return p->holder == HOLDER_SESSION;
-}
-
-static bool leaves_out(const struct lease_policy *p, struct key_lease lease)
-{
-	return p->is_single_pass && p->holder != HOLDER_RECORD &&
-	       lease_is_short(lease);
 }
 
 /* Why can a copy not expire? NULL: it can, or need not. */

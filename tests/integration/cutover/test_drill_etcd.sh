@@ -83,7 +83,7 @@ note "--delete all spares leased and excluded keys"
 etcd put /app/cache/a cached
 etcd put /app/newer n
 restore etcd --delete all
-said "leaves 1 key"
+said "leaves 2 keys"
 said "left out 1 leased key"
 equal "values" "holder cached " "$(app_value /lock/1) $(app_value /cache/a) $(app_value /newer)"
 put_on_new_lease /copy/lock/1

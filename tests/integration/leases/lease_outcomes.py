@@ -201,6 +201,15 @@ def a_restore_brings_tokens_back_and_no_locks(case, kinds):
 
 
 @row
+def a_restore_spares_live_locks(case):
+    _, content = fill(case, ("etcd", "etcd"))
+    case.sync(case.old.uri(), "sqlite:backup.db")
+    for words in (), ("--delete", "all"):
+        case.sync("sqlite:backup.db", case.old.uri(), *words)
+        case.expect_equal("the live store", case.old.content(), content)
+
+
+@row
 def a_pair_quarantines_leased_keys(case):
     lock, _ = fill(case, ("etcd", "etcd"))
     case.launch(case.route("app", case.old.uri(), case.new.uri()), case.route("back", case.new.uri(), case.old.uri()))
