@@ -61,6 +61,13 @@ void leases_note_renewed(struct route_leases *l, struct route_lease *entry,
 	set_due(l, entry, sent_ms + (uint64_t)ttl_s * 1000 / RENEWALS);
 }
 
+void leases_note_not_granted(struct route_leases *l, struct route_lease *entry)
+{
+	entry->state = LEASE_MISSING;
+	/* When it is due, it is forgotten unless a row has it. */
+	leases_note_renewed(l, entry, LEASE_SHORT_S, sched_now(l->sched));
+}
+
 static struct route_lease *new_entry(struct route_leases *l,
 				     struct key_lease lease,
 				     enum lease_state state)
@@ -152,9 +159,7 @@ static void want_lease(struct route_leases *l, struct key_lease lease)
 
 	if (entry == NULL) {
 		entry = new_entry(l, lease, LEASE_MISSING);
-		/* So it is forgotten if it cannot be granted. */
-		leases_note_renewed(l, entry, LEASE_SHORT_S,
-				    sched_now(l->sched));
+		entry->due_ms = UINT64_MAX;
 	}
 	if (entry->state == LEASE_MISSING) {
 		entry->state = LEASE_WANTED;
@@ -200,7 +205,8 @@ void leases_answer(struct route_leases *l, const struct kv_err *err)
 	struct list *first;
 
 	while (err->status != KV_OK && l->n_wanted > 0) {
-		leases_find(l, l->wanted[--l->n_wanted])->state = LEASE_MISSING;
+		leases_note_not_granted(
+		    l, leases_find(l, l->wanted[--l->n_wanted]));
 	}
 	l->wants_session = false;
 	while ((first = list_first(&l->waits)) != NULL) {

@@ -66,6 +66,7 @@ void leases_forget(struct route_leases *l, uint64_t id);
  * request that was sent at `sent_ms`. */
 void leases_note_renewed(struct route_leases *l, struct route_lease *entry,
 			 uint32_t ttl_s, uint64_t sent_ms);
+void leases_note_not_granted(struct route_leases *l, struct route_lease *entry);
 void leases_renew_soon(struct route_leases *l, struct route_lease *entry);
 /* The target lacks the lease, and so its keys. */
 void leases_note_lost(struct route_leases *l, uint64_t id);

@@ -9,7 +9,7 @@ static void note_granted(struct grants *g, const struct store_named_lease *done)
 
 	PRE(entry != NULL && entry->state == LEASE_WANTED);
 	if (g->req.err.status != KV_OK) {
-		entry->state = LEASE_MISSING;
+		leases_note_not_granted(leases, entry);
 		return;
 	}
 	entry->state = LEASE_HELD;
