@@ -71,6 +71,15 @@ first_route_takes_over() {
 	[ "$(index_of_copy /equal)" -gt "$before" ] || fail "the equal key was not put again"
 }
 
+# The hand-over names the copy's version, so the second route takes it for no client's.
+first_route_excludes() {
+	LEASE=$(grant_lease)
+	override_default /excluded
+	sed -i '/name: one/s|}$|, exclude: [/excluded]}|' "$T/two-routes.yaml"
+	check "reload" with_two_routes ctl reload
+	await 30 key_is "$TARGET" /excluded default
+}
+
 expect_no_leased_key() {
 	check "copy the keys without a lease" \
 		"$KVMIRROR_RELEASE" sync "$TARGET" "sqlite:$T/$CASE.db" --leases skip
@@ -91,6 +100,7 @@ for store in "$(etcd_uri e)" "$(zk_uri z)" "$(consul_uri c)"; do
 	start_with_leases "$kind-3" "$store" keep keep
 	first_route_gives_up
 	first_route_takes_over
+	first_route_excludes
 	stop_both
 done
 
