@@ -109,6 +109,7 @@ struct conf_route {
 	char *target;
 	enum conf_conflict conflict;
 	enum conf_delete delete_policy;
+	bool has_delete; /* that was chosen, and is not merely the default */
 	struct conf_max_delete max_delete;
 	enum conf_allow_empty allow_empty;
 	char **include; /* globs; without any, all keys are copied */

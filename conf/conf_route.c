@@ -141,7 +141,8 @@ bool conf_route_eq(const struct conf_route *a, const struct conf_route *b)
 	       ((s->flags & CONF_LIVE) != 0 || same_setting(a, b, s))) {
 		s++;
 	}
-	return s->key == NULL && a->ha_ttl_ms == b->ha_ttl_ms;
+	return s->key == NULL && a->has_delete == b->has_delete &&
+	       a->ha_ttl_ms == b->ha_ttl_ms;
 }
 
 /* Adds to the text, and frees the old one. */
@@ -516,6 +517,7 @@ int conf_route_set(struct conf_route *r, const char *name, const char *text,
 	case CONF_CHOICE:
 		break;
 	}
+	r->has_delete = r->has_delete || at == &r->delete_policy;
 	return choose(name, text, s->words, at, err);
 }
 

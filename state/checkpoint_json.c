@@ -66,6 +66,7 @@ static const struct member members[] = {
     MEMBER("hold_needs_percent", hold.needs_percent),
     MEMBER("hold_began_ms", hold.began_ms),
     MEMBER("hold_saved", hold.saved),
+    MEMBER("hold_lost_ledger", hold.lost_ledger),
     MEMBER("replaced_values", replaced.values),
     MEMBER("replaced_file_ms", replaced.file_ms),
     MEMBER("replaced_file_is_routine", replaced.file_is_routine),

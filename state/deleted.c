@@ -1,5 +1,7 @@
 /* deleted.c: the latest deletes at the target with their reasons. `status
- * --key` shows why a key is gone. */
+ * --key` shows why a key is gone, and a comparison sees whether its copy is
+ * back.
+ */
 #include "state/state_int.h"
 
 static int last_seq(struct state *st, int64_t route, int64_t *seq,
@@ -27,6 +29,9 @@ static int append(struct state *st, const struct state_commit *c, int64_t seq,
 		sql_u64(&q, d->source_index);
 		sql_text(&q, d->why);
 		sql_int(&q, d->kind);
+		sql_u64(&q, d->copy.version_a);
+		sql_u64(&q, d->copy.version_b);
+		sql_blob(&q, slice_of(d->copy.hash.b, sizeof d->copy.hash.b));
 		(void)sql_run(&q);
 		sql_again(&q);
 	}
@@ -72,12 +77,20 @@ int state_deleted_is_full(struct state *st, int64_t route, bool *is_full,
 static void read_deleted(struct sql *q, struct arena *arena, void *row)
 {
 	struct state_deleted *d = row;
+	struct slice hash;
 
 	d->key = slice_dup(arena, sql_get_blob(q));
 	d->wall_ms = sql_get_u64(q);
 	d->source_index = sql_get_u64(q);
 	d->why = sql_get_string(q, arena);
 	d->kind = (enum state_deletion)sql_get_int(q);
+	d->copy = (struct state_removed){};
+	d->copy.version_a = sql_get_u64(q);
+	d->copy.version_b = sql_get_u64(q);
+	hash = sql_get_blob(q);
+	if (hash.n == sizeof d->copy.hash.b) {
+		memcpy(d->copy.hash.b, hash.p, hash.n);
+	}
 }
 
 int state_deleted_get(struct state *st, int64_t route, struct slice key,
@@ -104,35 +117,4 @@ int state_deleted_all(struct state *st, int64_t route, struct arena *arena,
 	sql_int(&q, route);
 	return sql_rows(&q, arena, sizeof **rows, read_deleted, (void **)rows,
 			n, err);
-}
-
-int state_deleted_ages(struct state *st, int64_t route, struct arena *arena,
-		       struct state_row rows[STATE_DELETED_AGES], size_t *n,
-		       struct kv_err *err)
-{
-	struct arena scratch = {0};
-	struct state_deleted *all = NULL;
-	size_t n_all = 0;
-	int rv = state_deleted_all(st, route, &scratch, &all, &n_all, err);
-
-	*n = 0;
-	for (size_t age = 1;
-	     rv == KV_OK && age <= n_all && *n < STATE_DELETED_AGES; age *= 2) {
-		const struct state_deleted *d = &all[n_all - age];
-		struct state_row now;
-
-		if (d->kind != STATE_DELETION_REPORTED) {
-			continue;
-		}
-		rv = state_ledger_get(st, route, &d->key, 1, &now, err);
-		if (rv == KV_OK && (now.kind == STATE_ROW_NONE ||
-				    now.kind == STATE_ROW_GONE)) {
-			rows[(*n)++] =
-			    (struct state_row){.key = slice_dup(arena, d->key),
-					       .kind = STATE_ROW_GONE,
-					       .source_index = d->source_index};
-		}
-	}
-	arena_free(&scratch);
-	return rv;
 }

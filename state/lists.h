@@ -105,6 +105,22 @@ enum state_deletion {
 
 #define STATE_DELETE_REPORTED "reported by the source"
 
+/* The copy that a delete has removed. All zeros: it is not known, or was
+ * leased. */
+struct state_removed {
+	uint64_t version_a, version_b;
+	struct kv_hash hash;
+};
+
+static inline struct state_removed state_removed_of(const struct state_row *row)
+{
+	if (!state_row_is_ours(row) || row->leased) {
+		return (struct state_removed){};
+	}
+	return (struct state_removed){row->version_a, row->version_b,
+				      row->hash};
+}
+
 /* A key that was deleted at the target. */
 struct state_deleted {
 	struct slice key;
@@ -112,6 +128,7 @@ struct state_deleted {
 	uint64_t source_index;
 	const char *why; /* for a person: "reported by the source" */
 	enum state_deletion kind;
+	struct state_removed copy;
 };
 
 /* ---- reading and releasing them */
@@ -195,13 +212,6 @@ int state_deleted_get(struct state *st, int64_t route, struct slice key,
 int state_deleted_all(struct state *st, int64_t route, struct arena *arena,
 		      struct state_deleted **rows, size_t *n,
 		      struct kv_err *err) KV_MUSTCHECK;
-/* A sample of the deletes that the source has reported, as GONE rows: the
- * newest, the second, the fourth and so on, without keys that have come back
- * since. */
-#define STATE_DELETED_AGES 14
-int state_deleted_ages(struct state *st, int64_t route, struct arena *arena,
-		       struct state_row rows[STATE_DELETED_AGES], size_t *n,
-		       struct kv_err *err) KV_MUSTCHECK;
 /* The keys in the list of deletes, except those that are listed as foreign. */
 int state_deleted_keys(struct state *st, int64_t route, struct arena *arena,
 		       struct slice **keys, size_t *n,
@@ -220,23 +230,39 @@ enum state_difference_kind {
 	STATE_MISSING, /* the target lacks the key */
 	STATE_EXTRA,   /* the source lacks it */
 	STATE_CHANGED, /* the values differ */
+	STATE_NEWER,   /* likewise, and only the target's has changed */
 	STATE_DIFFERENCES
+};
+
+static inline uint64_t
+state_count_differences(const uint64_t n[STATE_DIFFERENCES])
+{
+	return n[STATE_MISSING] + n[STATE_EXTRA] + n[STATE_CHANGED] +
+	       n[STATE_NEWER];
+}
+
+struct state_repairs {
+	uint64_t last_ms; /* when a comparison has last repaired keys; or 0 */
+	uint64_t keys;	  /* how many */
+	/* The repairs since the last day without one. */
+	uint64_t n;
 };
 
 /* How far a comparison is, and what is known. A comparison goes through both
  * stores in the order of the target's keys. */
 struct state_verify {
-	uint64_t began_ms; /* the one under way; 0: none is */
+	/* Of the requested one that is under way; 0: none is. */
+	uint64_t began_ms;
 	/* It goes on behind this key; empty: at the start. */
 	struct slice place;
-	uint64_t keys;	   /* compared so far */
-	uint64_t tried_ms; /* when the last one ended, complete or not */
+	uint64_t keys; /* compared so far */
 	/* Of the last complete one. */
 	uint64_t ended_ms;
 	uint64_t ended_keys;
 	/* Since then, the route was held, a store has lost data, the list of
 	 * differences was revised, or a comparison was canceled. */
 	bool is_outdated;
+	struct state_repairs repairs;
 	/* How many differences are listed, by their kind. */
 	uint64_t n[STATE_DIFFERENCES];
 };
@@ -257,6 +283,7 @@ struct state_verified {
 	struct slice after, upto;
 	const struct state_difference *found;
 	size_t n;
+	bool is_routine; /* nothing is new, so a journal need not hurry */
 };
 /* Saves *v, and in the same transaction what a part of the keys has shown.
  * `part` NULL: no key was compared. Updates v->n. */

@@ -196,8 +196,17 @@ static const char *const schema_steps[SCHEMA_VERSION] = {
     "CREATE INDEX ledger_leases ON ledger(route, lease, lease_ttl)"
     " WHERE lease <> 0;"
     "ALTER TABLE deleted ADD COLUMN kind INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE deleted ADD COLUMN version_a INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE deleted ADD COLUMN version_b INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE deleted ADD COLUMN hash BLOB NOT NULL DEFAULT x'';"
     "ALTER TABLE cut ADD COLUMN former_of TEXT NOT NULL DEFAULT '';"
     "ALTER TABLE verify ADD COLUMN outdated INTEGER NOT NULL DEFAULT 0;"
+    "UPDATE verify SET outdated = ended_ms <> 0 AND tried_ms <> ended_ms;"
+    "ALTER TABLE verify DROP COLUMN tried_ms;"
+    "ALTER TABLE verify ADD COLUMN newer INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE verify ADD COLUMN repaired_ms INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE verify ADD COLUMN repaired_keys INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE verify ADD COLUMN repairs INTEGER NOT NULL DEFAULT 0;"
     "ALTER TABLE live ADD COLUMN left_out INTEGER NOT NULL DEFAULT 0;"
     "ALTER TABLE live ADD COLUMN left_out_text TEXT NOT NULL DEFAULT '';",
 };

@@ -25,6 +25,12 @@
 #define ROW_COLUMNS                                                    \
 	"kind, source_index, version_a, version_b, hash, sum, leased," \
 	" acl, lease, lease_ttl, revived_index"
+#define VERIFY_COLUMNS                                                   \
+	"began_ms, place, keys, ended_ms, ended_keys, outdated,"         \
+	" repaired_ms, repaired_keys, repairs, missing, extra, changed," \
+	" newer"
+#define DELETED_COLUMNS \
+	"key, wall_ms, source_index, why, kind, version_a, version_b, hash"
 #define SELECT_ROWS "SELECT " ROW_COLUMNS ", key FROM ledger"
 #define INTO_LEDGER                                                           \
 	" INTO ledger(source_index, version_a, version_b, hash, sum, leased," \
@@ -115,12 +121,6 @@
 				    " ORDER BY key LIMIT ?")                   \
 	X(LEDGER_LAST, SELECT_ROWS " WHERE route = ? AND kind = 1"             \
 				   " ORDER BY key DESC LIMIT ?")               \
-	X(LEDGER_COUNT_LEASED,                                                 \
-	  "SELECT count(*) FROM ledger INDEXED BY ledger_leased"               \
-	  " WHERE route = ? AND leased = 1 AND kind = 1")                      \
-	X(LEDGER_SKIP,                                                         \
-	  "SELECT key FROM ledger WHERE route = ? AND key >= ? AND kind = 1"   \
-	  " AND leased = 0 ORDER BY key LIMIT 1 OFFSET ?")                     \
 	X(LEDGER_GET,                                                          \
 	  "SELECT " ROW_COLUMNS " FROM ledger WHERE route = ? AND key = ?")    \
 	X(LEDGER_NEWEST, SELECT_ROWS " WHERE route = ? AND kind = 1"           \
@@ -191,12 +191,10 @@
 	X(STRAY_SAVE, "INSERT OR IGNORE INTO stray(server) VALUES(?)")         \
 	X(STRAY_DROP, "DELETE FROM stray WHERE server = ?")                    \
 	X(VERIFY_LOAD,                                                         \
-	  "SELECT began_ms, place, keys, tried_ms, ended_ms, ended_keys,"      \
-	  " outdated, missing, extra, changed FROM verify WHERE route = ?")    \
+	  "SELECT " VERIFY_COLUMNS " FROM verify WHERE route = ?")             \
 	X(VERIFY_SAVE,                                                         \
-	  "INSERT OR REPLACE INTO verify(began_ms, place, keys, tried_ms,"     \
-	  " ended_ms, ended_keys, outdated, missing, extra, changed, route)"   \
-	  " VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")                          \
+	  "INSERT OR REPLACE INTO verify(" VERIFY_COLUMNS ", route)"           \
+	  " VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")                 \
 	X(VERIFY_DROP, "DELETE FROM verify WHERE route = ?")                   \
 	X(DIFFERENCE_COUNT,                                                    \
 	  "SELECT kind, count(*) FROM difference"                              \
@@ -300,16 +298,13 @@
 	  "SELECT count(*) FROM held WHERE route = ? AND is_foreign = 1")      \
 	X(DELETED_LAST, "SELECT coalesce(max(seq), 0) FROM deleted"            \
 			" WHERE route = ?")                                    \
-	X(DELETED_ADD,                                                         \
-	  "INSERT INTO deleted(route, seq, key, wall_ms,"                      \
-	  " source_index, why, kind) VALUES(?, ?, ?, ?, ?, ?, ?)")             \
+	X(DELETED_ADD, "INSERT INTO deleted(route, seq, " DELETED_COLUMNS ")"  \
+		       " VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")                \
 	X(DELETED_TRIM, "DELETE FROM deleted WHERE route = ? AND seq <= ?")    \
-	X(DELETED_GET, "SELECT key, wall_ms, source_index, why, kind"          \
-		       " FROM deleted"                                         \
+	X(DELETED_GET, "SELECT " DELETED_COLUMNS " FROM deleted"               \
 		       " WHERE route = ? AND key = ?"                          \
 		       " ORDER BY seq DESC LIMIT 1")                           \
-	X(DELETED_ALL, "SELECT key, wall_ms, source_index, why, kind"          \
-		       " FROM deleted"                                         \
+	X(DELETED_ALL, "SELECT " DELETED_COLUMNS " FROM deleted"               \
 		       " WHERE route = ? ORDER BY seq")                        \
 	X(DELETED_KEYS,                                                        \
 	  "SELECT key FROM deleted d WHERE route = ? AND NOT EXISTS"           \

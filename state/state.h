@@ -256,6 +256,9 @@ struct state_hold {
 	uint64_t needs_percent;
 	uint64_t began_ms; /* when keys were first found missing, wall clock */
 	uint64_t saved;	   /* values in "lost" files since, see saved_files.h */
+	/* The first copy has met an earlier one, so the deletes of foreign keys
+	 * wait: see agent/context/lost_ledger.h. */
+	uint64_t lost_ledger;
 };
 
 /* The values that a route has saved before it replaced them (saved_files.h).

@@ -24,7 +24,6 @@
 #include <sys/types.h>
 
 #include "state/commit.h"
-#include "state/ledger/spaced.h"
 #include "state/sql.h"
 
 /* As STORE_PREFIX_KEY, which this layer does not see. */
@@ -291,14 +290,6 @@ int walk_page(struct state *st, int64_t route, struct slice after,
 /* Call it for a row that was added (rows: 1) or removed (-1). */
 void walk_change(struct ledger_walk *w, struct slice key, int rows);
 
-/* ---- spaced.c */
-
-struct spaced {
-	struct slice keys[STATE_SPACED]; /* from kv_malloc */
-	size_t n;
-	uint64_t writes_left; /* of rows, until the keys are picked again */
-};
-
 /* ---- cache.c */
 
 /* A delete that has joined a hold, see release.c. */
@@ -315,7 +306,6 @@ struct joined_log {
 struct memory {
 	int64_t route;
 	struct newest newest;
-	struct spaced spaced;
 	struct ledger_walk walk;
 	struct state_recorder *recorder; /* or NULL; is never forgotten */
 	/* Likewise: what the last replay has settled, as entries of a segment.
@@ -331,7 +321,6 @@ struct memory *memory_of(struct state *st, int64_t route);
 void memory_forget(struct state *st);
 void memory_free(struct state *st);
 void newest_clear(struct newest *l);
-void spaced_clear(struct spaced *s);
 void walk_clear(struct ledger_walk *w);
 
 /* ---- intents.c */

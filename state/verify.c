@@ -19,10 +19,12 @@ int state_verify_load(struct state *st, int64_t route, struct arena *arena,
 		v->began_ms = sql_get_u64(&q);
 		v->place = slice_dup(arena, sql_get_blob(&q));
 		v->keys = sql_get_u64(&q);
-		v->tried_ms = sql_get_u64(&q);
 		v->ended_ms = sql_get_u64(&q);
 		v->ended_keys = sql_get_u64(&q);
 		v->is_outdated = sql_get_int(&q) != 0;
+		v->repairs.last_ms = sql_get_u64(&q);
+		v->repairs.keys = sql_get_u64(&q);
+		v->repairs.n = sql_get_u64(&q);
 		for (size_t i = 0; i < STATE_DIFFERENCES; i++) {
 			v->n[i] = sql_get_u64(&q);
 		}
@@ -57,10 +59,12 @@ static int save_row(struct state *st, int64_t route,
 	sql_u64(&q, v->began_ms);
 	sql_blob(&q, v->place);
 	sql_u64(&q, v->keys);
-	sql_u64(&q, v->tried_ms);
 	sql_u64(&q, v->ended_ms);
 	sql_u64(&q, v->ended_keys);
 	sql_int(&q, v->is_outdated);
+	sql_u64(&q, v->repairs.last_ms);
+	sql_u64(&q, v->repairs.keys);
+	sql_u64(&q, v->repairs.n);
 	for (size_t i = 0; i < STATE_DIFFERENCES; i++) {
 		sql_u64(&q, n[i]);
 	}

@@ -11,7 +11,6 @@
 /* The znodes that a scan of a directory has read although they are no keys. */
 struct store_skipped {
 	uint64_t znodes;
-	uint64_t name_bytes;
 	uint64_t bytes; /* of names and data */
 };
 

@@ -160,18 +160,19 @@ static bool awaits_decision(const struct agent_route *r, const json_t *route)
 }
 
 /* Only the member `reason` tells `kvmirror wait` not to ask again. */
-static void answer_held(const struct api_call *c, json_t *route)
+static void answer_undecided(const struct api_call *c, json_t *route,
+			     enum wait_reason reason, const char *what,
+			     const char *list)
 {
 	static const char *const members[] = {"phase", "held_keys",
 					      "quarantine", "advice"};
 	json_t *object = json_object();
 	char *text = kv_asprintf(
-	    "%s has not caught up: %s; see kvmirror status %s%s --list held",
-	    c->route, json_text_of(route, "held"), ROUTE_WORD(c->route),
-	    suggest_options());
+	    "%s has not caught up: %s; see kvmirror status %s%s --list %s",
+	    c->route, what, ROUTE_WORD(c->route), suggest_options(), list);
 
 	json_add_text(object, "error", text);
-	json_add_text(object, "reason", wait_reason_name(WAIT_DELETES_HELD));
+	json_add_text(object, "reason", wait_reason_name(reason));
 	for (size_t i = 0; i < KV_COUNT(members); i++) {
 		(void)json_object_set(object, members[i],
 				      json_object_get(route, members[i]));
@@ -180,7 +181,17 @@ static void answer_held(const struct api_call *c, json_t *route)
 	kv_free(text);
 }
 
-/* The route has dealt with all changes, but it may have held deletes back. */
+static bool has_differences(const json_t *route)
+{
+	const json_t *v = json_object_get(route, "verify");
+
+	return json_number_of(v, "missing") + json_number_of(v, "extra") +
+		   json_number_of(v, "changed") >
+	       0;
+}
+
+/* The route has dealt with all changes, but a person may have to decide on some
+ * keys. */
 static void answer_up_to_date(struct api_call *c)
 {
 	struct agent_route *r = api_route(c);
@@ -190,12 +201,18 @@ static void answer_up_to_date(struct api_call *c)
 		return;
 	}
 	route = report_route(c->api->agent, r, &c->api->process);
-	if (json_number_of(route, "held_keys") == 0) {
-		api_json(c->q, 200, json_incref(route));
-	} else if (awaits_decision(r, route)) {
-		answer_held(c, route);
-	} else {
+	if (json_number_of(route, "held_keys") > 0 &&
+	    awaits_decision(r, route)) {
+		answer_undecided(c, route, WAIT_DELETES_HELD,
+				 json_text_of(route, "held"), "held");
+	} else if (json_number_of(route, "held_keys") > 0) {
 		api_error(c->q, 503, "%s still has deletes to apply", c->route);
+	} else if (has_differences(route)) {
+		answer_undecided(c, route, WAIT_KEYS_DIFFER,
+				 "keys differ between the stores",
+				 "differences");
+	} else {
+		api_json(c->q, 200, json_incref(route));
 	}
 	json_decref(route);
 }
@@ -251,8 +268,8 @@ void api_synced(struct api_call *c)
 	} else if (st.looks_for_hidden && st.phase == ROUTE_FOLLOWING &&
 		   st.health.level == HEALTH_FINE) {
 		api_error(c->q, 503,
-			  "%s is still checking for changes that its source "
-			  "has not reported",
+			  "%s is still comparing its stores, and may have "
+			  "missed changes",
 			  c->route);
 	} else {
 		answer_behind(c, &st);

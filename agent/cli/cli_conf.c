@@ -256,6 +256,8 @@ int cli_route_of_args(const struct cli *cli, struct cli_args *args,
 	if (status == KV_OK) {
 		warn_of_uris(cli, r, has_findings);
 	}
+	/* Neither expects a ledger, so neither has lost one. */
+	r->has_delete |= args->is_stateless || args->command->bit != SYNC;
 	return status;
 }
 

@@ -98,7 +98,9 @@ struct route_counts {
 	uint64_t reconciles[COUNT_WHYS]; /* finished */
 	uint64_t errors[COUNT_ERRORS];
 	uint64_t sides[COUNT_SIDES]; /* the same by their side */
-	uint64_t mass_deletes;	     /* see rules/loss.h */
+	uint64_t repairs;	     /* rounds that have repaired keys */
+	uint64_t repaired_keys;
+	uint64_t mass_deletes; /* see rules/loss.h */
 	/* Keys that reconciles have stopped mirroring because of a filter or of
 	 * `leases: skip`. */
 	uint64_t let_go;

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "agent/context/lost_ledger.h"
 #include "agent/context/position.h"
 #include "agent/rules/content.h"
 #include "agent/rules/fuse.h"
@@ -150,19 +151,19 @@ static enum state_hold_cause judge_load(const struct route_env *env,
 					char *reason, size_t cap)
 {
 	struct state_fuse fuse = env->pos.cp.fuse;
-	struct fuse_in in = {.rule = env->conf->max_delete,
-			     .deletes = load->ours,
-			     .directories = load->directories,
-			     .foreign = load->foreign,
-			     .ledger = load->keys,
-			     .ignored = load->ignored,
-			     .source_empty = load->source_empty,
-			     .follows = env->follows,
-			     .is_from_file = conf_is_from_file(env->conf),
-			     .recent = recent + env->fuse.pending,
-			     .recent_all =
-				 fuse_recent(&fuse, sched_wall(env->sched)),
-			     .hold = *hold};
+	struct fuse_in in = {
+	    .rule = env->conf->max_delete,
+	    .deletes = load->ours,
+	    .directories = load->directories,
+	    .foreign = lost_ledger_holds(env) ? 0 : load->foreign,
+	    .ledger = load->keys,
+	    .ignored = load->ignored,
+	    .source_empty = load->source_empty,
+	    .follows = env->follows,
+	    .is_from_file = conf_is_from_file(env->conf),
+	    .recent = recent + env->fuse.pending,
+	    .recent_all = fuse_recent(&fuse, sched_wall(env->sched)),
+	    .hold = *hold};
 
 	return fuse_judge(&in, reason, cap);
 }
@@ -309,7 +310,7 @@ void delete_judge_emptied(struct route_env *env, uint64_t ours,
 	(void)delete_remember(env, cause);
 }
 
-enum delete_why delete_judge_audit(struct route_env *env, uint64_t missing)
+enum delete_why delete_judge_round(struct route_env *env, uint64_t missing)
 {
 	begin_hold(env);
 	return may_delete_list(env, missing) ? DELETE_ABSENT : DELETE_DOUBTED;
@@ -403,6 +404,9 @@ enum delete_verdict delete_judge(struct route_env *env, enum delete_why why,
 	if (why != DELETE_NOT &&
 	    lease_ends_with_original(&env->leases.policy, row)) {
 		return DELETE_GO;
+	}
+	if (!ours && lost_ledger_holds(env) && delete_is_inferred(why)) {
+		return why == DELETE_RELEASED ? DELETE_GO : DELETE_HOLD;
 	}
 	switch (why) {
 	case DELETE_NOT:

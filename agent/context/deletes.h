@@ -134,9 +134,9 @@ void delete_note_loss(struct route_env *env, uint64_t index, bool is_total);
  * lost too, the ways out of the hold offer the old value back. */
 bool delete_came_with_loss(const struct route_env *env, uint64_t index);
 
-/* An audit has found so many keys missing. Returns the reason for their
+/* A round has found so many keys missing. Returns the reason for their
  * deletes, which go or wait together. */
-enum delete_why delete_judge_audit(struct route_env *env, uint64_t missing);
+enum delete_why delete_judge_round(struct route_env *env, uint64_t missing);
 
 /* Judges the deletes that a scan has found. True: they wait. `reason` is
  * set unless earlier deletes had tripped the fuse. */

@@ -17,3 +17,14 @@ struct superseded_route env_superseded(const struct route_env *env)
 	    .shares_target = env->shared.n_others > 0,
 	    .never_deletes = env->conf->delete_policy == CONF_DELETE_NEVER};
 }
+
+/* Files never go back, and in a pair the reverse route copies the change. */
+bool env_spares_edits(const struct route_env *env)
+{
+	if (!env->follows || env->pair.active ||
+	    store_capabilities(env->source)->local_indexes) {
+		return false;
+	}
+	return !env->history.overwrites_edits &&
+	       env->conf->verify_repair != CONF_REPAIR_YES;
+}

@@ -408,7 +408,7 @@ enum cutover_result cutover_check_left_out(struct cutover *c)
 
 void cutover_begin_parents(struct cutover *c)
 {
-	route_audit_parents(c->live->route, true);
+	route_audit_parents(c->live->route);
 }
 
 enum cutover_result cutover_check_parents(struct cutover *c)

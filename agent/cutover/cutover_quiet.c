@@ -238,7 +238,7 @@ void cutover_begin_drain(struct cutover *c)
 	/* Raising the counters may have begun before the last change. */
 	cutover_reset_counters(c);
 	if (c->live->route != NULL) {
-		route_audit_parents(c->live->route, false);
+		route_audit_parents(c->live->route);
 	}
 }
 

@@ -56,10 +56,7 @@ void agent_maybe_finish(struct agent *a)
 	state_watch_stop(&a->state_watch);
 	turns_clear(&a->turns);
 	turns_clear(&a->proofs);
-	turns_clear(&a->verifies.scheduled);
-	turns_clear(&a->verifies.requested);
-	turns_clear(&a->audits.turns.scheduled);
-	turns_clear(&a->audits.turns.requested);
+	verify_turns_clear(&a->verifies);
 	raisers_clear(&a->raisers);
 	turns_clear(&a->previews);
 	turns_clear(&a->rejoins);
@@ -261,10 +258,7 @@ int agent_open(const struct agent_params *p, struct agent **out,
 	usage_init(&a->usage, has_file ? p->state_path : NULL, p->sched);
 	turns_init(&a->turns, p->sched, RECONCILES_MAX);
 	turns_init(&a->proofs, p->sched, LAG_PROOFS_MAX);
-	turns_init(&a->verifies.scheduled, p->sched, SCANS_MAX);
-	turns_init(&a->verifies.requested, p->sched, SCANS_MAX);
-	turns_init(&a->audits.turns.scheduled, p->sched, 1);
-	turns_init(&a->audits.turns.requested, p->sched, SCANS_MAX);
+	verify_turns_init(&a->verifies, p->sched, SCANS_MAX);
 	turns_init(&a->previews, p->sched, SCANS_MAX);
 	turns_init(&a->rejoins, p->sched, SCANS_MAX);
 	turns_init(&a->comparisons, p->sched, SMALL_SCANS_MAX);

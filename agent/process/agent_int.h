@@ -152,7 +152,6 @@ struct agent {
 	struct turns proofs; /* see lag_proof.h */
 	/* Other scans have their own queues, so that no kind delays another. */
 	struct verify_turns verifies;
-	struct audit_turns audits;
 	struct raisers raisers;
 	struct turns previews; /* of cutovers and --forget */
 	struct turns rejoins;

@@ -279,7 +279,7 @@ static void add_findings(struct bulletin *b, const struct route_status *st)
 	}
 	b->source_fill = st->source_fill;
 	b->lost_ms = st->lost_ms;
-	b->target_may_lack = st->target_may_lack;
+	b->target_may_lack = st->verify.doubts_target;
 }
 
 /* `st` is the route's status. */

@@ -34,7 +34,6 @@ enum stage {
 	STAGE_TARGET,
 	STAGE_LISTED, /* owned: the quarantine is searched for them */
 	STAGE_PREFIX, /* at the end: see diff_prefix.h */
-	STAGE_PAUSED, /* reached() has returned false */
 	STAGE_ENDED
 };
 
@@ -66,9 +65,6 @@ struct diff {
 	uint64_t moved_ms; /* when a store answered last */
 	uint64_t count;
 	uint64_t equal;
-	uint64_t since;	 /* keys since reached() was called */
-	struct slice at; /* the last key, in `arena`; set for reached() */
-	bool can_begin;
 	struct kv_err last; /* the error that is being retried */
 	bool closing;
 	bool merge_closed;
@@ -152,8 +148,7 @@ static void retry_later(struct diff *d, const struct kv_err *err)
 	enum kv_class class = kv_status_class(err->status);
 	struct kv_err advised = *err;
 
-	if ((class != KV_CLASS_RETRY && class != KV_CLASS_RESYNC) ||
-	    kv_err_has(err, KV_TAG_WENT_BACK)) {
+	if (class != KV_CLASS_RETRY && class != KV_CLASS_RESYNC) {
 		end_diff(d, err);
 		return;
 	}
@@ -179,25 +174,25 @@ bool diff_lacks_acl(const struct diff_entry *e, const struct diff_side *source,
 	       target->acl_version == e->target_acl;
 }
 
-struct diff_side diff_side_of(const struct store_pair *pair)
+static struct diff_side diff_side_of(const struct store_pair *pair)
 {
 	if (pair == NULL) {
 		return (struct diff_side){0};
 	}
-	return (struct diff_side){
-	    .present = true,
-	    .unreadable = pair->unreadable,
-	    .is_empty = !pair->unreadable && pair->value.n == 0,
-	    .is_made_parent = pair->directory && store_is_made_parent(pair),
-	    .index = pair->index,
-	    .acl_version = acl_version_of(pair),
-	    .counter = pair->counter,
-	    .hash = content_hash(content_of_pair(pair))};
+	return (struct diff_side){.present = true,
+				  .unreadable = pair->unreadable,
+				  .is_empty =
+				      !pair->unreadable && pair->value.n == 0,
+				  .index = pair->index,
+				  .acl_version = acl_version_of(pair),
+				  .counter = pair->counter,
+				  .hash = content_hash(content_of_pair(pair))};
 }
 
-struct diff_side diff_source_side(const struct named *read,
-				  const struct conf_route *conf,
-				  struct slice key)
+/* A leased key that the route skips counts as absent. */
+static struct diff_side diff_source_side(const struct named *read,
+					 const struct conf_route *conf,
+					 struct slice key)
 {
 	const struct store_pair *pair = named_find(read, key);
 
@@ -214,7 +209,6 @@ static void update_pending(struct diff *d)
 		if (d->stage == STAGE_SOURCE) {
 			e->source = diff_source_side(&d->read, d->p.conf,
 						     e->source_key);
-			e->source_at = d->read.page->at;
 			if (e->needs_value && e->source.is_empty) {
 				e->source = diff_side_of(NULL);
 			}
@@ -281,19 +275,6 @@ static void end_keys(struct diff *d)
 	}
 }
 
-/* All differences up to d->at are reported. False: the caller wants a pause. */
-static bool report_reached(struct diff *d)
-{
-	d->since = 0;
-	if (d->p.reached != NULL &&
-	    !d->p.reached(d->p.ctx, d->at, d->can_begin)) {
-		d->stage = STAGE_PAUSED;
-		sched_timer_stop(&d->deadline);
-		return false;
-	}
-	return true;
-}
-
 /* Both sides were read again: reports what still differs and lets the merge go
  * on. */
 static void report_pending(struct diff *d)
@@ -321,14 +302,15 @@ static void report_pending(struct diff *d)
 	d->has_waited = false;
 	if (d->merge_ended) {
 		end_keys(d);
-	} else if (report_reached(d)) {
+	} else {
 		d->stage = STAGE_MERGE;
 		arena_reset(&d->arena);
 		merge_resume(d->merge);
 	}
 }
 
-bool diff_is_excused(const struct state_row *row, bool in_source)
+/* Does the key's row, which may be NULL, explain a difference? */
+static bool diff_is_excused(const struct state_row *row, bool in_source)
 {
 	enum state_row_kind kind = state_row_base_kind(row);
 	bool left_alone = kind == STATE_ROW_LEFT && row->source_index != 0;
@@ -418,8 +400,6 @@ static void read_side(struct diff *d, enum stage stage)
 
 	d->stage = stage;
 	d->read = (struct named){.store = source ? d->p.source : d->p.target,
-				 .epoch = source ? d->p.source_epoch
-						 : d->p.target_epoch,
 				 .side = source ? "source" : "target",
 				 .cb = read_cb,
 				 .data = d};
@@ -562,20 +542,11 @@ static void add_pending(struct diff *d, const struct merge_item *item)
 	d->n_pending++;
 }
 
-/* Is it time for reached()? Not after a key that has no name at the target: the
- * sorter puts such keys first, out of order. */
-static bool is_due(const struct diff *d, const struct merge_item *item)
-{
-	return d->p.reached != NULL && d->since >= d->p.step &&
-	       (d->mapping == MAPPING_NONE ||
-		slice_eq(item->key, item->item_key));
-}
-
 static bool item_cb(void *ctx, const struct merge_item *item)
 {
 	struct diff *d = ctx;
 	struct merge_item without_row;
-	bool due;
+	bool due = false;
 
 	if (d->stage != STAGE_MERGE || d->closing) {
 		return false;
@@ -591,35 +562,18 @@ static bool item_cb(void *ctx, const struct merge_item *item)
 		forecast_add_item(d->p.forecast, item);
 		return true;
 	}
-	if (d->p.scanned != NULL) {
-		d->p.scanned(d->p.ctx, item);
-	}
-	d->since++;
-	due = is_due(d, item);
 	if (!is_left_out(d, item) && item_differs(d, item)) {
 		add_pending(d, item);
-		due = due || d->n_pending >= d->pending_max ||
+		due = d->n_pending >= d->pending_max ||
 		      d->pending_bytes >= PENDING_BYTES;
 	} else if (item->source != NULL && item->target != NULL &&
 		   !is_left_out(d, item)) {
 		d->equal++;
 	}
-	if (!due) {
-		return true;
-	}
-	if (d->p.reached != NULL) {
-		d->can_begin = merge_can_begin_here(d->merge);
-		d->at = slice_dup(&d->arena, item->key);
-	}
-	if (d->n_pending > 0) {
+	if (due) {
 		read_side(d, STAGE_SOURCE);
-		return false;
 	}
-	if (!report_reached(d)) {
-		return false;
-	}
-	arena_reset(&d->arena);
-	return true;
+	return !due;
 }
 
 static void report_unlisted(struct diff *d, const struct store_page *page)
@@ -712,12 +666,6 @@ struct diff *diff_open(const struct diff_params *p)
 	    .sort_only = p->route == 0,
 	    .shows_foreign_prefix = !p->owned,
 	    .count = true,
-	    .after = p->after,
-	    .has_witnesses = p->has_witnesses,
-	    .source_now = p->source_now,
-	    .source_epoch = p->source_epoch,
-	    .target_epoch = p->target_epoch,
-	    .reads = p->reads,
 	    .source_page = page_cb,
 	    .acls = p->acls != NULL
 			? *p->acls
@@ -728,7 +676,6 @@ struct diff *diff_open(const struct diff_params *p)
 
 	PRE(!p->owned || (p->worker != NULL && p->state != NULL));
 	d->p = *p;
-	d->p.after = slice_of(NULL, 0); /* the caller's memory */
 	d->mapping = mapping_choose(
 	    p->conf->escape == CONF_ESCAPE_PERCENT,
 	    bring_back_reads_paths(p->source, p->target), to->hierarchical);
@@ -755,27 +702,13 @@ struct diff *diff_open(const struct diff_params *p)
 	return d;
 }
 
-static void start_deadline(struct diff *d)
+void diff_start(struct diff *d)
 {
 	note_answer(d);
 	if (d->p.timeout_ms > 0) {
 		sched_timer_start(d->p.sched, &d->deadline, d->p.timeout_ms);
 	}
-}
-
-void diff_start(struct diff *d)
-{
-	start_deadline(d);
 	merge_start(d->merge);
-}
-
-void diff_resume(struct diff *d)
-{
-	PRE(d->stage == STAGE_PAUSED);
-	start_deadline(d);
-	d->stage = STAGE_MERGE;
-	arena_reset(&d->arena);
-	merge_resume(d->merge);
 }
 
 void diff_progress(const struct diff *d, struct merge_progress *out)

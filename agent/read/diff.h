@@ -6,8 +6,8 @@
  *
  * The stores change while they are read, and they are not read at the same
  * moment. A difference is therefore reported only if it is still there when the
- * key is read again. The comparison of a route that follows takes further care:
- * see verify.h. */
+ * key is read again. A route that follows has its own comparison:
+ * see agent/upkeep/compare/round.h. */
 #ifndef KV_DIFF_H
 #define KV_DIFF_H
 
@@ -26,7 +26,6 @@ struct diff_side {
 	bool present;
 	bool unreadable; /* index and hash are unknown */
 	bool is_empty;	 /* its value has no bytes, whatever its attrs are */
-	bool is_made_parent; /* see store_is_made_parent */
 	uint64_t index;
 	struct kv_hash hash;
 	uint64_t acl_version; /* it changes with the ACL */
@@ -39,7 +38,6 @@ struct diff_entry {
 	struct slice source_key; /* n == 0: no source key maps to `key` */
 	bool only_source;	 /* the target cannot hold a key of this name */
 	bool needs_value;	 /* an empty prefix is no key of the source */
-	uint64_t source_at; /* the source's index as of which it has this */
 	struct diff_side source;
 	struct diff_side target;
 	/* The copy lacked its ACL when the two had these versions; or 0. */
@@ -96,20 +94,6 @@ struct diff_params {
 	bool with_unlisted;
 	bool
 	    ignores_short; /* leased keys and their copies; see rules/lease.h */
-	struct slice after; /* begin after this key; it is copied */
-	bool has_witnesses; /* with `owned`: see merge_params */
-	/* The comparison takes long: see merge_params for these four. */
-	bool source_now;
-	const uint64_t *source_epoch;
-	const uint64_t *target_epoch;
-	struct budget *reads;
-	/* Called after at most `step` keys or DIFF_KEYS differences: found()
-	 * was called for all that differ up to `key`. Return false to pause
-	 * until diff_resume. `can_begin`: another diff can begin after it. */
-	uint64_t step;
-	bool (*reached)(void *ctx, struct slice key, bool can_begin);
-	/* Called for every key, as the merge reports it. */
-	void (*scanned)(void *ctx, const struct merge_item *item);
 	/* Called for each difference; `entry` is valid during the call. Return
 	 * false to stop: `end` is then called with KV_OK. */
 	bool (*found)(void *ctx, const struct diff_entry *entry);
@@ -125,8 +109,6 @@ struct diff_params {
 struct diff *diff_open(const struct diff_params *p) KV_MUSTCHECK;
 /* Starts comparing. found() and end() are called later. */
 void diff_start(struct diff *d);
-/* Goes on after reached() has returned false. */
-void diff_resume(struct diff *d);
 /* How many keys were compared so far. */
 uint64_t diff_count(const struct diff *d);
 /* How many of them are on both sides, with the same content. */
@@ -139,18 +121,6 @@ const struct kv_err *diff_trouble(const struct diff *d);
 uint64_t diff_silent_ms(const struct diff *d);
 /* How far the comparison is. */
 void diff_progress(const struct diff *d, struct merge_progress *out);
-/* Does the key's row, which may be NULL, explain a difference? `in_source`: the
- * source has the key.
- */
-bool diff_is_excused(const struct state_row *row, bool in_source);
-
-/* What a store has of a key; `pair` NULL: nothing. */
-struct diff_side diff_side_of(const struct store_pair *pair);
-/* The same from a read of the source. A leased key that the route skips counts
- * as absent. */
-struct diff_side diff_source_side(const struct named *read,
-				  const struct conf_route *conf,
-				  struct slice key);
 
 /* Cancels what is outstanding. `closed` is called later, exactly once; the diff
  * is freed right after it. */

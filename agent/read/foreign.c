@@ -1,4 +1,4 @@
-/* foreign.c: brings the list of foreign keys up to date during a verify. */
+/* foreign.c: brings the list of foreign keys up to date during a round. */
 #include "agent/read/foreign.h"
 
 #include <stdlib.h>
@@ -23,16 +23,19 @@ struct seen_key {
 	size_t size;
 	bool is_new;	  /* it is to be listed, as far as is known yet */
 	bool has_changed; /* between the scan and READ */
-	bool was_deleted; /* by this route, at some time */
+	/* The last copy of it that the route has deleted; or zeros. */
+	struct state_removed removed;
+	bool is_revived;
 };
 
 struct foreign {
 	struct route_env *env;
+	void (*revived)(void *ctx, struct slice key);
 	void (*done)(void *ctx, const struct kv_err *err);
 	void *ctx;
 	bool is_busy;
 	bool is_canceled;
-	unsigned logged;
+	unsigned to_log;
 
 	/* The part. */
 	struct arena arena;
@@ -120,6 +123,27 @@ static int rule_out_copies(struct foreign *f)
 	return status;
 }
 
+/* Of several deletes of a key, the last one counts. */
+static int find_removed(struct foreign *f)
+{
+	struct state_deleted *deletes = NULL;
+	size_t n = 0;
+	int status = KV_OK;
+
+	if (next_new(f, 0) < f->n) {
+		status = state_deleted_all(f->env->state, f->routes.self,
+					   &f->scratch, &deletes, &n, &f->err);
+	}
+	for (size_t i = 0; status == KV_OK && i < n; i++) {
+		struct seen_key *seen = find_seen(f, deletes[i].key);
+
+		if (seen != NULL) {
+			seen->removed = deletes[i].copy;
+		}
+	}
+	return status;
+}
+
 static bool is_in_part(const struct foreign *f, struct slice key)
 {
 	return f->upto.n == 0 || slice_cmp(key, f->upto) <= 0;
@@ -150,7 +174,8 @@ static int prune_page(struct foreign *f)
 	}
 	f->is_pruned = i < PRUNE_KEYS;
 	if (f->is_pruned) {
-		return rule_out_copies(f);
+		return rule_out_copies(f) == KV_OK ? find_removed(f)
+						   : f->err.status;
 	}
 	move_past(f, listed[i - 1]);
 	return KV_OK;
@@ -184,9 +209,6 @@ static int check_deletes(struct foreign *f, const struct state_other *route)
 		if (seen->has_changed && deletes[i].wall_ms >= f->began_ms) {
 			seen->is_new = false;
 		}
-		if (route->route == f->routes.self) {
-			seen->was_deleted = true;
-		}
 	}
 	arena_reset(&f->scratch);
 	return status;
@@ -204,6 +226,12 @@ static void add_work(struct worker_job *job)
 	}
 	if (status == KV_OK) {
 		status = rule_out_copies(f);
+	}
+	for (size_t i = 0; i < f->n; i++) {
+		struct seen_key *seen = &f->seen[i];
+
+		seen->is_revived = seen->is_revived && seen->is_new;
+		seen->is_new = seen->is_new && !seen->is_revived;
 	}
 	if (status == KV_OK) {
 		c.foreign = collect_new(f, &c.n_foreign);
@@ -230,11 +258,10 @@ static void end_update(struct foreign *f)
 
 static void report_added(struct foreign *f, const struct seen_key *seen)
 {
-	if (seen->was_deleted) {
-		revived_note_verified(f->env, seen->key);
-	}
-	if (f->logged < LOGGED_KEYS) {
-		f->logged++;
+	if (seen->is_revived) {
+		f->revived(f->ctx, seen->key);
+	} else if (seen->is_new && f->to_log > 0) {
+		f->to_log--;
 		LOG_INFO("verify found a new foreign key",
 			 LOG_S("route", f->env->conf->name),
 			 LOG_B("key", seen->key));
@@ -250,7 +277,7 @@ static void add_done(struct worker_job *job)
 		return;
 	}
 	env_take_foreign(f->env, f->counts.foreign);
-	for (size_t i = next_new(f, 0); i < f->n; i = next_new(f, i + 1)) {
+	for (size_t i = 0; i < f->n; i++) {
 		report_added(f, &f->seen[i]);
 	}
 	end_update(f);
@@ -272,6 +299,9 @@ static void read_cb(struct named *read)
 		seen->has_changed =
 		    now != NULL &&
 		    !store_version_eq(now->version, seen->version);
+		seen->is_revived = now != NULL && !seen->has_changed &&
+				   revived_applies(f->env) &&
+				   revived_is_copy(f->env, &seen->removed, now);
 	}
 	named_free(read);
 	take_step(f);
@@ -324,16 +354,16 @@ static void take_step(struct foreign *f)
 
 /* ---- the interface ---- */
 
-struct foreign *foreign_open(struct route_env *env, struct slice after,
-			     void (*done)(void *ctx, const struct kv_err *err),
-			     void *ctx)
+struct foreign *foreign_open(const struct foreign_params *p)
 {
 	struct foreign *f = kv_calloc(1, sizeof *f);
 
-	f->env = env;
-	f->done = done;
-	f->ctx = ctx;
-	move_past(f, after);
+	f->env = p->env;
+	f->revived = p->revived;
+	f->done = p->done;
+	f->ctx = p->ctx;
+	f->to_log = p->logs_new_keys ? LOGGED_KEYS : 0;
+	move_past(f, p->after);
 	return f;
 }
 
@@ -375,11 +405,6 @@ void foreign_update(struct foreign *f, struct slice upto)
 	shared_others(f->env, &f->arena, &f->routes);
 	kv_err_clear(&f->err);
 	take_step(f);
-}
-
-bool foreign_is_busy(const struct foreign *f)
-{
-	return f->is_busy;
 }
 
 void foreign_cancel(struct foreign *f)

@@ -1,4 +1,4 @@
-/* foreign.h: brings the list of foreign keys up to date from what a verify sees
+/* foreign.h: brings the list of foreign keys up to date from what a round sees
  * at the target, one part after another.
  *
  *   foreign_note ... --> foreign_update --> PRUNE --> READ --> ADD --> done()
@@ -22,17 +22,24 @@
 
 struct foreign;
 
-/* The comparison begins after the key `after`, which is copied. */
-struct foreign *foreign_open(struct route_env *env, struct slice after,
-			     void (*done)(void *ctx, const struct kv_err *err),
-			     void *ctx) KV_MUSTCHECK;
+struct foreign_params {
+	struct route_env *env;
+	struct slice after; /* the comparison begins after it; it is copied */
+	bool logs_new_keys;
+	/* Called during an update for a key that is not foreign, but a copy
+	 * that the route has deleted (context/keys/revived.h). */
+	void (*revived)(void *ctx, struct slice key);
+	void (*done)(void *ctx, const struct kv_err *err);
+	void *ctx;
+};
+
+struct foreign *foreign_open(const struct foreign_params *p) KV_MUSTCHECK;
 /* Call this for every key of the comparison. */
 void foreign_note(struct foreign *f, const struct merge_item *item);
 /* Updates the list up to the key `upto`, or to its end if that is empty. The
  * key must stay valid until done(), which may be called before this returns.
  * After an error, the call can be repeated. */
 void foreign_update(struct foreign *f, struct slice upto);
-bool foreign_is_busy(const struct foreign *f);
 /* Ends an update early. done() is still called, and may free `f`. */
 void foreign_cancel(struct foreign *f);
 void foreign_free(struct foreign *f);

@@ -498,7 +498,7 @@ void seed_start(struct seed *s, bool dry)
 	s->stop_reason[0] = '\0';
 	s->scanned = 0;
 	s->at_target = 0;
-	s->extra = 0;
+	s->extra = s->names = s->met = 0;
 	s->unowned[0] = '\0';
 	s->bare = 0;
 	s->deletes = 0;

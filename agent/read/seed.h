@@ -119,7 +119,10 @@ struct seed {
 	 * were deleted under `delete: never`:
 	 * "/a, /b". */
 	char unowned[SEED_UNOWNED_MAX];
-	uint64_t extra;	  /* all such keys that neither store has on a lease */
+	uint64_t extra; /* all such keys that neither store has on a lease */
+	/* The source's keys without directories, and those among them that the
+	 * target had before the route. */
+	uint64_t names, met;
 	uint64_t bare;	  /* keys that are read again; see bare.h */
 	uint64_t deletes; /* mirrored, missing at the source */
 	uint64_t lost;	  /* of these, neither leased nor held already */

@@ -40,7 +40,7 @@ static void add_bulletin(struct route_status *st, const struct bulletin *b)
 		       sizeof st->left_out_text);
 	}
 	st->lost_ms = b->lost_ms;
-	st->target_may_lack = b->target_may_lack;
+	st->verify.doubts_target = b->target_may_lack;
 }
 
 static void KV_PRINTF(3, 4)

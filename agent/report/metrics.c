@@ -71,7 +71,7 @@ struct figures {
 	uint64_t copy_total;
 	uint64_t quarantine[SHOWN_REASONS];
 	struct verify_status verify;
-	uint64_t verify_every_ms;
+	uint64_t verify_changed, verify_overdue, verify_every_ms;
 	char *labels; /* route="..." */
 };
 
@@ -212,9 +212,13 @@ static const struct row rows[] = {
 	SECONDS("rollback_timestamp_seconds", "When values were last replaced because the source went back or was replaced; 0 if never.", rollback_ms),
 	FIRST("verify_differences", GAUGE, "Keys that verify found to differ.", "kind=\"missing\"", verify.n[STATE_MISSING]),
 	NEXT("kind=\"extra\"", verify.n[STATE_EXTRA]),
-	NEXT("kind=\"changed\"", verify.n[STATE_CHANGED]),
+	NEXT("kind=\"changed\"", verify_changed),
 	SECONDS("verify_last_success_timestamp_seconds", "When verify last compared all keys; 0 if it never has.", verify.ended_ms),
-	SECONDS("verify_interval_seconds", "Configured interval between verify runs; 0 if verify runs only on request.", verify_every_ms),
+	SECONDS("verify_interval_seconds", "The setting verify.every; 0 if it is not set.", verify_every_ms),
+	SECONDS("verify_period_seconds", "The present time between two comparisons of both stores; 0 unless the route follows.", verify.interval_ms),
+	GAUGE("verify_overdue", "1 if the comparison of both stores is overdue.", verify_overdue),
+	COUNTER("verify_repairs_total", "Comparisons that have repaired keys.", counts.repairs),
+	COUNTER("verify_repaired_keys_total", "Keys that comparisons have repaired.", counts.repaired_keys),
 	{"kvmirror_route_throttled_seconds_total", METRICS_COUNTER, METRICS_MS,
 	 "How long writes or reads have waited for max_writes or max_bytes.",
 	 "", AT(counts.throttled_ms)},
@@ -297,6 +301,9 @@ static void fill(struct figures *f, const struct agent_route *r)
 	f->quarantine[SHOWN_PARENT] = st.classes[STATE_CLASS_PARENT];
 	f->quarantine[SHOWN_OTHER] = st.classes[STATE_CLASS_OTHER];
 	f->verify = st.verify;
+	f->verify_changed =
+	    st.verify.n[STATE_CHANGED] + st.verify.n[STATE_NEWER];
+	f->verify_overdue = st.verify.is_overdue;
 	f->verify_every_ms = agent_conf(r)->verify_every_ms;
 	f->labels = metrics_label("route", agent_conf(r)->name);
 }

@@ -165,13 +165,7 @@ static int load_verify(struct report_file *f, int64_t route,
 		    &first, &out->n_first, err);
 	}
 	if (status == KV_OK) {
-		out->began_ms = v.began_ms;
-		out->keys = v.keys;
-		out->ended_ms = v.ended_ms;
-		out->ended_keys = v.ended_keys;
-		out->is_outdated = v.is_outdated;
-		memcpy(out->n, v.n, sizeof out->n);
-		out->first = first;
+		*out = verify_status_of(&v, first, out->n_first);
 	}
 	return status;
 }

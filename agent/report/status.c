@@ -149,28 +149,45 @@ const char *report_difference_kind(enum state_difference_kind kind)
 {
 	static const char *const names[] = {[STATE_MISSING] = "missing",
 					    [STATE_EXTRA] = "extra",
-					    [STATE_CHANGED] = "changed"};
+					    [STATE_CHANGED] = "changed",
+					    [STATE_NEWER] = "changed"};
 
 	return names[kind];
+}
+
+static void add_repairs(json_t *verify, const struct state_repairs *r)
+{
+	json_t *part;
+
+	if (r->last_ms == 0) {
+		json_add_text(verify, "repaired", NULL);
+		return;
+	}
+	part = json_add_object(verify, "repaired");
+	add_number(part, "time_ms", r->last_ms);
+	add_number(part, "keys", r->keys);
+	add_number(part, "times", r->n);
 }
 
 /* What comparisons beside the stream have found. null: there was none. */
 static void add_verify(json_t *object, const struct verify_status *v)
 {
+	static const char *const kinds[] = {[VERIFY_REQUESTED] = "requested",
+					    [VERIFY_FAST] = "fast",
+					    [VERIFY_REGULAR] = "regular"};
 	json_t *part, *list;
 
-	if (v->began_ms == 0 && v->ended_ms == 0) {
+	if (v->began_ms == 0 && v->ended_ms == 0 && v->repairs.last_ms == 0) {
 		json_add_text(object, "verify", NULL);
 		return;
 	}
 	part = json_add_object(object, "verify");
 	add_number(part, "ended_ms", known(v->ended_ms));
 	add_number(part, "keys", v->ended_keys);
-	for (size_t i = 0; i < STATE_DIFFERENCES; i++) {
-		add_number(
-		    part, report_difference_kind((enum state_difference_kind)i),
-		    v->n[i]);
-	}
+	add_number(part, "missing", v->n[STATE_MISSING]);
+	add_number(part, "extra", v->n[STATE_EXTRA]);
+	add_number(part, "changed", v->n[STATE_CHANGED] + v->n[STATE_NEWER]);
+	add_number(part, "newer", v->n[STATE_NEWER]);
 	list = json_add_array(part, "first");
 	for (size_t i = 0; i < v->n_first; i++) {
 		json_t *entry = json_object();
@@ -181,11 +198,14 @@ static void add_verify(json_t *object, const struct verify_status *v)
 		json_array_append_new(list, entry);
 	}
 	json_add_bool(part, "outdated", v->is_outdated);
+	add_number(part, "interval_ms", known(v->interval_ms));
+	add_repairs(part, &v->repairs);
 	if (v->began_ms == 0) {
 		json_add_text(part, "running", NULL);
 		return;
 	}
 	part = json_add_object(part, "running");
+	json_add_text(part, "kind", kinds[v->kind]);
 	add_number(part, "since_ms", v->began_ms);
 	add_number(part, "keys", v->keys);
 	add_number(part, "total", known(v->total));

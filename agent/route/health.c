@@ -8,7 +8,6 @@
 #include "agent/route/health.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/rules/no_keys.h"
-#include "conf/suggest.h"
 #include "store/base/roster.h"
 
 /* What should pass by itself needs a person when it has lasted so long. */
@@ -118,11 +117,20 @@ static void find_stops(const struct route_status *s, uint64_t now_ms,
 	     "the target is far behind the source");
 }
 
-static uint64_t count_differences(const struct route_status *s)
+static void find_differences(const struct verify_status *v,
+			     struct route_health *h)
 {
-	const uint64_t *n = s->verify.n;
+	uint64_t differ = state_count_differences(v->n);
 
-	return n[STATE_MISSING] + n[STATE_EXTRA] + n[STATE_CHANGED];
+	find(h, differ > 0 && differ == v->n[STATE_NEWER], HEALTH_NEEDS_PERSON,
+	     0,
+	     "the target has a newer value than the source for %" PRIu64
+	     " key%s",
+	     KEYS(differ));
+	find(h, differ > 0, HEALTH_NEEDS_PERSON, 0,
+	     "verify found differences in %" PRIu64 " key%s", KEYS(differ));
+	find(h, v->doubts_target, HEALTH_DEGRADED, 0,
+	     "the target may lack data, and is being compared and repaired");
 }
 
 /* What the target lacks although the route works. */
@@ -130,13 +138,10 @@ static void find_gaps(const struct route_status *s, uint64_t now_ms,
 		      struct route_health *h)
 {
 	uint64_t rollback_ms = s->replaced.rollback_ms;
-	uint64_t differ = count_differences(s);
 
 	find(h, s->is_target_doubted, HEALTH_NEEDS_PERSON, 0,
 	     "the target went back or was replaced; the other route of the "
 	     "pair waits for your decision");
-	find(h, differ > 0, HEALTH_NEEDS_PERSON, 0,
-	     "verify found differences in %" PRIu64 " key%s", KEYS(differ));
 	find(h, health_shows_loss(s->lost_ms, now_ms), HEALTH_DEGRADED,
 	     s->lost_ms,
 	     "more than half of the keys were deleted within ten minutes");
@@ -144,16 +149,13 @@ static void find_gaps(const struct route_status *s, uint64_t now_ms,
 	     rollback_ms,
 	     "the source went back or was replaced; the target's previous "
 	     "values were saved and replaced");
-	find(h, s->target_may_lack, HEALTH_DEGRADED, 0,
-	     "the target may have lost data again, or other clients keep "
-	     "changing its keys; `kvmirror ctl reconcile%s` compares it now",
-	     suggest_options());
+	find_differences(&s->verify, h);
 	find(h, s->quarantine > 0, HEALTH_DEGRADED, 0,
 	     "%" PRIu64 " key%s in quarantine", KEYS(s->quarantine));
 	find(h, s->unlisted != NULL, HEALTH_DEGRADED, 0, "%s", s->unlisted);
 	find(h, s->checks_listed, HEALTH_DEGRADED, 0,
 	     "keys that could not be copied are being tried again");
-	find(h, s->owes_audit, HEALTH_DEGRADED, 0,
+	find(h, s->verify.checks_revealed, HEALTH_DEGRADED, 0,
 	     "keys that the source had hidden are still being checked");
 	find(h, s->conflicts_open > s->overridden, HEALTH_DEGRADED, 0,
 	     "the target keeps its own version of %" PRIu64 " key%s",
@@ -161,6 +163,9 @@ static void find_gaps(const struct route_status *s, uint64_t now_ms,
 	find(h, s->left_out > 0, HEALTH_DEGRADED, 0,
 	     "the source's URI leaves out %" PRIu64 " key%s",
 	     KEYS(s->left_out));
+	find(h, s->verify.is_overdue, HEALTH_DEGRADED, 0,
+	     "the comparison of both stores is overdue; see the log, and "
+	     "check `max_bytes`");
 }
 
 static void find_abandoned_source(const struct route_status *s,
@@ -223,7 +228,11 @@ enum wait_reason route_wait_reason(const struct route_status *s)
 
 		return may_be_lost ? WAIT_SOURCE_DOWN : WAIT_NONE;
 	}
-	return count_differences(s) > 0 ? WAIT_KEYS_DIFFER : WAIT_NONE;
+	if (s->verify.n[STATE_NEWER] > 0) {
+		return WAIT_TARGET_IS_NEWER;
+	}
+	return state_count_differences(s->verify.n) > 0 ? WAIT_KEYS_DIFFER
+							: WAIT_NONE;
 }
 
 const char *route_no_keys_warning(const struct route_status *s)

@@ -147,9 +147,9 @@ struct route_status {
 	/* Of a dry run, or NULL. Valid until the next turn of the loop. */
 	const struct forecast *forecast;
 	const char *unlisted; /* see filter_log_unlisted() */
-	/* It has yet to look for changes that rights may have hidden. With
-	 * `owes_audit`, keys are known to have been hidden. */
-	bool looks_for_hidden, owes_audit;
+	/* It has yet to look for changes that it may have missed in a gap, or
+	 * because of its rights. */
+	bool looks_for_hidden;
 	bool judges_deletes;  /* `held` may be out of date */
 	bool source_is_empty; /* the last scan found no key to copy */
 	struct verify_status verify;
@@ -214,7 +214,7 @@ struct route_status {
 	bool may_be_rehearsal; /* it has handed over by a forced failover */
 	/* FILL_NO unless the route suspects that its source has lost data. */
 	enum fill_verdict source_fill;
-	bool target_may_lack;	/* keys, and its comparison is postponed */
+
 	bool is_target_doubted; /* by the other route of its pair */
 	bool is_one_tree;	/* its two ends, see write/ends/ends.h */
 	/* For the source and the target: its stray servers, or NULL. Only the
@@ -287,7 +287,6 @@ struct route_params {
 	 * NULL: no limit. */
 	struct turns *turns;
 	struct verify_turns *verifies; /* likewise */
-	struct audit_turns *audits;    /* likewise */
 	struct raisers *raisers;       /* NULL: the route has its own */
 	/* For asking a server what it allows without a login. NULL: it is not
 	 * asked. */
@@ -385,7 +384,7 @@ enum route_order {
 	ROUTE_ORDER_RECONCILE,
 	/* End the doubt, or else carry out the deletes that wait, once. */
 	ROUTE_ORDER_RELEASE,
-	/* Compare both stores while the route follows, see upkeep/verify.h. */
+	/* Compare both stores while the route follows, see upkeep/compare/. */
 	ROUTE_ORDER_VERIFY,
 	/* End what RECONCILE, RELEASE or VERIFY began. */
 	ROUTE_ORDER_CANCEL
@@ -473,11 +472,13 @@ bool route_has_as_of(struct route *r, uint64_t when_ms);
  * read/switch/adopt.h. */
 void route_go_on(struct route *r);
 
-/* ZooKeeper reports neither ACLs nor all counters, so this lists the source,
- * and the target too if that is asked for. The second function says when all
- * that it has found is copied or listed. */
-void route_audit_parents(struct route *r, bool with_target);
-bool route_has_audited_parents(const struct route *r);
+/* Calls for a round that begins after this call, at once. */
+void route_compare_again(struct route *r);
+/* ZooKeeper reports neither ACLs nor all counters, so this calls for a round if
+ * the route copies them. The second function says when all that it has found is
+ * copied or listed. */
+void route_audit_parents(struct route *r);
+bool route_has_audited_parents(struct route *r);
 
 /* ---- counters of sequential names, see store_raise_counters() ---- */
 

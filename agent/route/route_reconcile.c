@@ -16,15 +16,18 @@
  * that only makes the ledger (read/switch/adopt.h) has no watch and no CATCHUP:
  * whoever follows later begins at the index of the scan.
  */
+#include "agent/context/lost_ledger.h"
 #include "agent/context/position.h"
 #include "agent/context/text/topic.h"
 #include "agent/route/env_life.h"
+#include "agent/route/identity/fingerprint.h"
 #include "agent/route/route_int.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/write/history.h"
 #include "agent/write/reverse.h"
 #include "state/commit.h"
 #include "store/base/log.h"
+#include "store/internal/folder.h"
 
 /* ---- PREPARE, WATCH ---- */
 
@@ -138,10 +141,11 @@ void route_begin_prepare(struct route *r)
 	r->env.leases.doubts_copies = false;
 	r->env.leases.left_out = 0;
 	position_set_lacks_leased(&r->env, false);
-	auditor_note_listing(&r->auditor);
+	verifier_reconcile_begins(&r->verify);
 	env_limit(&r->env, true);
 	copy_begin(&r->copy);
 	delete_reconcile_begins(&r->env);
+	lost_ledger_reconcile_begins(&r->env, r->scan.has_met_copy);
 	if (r->env.history.source == HISTORY_REPLACED) {
 		env_forget_witnesses(&r->env);
 	}
@@ -197,6 +201,37 @@ static void note_loss(struct route *r)
 	}
 }
 
+/* A single pass that loads a file, or lets the target win, adds keys to a live
+ * tree. A switch, or the release of a doubt, has looked at both stores. */
+static bool expects_other_keys(const struct route *r)
+{
+	const struct route_env *env = &r->env;
+	bool is_file = fingerprint_is_known_by_path(env->source) &&
+		       !store_is_folder(env->source);
+
+	if (env->conf->has_delete ||
+	    env->conf->delete_policy != CONF_DELETE_OWNED || env->pair.active ||
+	    env->shared.n_others > 0) {
+		return true;
+	}
+	if (!r->p.follow &&
+	    (is_file || env->conf->conflict == CONF_TARGET_WINS)) {
+		return true;
+	}
+	return env->conf->way_back || env->adopt != NULL || env->rejoins ||
+	       env->pos.cp.doubt.released != 0;
+}
+
+/* See context/lost_ledger.h. */
+static bool has_met_earlier_copy(const struct route *r)
+{
+	if (r->env.pos.cp.counters.reconciles > 0 || r->seed.extra == 0 ||
+	    lost_ledger_holds(&r->env) || expects_other_keys(r)) {
+		return false;
+	}
+	return 2 * (r->scan.met_before + r->seed.met) > r->seed.names;
+}
+
 /* The dry run has reported every key. Ends it, with HELD if a run would hold
  * its deletes. */
 static void end_dry_run(struct route *r)
@@ -216,6 +251,11 @@ static void end_dry_run(struct route *r)
 		   held_cause(&r->held, confirmed, reason, sizeof reason) !=
 		       STATE_HOLD_NONE) {
 		route_hold(r, WAIT_DELETES_HELD, reason);
+	} else if (has_met_earlier_copy(r) ||
+		   (lost_ledger_holds(&r->env) && r->seed.extra > 0)) {
+		lost_ledger_explain(&r->env, r->seed.extra, reason,
+				    sizeof reason);
+		route_hold(r, WAIT_LEDGER_LOST, reason);
 	} else {
 		route_done(r, KV_OK);
 	}
@@ -236,6 +276,9 @@ static void on_left_out(struct left_out *b)
 	if (r->p.dry_run) {
 		left_out_finish_forecast(b, r->seed.forecast);
 		end_dry_run(r);
+	} else if (has_met_earlier_copy(r)) {
+		r->scan.has_met_copy = true;
+		route_restart(r, "the target has an earlier copy");
 	} else {
 		(void)scan_deletes_must_wait(r, reason, sizeof reason);
 		note_loss(r);
@@ -248,6 +291,8 @@ void route_begin_seed(struct route *r)
 	position_scan_begins(&r->env, r->follow.position);
 	r->scan.run = r->check.source.run;
 	r->scan.keys = r->env.lists.keys;
+	r->scan.met_before =
+	    r->env.pos.cp.counters.adopted + r->env.pos.cp.counters.conflicts;
 	plan_begin(&r->plan);
 	seed_start(&r->seed, r->p.dry_run);
 	route_meanwhile_begin(r);
@@ -414,25 +459,13 @@ static void finish_done(void *ctx)
 		r->u.orders = r->load.orders;
 		lag_reconciled(&r->lag);
 		r->reconciled_ms = sched_wall(r->env.sched);
-		verifier_forget(&r->verify);
+		verifier_reconciled(&r->verify, &r->seed.progress);
 		copy_end(&r->copy);
 		route_restart_later_sharers(r);
 		position_set_settings_pass(&r->env, false);
 		route_progress(r);
 	}
 	route_end_work(r, &r->scan.err);
-}
-
-/* With `ha`, a new agent may have no state file that shows a rename. The target
- * does: the first copy finds equal keys there, and some that the source lacks.
- */
-static bool may_be_renamed(const struct route *r)
-{
-	if (r->env.journal == NULL || r->p.adopt != NULL ||
-	    r->restart.why_class != COUNT_WHY_FIRST_COPY) {
-		return false;
-	}
-	return r->env.pos.cp.counters.adopted > 0 && r->env.lists.foreign > 0;
 }
 
 /* The reconcile is over: the target has every change up to the watch's
@@ -458,7 +491,7 @@ static void end_reconcile(struct route *r)
 	r->scan.has_emptied_lists = false;
 	r->seed.has_new_filters = false;
 	r->restart.reconciles = false;
-	r->scan.has_begun_again = false;
+	r->scan.has_begun_again = r->scan.has_met_copy = false;
 	r->restart.why = NULL;
 	if (r->trouble.history_lost) {
 		r->trouble.history_lost = false;
@@ -473,10 +506,6 @@ static void end_reconcile(struct route *r)
 		 LOG_U("written", r->env.counts.written - r->copy.written),
 		 LOG_U("quarantine", r->env.lists.quarantine),
 		 LOG_U("foreign", r->env.lists.foreign));
-	if (may_be_renamed(r)) {
-		route_warn_of_leftovers(r, "the target was filled before, "
-					   "perhaps under another route name");
-	}
 }
 
 void route_begin_finish(struct route *r)

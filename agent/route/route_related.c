@@ -27,7 +27,7 @@ static void join_pair(struct route *r)
 	bool waited = r->stage == STAGE_WAIT && r->restart.awaited[0] != '\0';
 
 	set_field(r, "pair", r->env.pair.prefer_source ? "source" : "target");
-	r->verify.peer = &route_reverse(r)->verify;
+	verifier_set_peer(&r->verify, &route_reverse(r)->verify);
 	route_await(r, NULL);
 	if (!waited && r->stage != STAGE_IDLE) {
 		route_restart(r, "the other direction was added");

@@ -189,8 +189,7 @@ bool route_looks_for_hidden(const struct route *r)
 {
 	bool checks_copies = r->p.follow && !vanished_has_checked(&r->vanished);
 
-	return auditor_need(&r->auditor) != AUDIT_REGULAR ||
-	       !hidden_has_looked(&r->hidden) || !room_has_tried(&r->room) ||
+	return !hidden_has_looked(&r->hidden) || !room_has_tried(&r->room) ||
 	       checks_copies;
 }
 
@@ -225,8 +224,8 @@ void route_status(const struct route *r, struct route_status *out)
 	out->checks_listed = r->scan.has_emptied_lists;
 	out->forecast = r->seed.forecast;
 	out->unlisted = filter_log_unlisted(&r->seed.filters, &r->env);
-	out->looks_for_hidden = route_looks_for_hidden(r);
-	out->owes_audit = auditor_need(&r->auditor) == AUDIT_OWED;
+	out->looks_for_hidden =
+	    route_looks_for_hidden(r) || verifier_is_called(&r->verify);
 	out->past = store_past(r->env.source);
 	out->restored = restore_result(&r->files.restore);
 	out->dropped = r->env.pos.cp.dropped;
@@ -280,7 +279,6 @@ void route_status(const struct route *r, struct route_status *out)
 	out->outage = r->incidents.outage;
 	out->awaits_turn = r->stage == STAGE_TURN;
 	memcpy(out->sameness, r->sameness, sizeof out->sameness);
-	out->target_may_lack = r->target.is_postponed;
 	out->is_target_doubted = reverse_doubts_target(&r->env);
 	out->is_one_tree = ends_verdict(r->env.marks) == TREES_ONE;
 	out->lost_ms = r->incidents.lost_ms;

@@ -5,7 +5,7 @@
  *   RECONCILE  LOAD: reconcile_reason() finds the command
  *   RELEASE    upkeep/held.c applies the released deletes; a route that was in
  *              doubt goes to LOAD
- *   VERIFY     upkeep/verify.c begins when the route follows
+ *   VERIFY     upkeep/compare/verifier.c begins a round when the route follows
  *   CANCEL     takes RECONCILE, RELEASE or VERIFY back
  *
  * Commands wait in a queue, and each is saved in the state before it takes
@@ -551,7 +551,7 @@ static void obey(struct route *r, enum route_order order)
 		verifier_cancel(&r->verify);
 		break;
 	case ROUTE_ORDER_VERIFY:
-		verifier_step(&r->verify);
+		route_wake(r);
 		break;
 	case ROUTE_ORDER_RELEASE:
 	default:

@@ -8,10 +8,6 @@
 #include "store/internal/confirm.h"
 #include "store/internal/rights.h"
 
-/* Missing keys at the target lead to a check of its history at most this often,
- * because anybody may delete keys there. */
-#define TARGET_DOUBT_MS (3600U * 1000U)
-
 void route_open_watch(struct route *r, enum follow_mode mode, uint64_t after)
 {
 	r->trouble.watch_lost = false;
@@ -57,7 +53,6 @@ static void restart_with_new_target(struct route *r, const char *why)
 void route_recheck_target(struct route *r)
 {
 	enum env_sign sign;
-	uint64_t doubted = r->trouble.target_doubted_ms;
 
 	if (r->u.trouble || r->run.canceled || r->life.canceled) {
 		return;
@@ -70,16 +65,9 @@ void route_recheck_target(struct route *r)
 		restart_with_new_target(r, "the target has lost its keys");
 	} else if (sign == ENV_SIGN_DOUBT) {
 		history_note(&r->env, HISTORY_SAME, HISTORY_DOUBTED);
-		route_restart(r, "several keys at the target are missing or "
-				 "changed: it may have been restored");
-	} else if (sign == ENV_SIGN_LOST && !r->env.pair.active &&
-		   (doubted == 0 ||
-		    sched_now(r->env.sched) - doubted > TARGET_DOUBT_MS)) {
-		r->check.strict = true;
-		route_check_history(r);
-		/* The newest keys may be heartbeats that were just copied
-		 * again. */
-		target_watch_hurry(&r->target);
+		route_restart(r, "the target may have been restored");
+	} else if (sign == ENV_SIGN_LOST && !r->env.pair.active) {
+		target_watch_hurry(&r->target); /* it may have lost more */
 	}
 }
 
@@ -108,16 +96,6 @@ static void warn_of_no_keys(const struct route *r)
 		LOG_WARN_ONCE(warning, LOG_S("route", r->p.conf->name),
 			      LOG_S("source", store_uri(r->env.source)->shown));
 	}
-}
-
-/* What the route has read, if it has just compared the whole source with the
- * ledger; else NULL. */
-static const struct merge_progress *last_listing(const struct route *r)
-{
-	if (r->previous == STAGE_FINISH) {
-		return &r->seed.progress;
-	}
-	return r->scan.audit.is_clean ? &r->scan.audit.read : NULL;
 }
 
 static void note_progress(struct route *r)
@@ -149,14 +127,15 @@ void route_begin_follow(struct route *r)
 	room_follow(&r->room, r->previous == STAGE_FINISH);
 	contest_follow(&r->contest);
 	hidden_follow(&r->hidden, r->previous == STAGE_FINISH);
-	auditor_follow(&r->auditor, last_listing(r));
+	if (r->previous != STAGE_FINISH) {
+		verifier_resumed(&r->verify);
+	}
 	guard_follow(&r->guard);
 	counters_follow(&r->counters);
 	target_watch_follow(&r->target);
 	left_out_watch_count(&r->left_out);
 	warn_of_no_keys(r);
 	held_begin(&r->held);
-	verifier_step(&r->verify);
 	route_recheck_target(r); /* it may have been restored during the scan */
 }
 
@@ -191,7 +170,7 @@ static void follow_counters_anew(struct route *r)
 	if (env_keeps_counters(&r->env)) {
 		env_recall_witnesses(&r->env);
 		counters_follow(&r->counters);
-		auditor_require(&r->auditor, false);
+		verifier_call(&r->verify);
 	}
 }
 

@@ -47,7 +47,7 @@ static void retry(void *ctx)
 	} else if (r->stage < STAGE_CHECK) {
 		r->u.trouble = false; /* the stage CHECK is still to come */
 		route_wake(r);
-	} else if (!r->check.running) {
+	} else if (!route_checks_history(r)) {
 		r->trouble.checked_ms = sched_now(r->env.sched);
 		history_check_start(&r->check, has_gap(r));
 	}
@@ -301,7 +301,8 @@ void route_trouble(struct route *r, const struct kv_err *err)
 		tell_reverse_of_one_tree(r);
 		r->u.trouble = true;
 		r->trouble.since_ms = sched_now(r->env.sched);
-	} else if (scope_timer_running(&r->trouble.timer) || r->check.running) {
+	} else if (scope_timer_running(&r->trouble.timer) ||
+		   route_checks_history(r)) {
 		return; /* the next try is planned, or under way */
 	}
 	back_off(r, &hinted);

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "agent/context/lost_ledger.h"
 #include "agent/context/text/topic.h"
 #include "agent/read/merge/gone_directories.h"
 #include "agent/rules/advice/ways_out.h"
@@ -229,6 +230,11 @@ static bool held_may_go(struct held *h, uint64_t present, char *reason,
 	enum state_hold_cause cause = held_cause(h, load, reason, cap);
 
 	h->saves = delete_remember(h->u->env, cause);
+	if (cause == STATE_HOLD_NONE && h->foreign > 0 &&
+	    lost_ledger_holds(h->u->env)) {
+		lost_ledger_explain(h->u->env, h->foreign, reason, cap);
+		return false;
+	}
 	return cause == STATE_HOLD_NONE;
 }
 

@@ -32,12 +32,21 @@ struct copy_result {
 	uint64_t ended_ms; /* sched_now() of then */
 };
 
-/* What comparisons beside the stream have found (`verify`). */
+/* The kinds of round; see compare/verifier.h. */
+enum verify_queue {
+	VERIFY_REQUESTED,
+	VERIFY_FAST,
+	VERIFY_REGULAR,
+	VERIFY_QUEUES
+};
+
+/* What the rounds beside the stream have found. */
 struct verify_status {
 	uint64_t began_ms; /* of the one under way; 0: there is none */
-	uint64_t keys;	   /* compared by it so far */
-	uint64_t total;	   /* about; 0: not known */
-	bool awaits_turn;  /* it waits for the verifies of other routes */
+	enum verify_queue kind;
+	uint64_t keys;	  /* compared by it so far */
+	uint64_t total;	  /* about; 0: not known */
+	bool awaits_turn; /* it waits for the rounds of other routes */
 	/* When the last complete one ended; 0: there was none. */
 	uint64_t ended_ms;
 	uint64_t ended_keys;
@@ -45,8 +54,32 @@ struct verify_status {
 	uint64_t n[STATE_DIFFERENCES];	      /* keys that differ, by kind */
 	const struct state_difference *first; /* some of them */
 	size_t n_first;
+	struct state_repairs repairs;
+
+	/* Only a following route knows the rest. */
+	uint64_t interval_ms;
+	bool is_overdue;
+	bool doubts_target;   /* it may lack data, until a round has ended */
+	bool checks_revealed; /* keys that the source had hidden */
 };
 #define VERIFY_FIRST 3
+
+static inline struct verify_status
+verify_status_of(const struct state_verify *saved,
+		 const struct state_difference *first, size_t n_first)
+{
+	struct verify_status s = {.began_ms = saved->began_ms,
+				  .keys = saved->keys,
+				  .ended_ms = saved->ended_ms,
+				  .ended_keys = saved->ended_keys,
+				  .is_outdated = saved->is_outdated,
+				  .first = first,
+				  .n_first = n_first,
+				  .repairs = saved->repairs};
+
+	memcpy(s.n, saved->n, sizeof s.n);
+	return s;
+}
 
 enum outage_course {
 	OUTAGE_FAILS,

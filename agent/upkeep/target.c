@@ -10,11 +10,6 @@
 #define SOON_MS 1000
 #define SOURCE_SILENT_MS 60000
 
-/* A client that keeps writing the same keys as the route must not keep it
- * comparing. A possible loss leads to so many full comparisons an hour. */
-#define DOUBTS_MAX 3
-#define DOUBTS_MS ((uint64_t)3600 * 1000)
-
 /* In trouble, and in other stages, the history is checked anyway. */
 static bool may_ask(const struct target_watch *t)
 {
@@ -23,64 +18,26 @@ static bool may_ask(const struct target_watch *t)
 
 static bool is_asking(const struct target_watch *t)
 {
-	return scope_is_pending(&t->asking) || t->sample.is_running;
+	return scope_is_pending(&t->asking) || t->quick.is_running;
 }
 
 /* ---- the verdict ---- */
 
-static bool may_doubt(struct target_watch *t)
-{
-	uint64_t now = sched_now(t->u->env->sched);
-	bool is_awaited = t->wanted_ms >= t->answered_ms;
-
-	if (t->doubts == 0 || now - t->doubts_since_ms >= DOUBTS_MS) {
-		t->doubts = 0;
-		t->doubts_since_ms = now;
-	}
-	return is_awaited || t->doubts < DOUBTS_MAX;
-}
-
-static void take_verdict(struct target_watch *t)
-{
-	struct route_env *env = t->u->env;
-
-	t->is_postponed = t->sample.verdict == DAMAGE_POSSIBLE && !may_doubt(t);
-	switch (t->sample.verdict) {
-	case DAMAGE_WENT_BACK:
-		history_note_sign(env, ENV_SIGN_BACK);
-		break;
-	case DAMAGE_EMPTIED:
-		history_note_sign(env, ENV_SIGN_EMPTIED);
-		break;
-	case DAMAGE_POSSIBLE:
-		if (!t->is_postponed) {
-			t->doubts++;
-			history_note_sign(env, ENV_SIGN_DOUBT);
-		}
-		break;
-	case DAMAGE_NONE:
-	default:
-		recent_writes_checked(&env->history.recent, t->writes,
-				      t->sample.checked_to);
-		break;
-	}
-}
-
-static void sample_done(void *ctx)
+static void quick_check_done(void *ctx)
 {
 	struct target_watch *t = ctx;
-	struct recent_writes *w = &t->u->env->history.recent;
 
 	if (!may_ask(t)) {
 		return;
 	}
-	if (t->sample.err.status != KV_OK) {
-		upkeep_want(t->u)->error = t->sample.err;
+	if (t->quick.err.status != KV_OK) {
+		upkeep_want(t->u)->error = t->quick.err;
 		return;
 	}
-	take_verdict(t);
-	if (!t->is_postponed && t->sample.n_met == w->n_met) {
-		w->n_met = 0; /* the verdict has counted them all */
+	if (t->quick.verdict == QUICK_WENT_BACK) {
+		history_note_sign(t->u->env, ENV_SIGN_BACK);
+	} else if (t->quick.verdict == QUICK_DIFFERS) {
+		verifier_doubt_target(t->verifier);
 	}
 	t->answered_ms = t->asked_ms;
 	t->due_ms = t->asked_ms + ASK_MS;
@@ -89,20 +46,19 @@ static void sample_done(void *ctx)
 
 /* ---- asking ---- */
 
-static void take_sample(struct target_watch *t)
+static void start_quick_check(struct target_watch *t)
 {
 	struct route_env *env = t->u->env;
 
-	t->writes = env->history.recent.writes;
-	t->sample = (struct target_sample){.env = env,
-					   .scope = t->u->run,
-					   .epoch = &env->history.target_epoch,
-					   .done = sample_done,
-					   .ctx = t};
+	t->quick = (struct quick_check){.env = env,
+					.scope = t->u->run,
+					.epoch = &env->history.target_epoch,
+					.done = quick_check_done,
+					.ctx = t};
 	if (env->state == NULL) {
-		sample_done(t); /* there is no ledger to compare with */
+		quick_check_done(t); /* there is no ledger to compare with */
 	} else {
-		target_sample_start(&t->sample);
+		quick_check_start(&t->quick);
 	}
 }
 
@@ -114,7 +70,7 @@ static void take_index(struct target_watch *t, const struct store_scan *req)
 		   req->page->origin.index < t->index) {
 		upkeep_want(t->u)->check_history = true;
 	} else {
-		take_sample(t);
+		start_quick_check(t);
 	}
 }
 
@@ -171,7 +127,6 @@ static void check_source(void *ctx)
 
 void target_watch_follow(struct target_watch *t)
 {
-	t->is_postponed = false;
 	scope_timer_start(t->u->run, &t->source_timer, SOURCE_SILENT_MS,
 			  check_source, t);
 	tick(t);
@@ -188,7 +143,6 @@ bool target_watch_has_checked(struct target_watch *t, uint64_t when_ms)
 	if (t->answered_ms > when_ms) {
 		return t->u->env->history.target_sign < ENV_SIGN_DOUBT;
 	}
-	t->wanted_ms = KV_MAX(t->wanted_ms, when_ms);
 	if (may_ask(t) && !is_asking(t)) {
 		ask_index(t);
 	}

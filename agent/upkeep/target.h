@@ -4,7 +4,8 @@
  *
  * About once a minute, and for `wait`, it asks the target for its latest index.
  * If the answer comes over another connection, or the index went back, the
- * history is checked. Otherwise a sample of keys is compared (target_sample.h).
+ * history is checked. Otherwise a few keys are compared
+ * (compare/quick_check.h), and a difference calls for a round.
  *
  * The source has its own questions (store/watch/silence.c), from which the lag
  * is computed. If it refuses them for a minute, for example because a password
@@ -12,13 +13,13 @@
 #ifndef KV_UPKEEP_TARGET_H
 #define KV_UPKEEP_TARGET_H
 
-#include "agent/upkeep/status/lag.h"
-#include "agent/upkeep/target_sample.h"
-#include "agent/upkeep/upkeep.h"
+#include "agent/upkeep/compare/quick_check.h"
+#include "agent/upkeep/compare/verifier.h"
 
 struct target_watch {
 	struct upkeep *u;
 	const struct lag *lag;
+	struct verifier *verifier;
 	struct scope_timer timer;
 	struct scope_timer source_timer;
 	uint64_t due_ms; /* of the next regular check */
@@ -26,26 +27,18 @@ struct target_watch {
 	/* The check that is under way. */
 	struct store_scan scan;
 	struct scope_work asking;
-	struct target_sample sample;
-	uint64_t index;	 /* the latest known one when the target was asked */
-	uint64_t writes; /* of the recent writes, when the sample was taken */
+	struct quick_check quick;
+	uint64_t index; /* the latest known one when the target was asked */
 	uint64_t asked_ms;
 
 	uint64_t answered_ms; /* asked_ms of the last check with a verdict */
-	uint64_t wanted_ms;   /* a client waits for a check after this time */
-	/* Full comparisons for a possible loss, and when the first one began.
-	 */
-	unsigned doubts;
-	uint64_t doubts_since_ms;
-	bool is_postponed; /* another one is needed */
 };
 
 /* Call this when the route begins to follow. */
 void target_watch_follow(struct target_watch *t);
 /* Brings the next check forward. */
 void target_watch_hurry(struct target_watch *t);
-/* Has the target been checked since `when_ms`, and compared in full if that was
- * needed? If not, it is asked now. */
+/* Has the target been checked since `when_ms`? If not, it is asked now. */
 bool target_watch_has_checked(struct target_watch *t, uint64_t when_ms);
 
 #endif /* KV_UPKEEP_TARGET_H */

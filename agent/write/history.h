@@ -60,6 +60,20 @@ void history_note_sign(struct route_env *env, enum env_sign sign);
 /* Returns the surest sign since the last call. */
 enum env_sign history_take_sign(struct route_env *env);
 
+/* If at least so many copies are missing, and no older one is left, the target
+ * was emptied. Fewer may have been deleted one by one. */
+#define HISTORY_EMPTIED_KEYS 4
+/* Is it normal that any copy is missing at the target? */
+bool history_expects_deletes(const struct route_env *env);
+
+/* These five: see the members of struct env_history. */
+void history_set_unproven(struct route_env *env, bool is_unproven);
+bool history_saves_all(const struct route_env *env);
+void history_allow_overwrites(struct route_env *env, bool overwrites_edits);
+void history_note_verdict(struct route_env *env,
+			  const struct reconcile_out *out);
+bool history_take_spared_drift(struct route_env *env);
+
 /* Writes into a checkpoint which stores have another history than the ledger.
  * That stays until a reconcile has given all rows indexes of the new
  * history: with the new identity in the checkpoint, a run after a crash would

@@ -58,7 +58,7 @@ routes:
     #   owned  the keys that kvmirror wrote or adopted (default)
     #   never  none
     #   all    other clients' keys too
-    delete: owned
+    # delete: owned
 
     # Keys can go missing at the source without a reported delete. If more than
     # this many go missing at once or within an hour, their deletes are held.

@@ -40,14 +40,6 @@ void newest_clear(struct newest *l)
 	l->changed = false;
 }
 
-void spaced_clear(struct spaced *s)
-{
-	while (s->n > 0) {
-		kv_free((void *)(uintptr_t)s->keys[--s->n].p);
-	}
-	s->writes_left = 0;
-}
-
 void walk_clear(struct ledger_walk *w)
 {
 	kv_free(w->last);
@@ -58,7 +50,6 @@ void memory_forget(struct state *st)
 {
 	for (size_t i = 0; i < st->n_memories; i++) {
 		newest_clear(&st->memories[i]->newest);
-		spaced_clear(&st->memories[i]->spaced);
 		walk_clear(&st->memories[i]->walk);
 	}
 }

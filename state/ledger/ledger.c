@@ -430,7 +430,6 @@ int ledger_put(struct state *st, int64_t route, const struct state_row *rows,
 	if (status != KV_OK || n == 0) {
 		return status;
 	}
-	m->spaced.writes_left -= KV_MIN(m->spaced.writes_left, (uint64_t)n);
 	p.walk = &m->walk;
 	putter_open(&p, st);
 	for (size_t i = 0; i < n && putter_ok(&p); i++) {

@@ -71,6 +71,9 @@ static void each_deleted(struct coder *c, void *element)
 	code_u64(c, &x->source_index);
 	code_text(c, &x->why);
 	CODE(c, x->kind, STATE_DELETIONS - 1);
+	code_u64(c, &x->copy.version_a);
+	code_u64(c, &x->copy.version_b);
+	code_hash(c, &x->copy.hash);
 }
 
 static void each_quarantined(struct coder *c, void *element)
@@ -131,21 +134,28 @@ void code_commit(struct coder *c, struct state_commit *x, code_element *row,
 	code_u64(c, &x->purge_tombstones);
 }
 
-void code_verify(struct coder *c, struct record_verify *x)
+void code_verified(struct coder *c, struct record_verify *x)
 {
-	struct state_verified *part = &x->part;
+	code_bool(c, &x->has_part);
+	code_key(c, &x->part.after);
+	code_key(c, &x->part.upto);
+	LIST(c, x->part.found, x->part.n, each_difference);
+	code_u64(c, &x->saved.began_ms);
+	code_key(c, &x->saved.place);
+	code_u64(c, &x->saved.keys);
+}
+
+static void code_verify(struct coder *c, struct record_verify *x)
+{
 	struct state_verify *v = &x->saved;
 
-	code_bool(c, &x->has_part);
-	code_key(c, &part->after);
-	code_key(c, &part->upto);
-	LIST(c, part->found, part->n, each_difference);
-	code_u64(c, &v->began_ms);
-	code_key(c, &v->place);
-	code_u64(c, &v->keys);
-	code_u64(c, &v->tried_ms);
+	code_verified(c, x);
 	code_u64(c, &v->ended_ms);
 	code_u64(c, &v->ended_keys);
+	code_bool(c, &v->is_outdated);
+	code_u64(c, &v->repairs.last_ms);
+	code_u64(c, &v->repairs.keys);
+	code_u64(c, &v->repairs.n);
 	for (size_t i = 0; i < STATE_DIFFERENCES; i++) {
 		code_u64(c, &v->n[i]);
 	}
@@ -219,7 +229,6 @@ void code_entry(struct coder *c, struct record_entry *e)
 		break;
 	case RECORD_VERIFY:
 		code_verify(c, &e->verify);
-		code_bool(c, &e->verify.saved.is_outdated);
 		break;
 	case RECORD_HEAD:
 		code_head(c, &e->head);

@@ -59,6 +59,6 @@ void code_note(struct coder *c, struct record_note *x);
 void code_intents(struct coder *c, struct state_intent **intents, size_t *n);
 void code_commit(struct coder *c, struct state_commit *x, code_element *row,
 		 code_element *deleted, code_element *quarantined);
-void code_verify(struct coder *c, struct record_verify *x);
+void code_verified(struct coder *c, struct record_verify *x);
 
 #endif /* KV_STATE_RECORD_CODE_H */

@@ -135,12 +135,16 @@ static int settle(struct note_player *p, const struct state_intent *intents,
 		return p->err->status;
 	}
 	for (size_t i = 0; i < n; i++) {
-		rows[i] = row_after(&rows[i], &intents[i], note);
 		if (intents[i].is_delete) {
 			deleted[c.n_deleted++] = (struct state_deleted){
-			    keys[i], p->in->wall_ms, intents[i].source_index,
-			    STATE_DELETE_REPORTED, STATE_DELETION_REPORTED};
+			    .key = keys[i],
+			    .wall_ms = p->in->wall_ms,
+			    .source_index = intents[i].source_index,
+			    .why = STATE_DELETE_REPORTED,
+			    .kind = STATE_DELETION_REPORTED,
+			    .copy = state_removed_of(&rows[i])};
 		}
+		rows[i] = row_after(&rows[i], &intents[i], note);
 		add(&p->settled, &intents[i]);
 	}
 	c.unquarantine = c.unforeign = c.unhold = keys;

@@ -317,10 +317,9 @@ static int convert_deletes(struct converter *c, struct sql *q)
 	return sql_close(&set, c->err);
 }
 
-#define WITHOUT_CHECKSUMS                                                      \
-	"UPDATE verify SET outdated = ended_ms <> 0 AND tried_ms <> ended_ms;" \
-	"UPDATE quarantine SET cause = 6 WHERE reason = "                      \
-	"'" OLD_CONTESTED_REASON "';"                                          \
+#define WITHOUT_CHECKSUMS                                 \
+	"UPDATE quarantine SET cause = 6 WHERE reason = " \
+	"'" OLD_CONTESTED_REASON "';"                     \
 	"DROP TABLE progress_13"
 
 int upgrade_file(struct state *st, struct kv_err *err)

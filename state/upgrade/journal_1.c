@@ -67,6 +67,7 @@ static void read_deleted(struct coder *c, void *element)
 	code_u64(c, &x->source_index);
 	code_text(c, &x->why);
 	x->kind = convert_deletion(x->why);
+	x->copy = (struct state_removed){};
 }
 
 static void read_quarantined(struct coder *c, void *element)
@@ -174,10 +175,24 @@ static int add_serial(struct state *st, const struct state_replay *in,
 
 /* ---- entries and notes */
 
+static void read_verify(struct coder *c, struct record_verify *x)
+{
+	struct state_verify *v = &x->saved;
+	uint64_t tried_ms = 0;
+
+	code_verified(c, x);
+	code_u64(c, &tried_ms);
+	code_u64(c, &v->ended_ms);
+	code_u64(c, &v->ended_keys);
+	for (size_t i = 0; i <= STATE_CHANGED; i++) {
+		code_u64(c, &v->n[i]);
+	}
+	v->is_outdated = v->ended_ms != 0 && tried_ms != v->ended_ms;
+}
+
 int upgrade_entry(struct state *st, const struct state_replay *in,
 		  struct coder *c, struct record_entry *e, struct kv_err *err)
 {
-	struct state_verify *v = &e->verify.saved;
 	struct old_checkpoint old = {0};
 
 	PRE(coder_reads(c));
@@ -199,8 +214,7 @@ int upgrade_entry(struct state *st, const struct state_replay *in,
 		code_bool(c, &e->released);
 		break;
 	case RECORD_VERIFY:
-		code_verify(c, &e->verify);
-		v->is_outdated = v->ended_ms != 0 && v->tried_ms != v->ended_ms;
+		read_verify(c, &e->verify);
 		break;
 	case RECORD_HEAD:
 		read_head(c, &e->head, &old);

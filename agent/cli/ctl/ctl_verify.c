@@ -1,9 +1,9 @@
 /* ctl_verify.c: `kvmirror ctl verify --wait`: asks for a comparison, and polls
  * the route's status until it has ended.
  *
- * An agent runs one comparison at a time. One that began before this command
- * may have passed a key that has changed since, so the command lets it end, and
- * then asks for another.
+ * A comparison that somebody has asked for before this command may have passed
+ * a key that has changed since, so the command lets it end, and then asks for
+ * another.
  */
 #include "agent/cli/ctl/ctl_verify.h"
 
@@ -134,29 +134,30 @@ static uint64_t last_end_ms(const json_t *route)
 	return number(json_object_get(route, "verify"), "ended_ms");
 }
 
-/* Takes the next step for a route that follows its source. */
-static int advance(struct verify_wait *w)
+/* One that has compared nothing yet counts for this command, too. */
+static bool is_earlier_request(const struct verify_wait *w)
 {
 	const json_t *running = running_of(w->route);
 
+	if (strcmp(word(running, "kind"), "requested") != 0 ||
+	    number(running, "since_ms") > w->asked_ms) {
+		return false;
+	}
+	return !awaits_turn(w->route) || number(running, "keys") > 0;
+}
+
+/* Takes the next step for a route that follows its source. */
+static int advance(struct verify_wait *w)
+{
 	if (w->step == AWAIT_RESULT) {
-		if (running == NULL &&
-		    !json_is_object(json_object_get(w->route, "command"))) {
+		if (!json_is_object(json_object_get(w->route, "command"))) {
 			return kv_fail(&w->err, KV_CANCELED,
 				       "the comparison was canceled");
 		}
 		return KV_OK;
 	}
-	if (running != NULL && number(running, "since_ms") <= w->asked_ms) {
-		if (!awaits_turn(w->route)) {
-			return KV_OK;
-		}
-		/* If it has compared nothing yet, it counts. Otherwise the
-		 * command only moves it to the shorter queue. */
-		if (number(running, "keys") > 0) {
-			return has_command(w->route, "verify") ? KV_OK
-							       : send_order(w);
-		}
+	if (is_earlier_request(w)) {
+		return KV_OK;
 	}
 	/* The journal, which a standby shows, may be behind the leader. */
 	if (is_standby(w->route)) {
@@ -196,7 +197,7 @@ static int poll_route(struct verify_wait *w)
 		return w->err.status;
 	}
 	note_progress(w);
-	if (w->step == AWAIT_RESULT &&
+	if (w->step == AWAIT_RESULT && !has_command(w->route, "verify") &&
 	    last_end_ms(w->route) > w->earlier_end_ms) {
 		w->step = FINISHED;
 		return KV_OK;

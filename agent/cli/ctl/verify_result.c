@@ -25,18 +25,6 @@ static const struct {
     {"foreign", "only at the target (status --list foreign)", false},
 };
 
-/* After a restore of the target, the comparison does list the keys whose
- * deletes are held. Returns how many of its extra keys are such. */
-static uint64_t count_held_extras(const json_t *route)
-{
-	const char *reason = word(json_object_get(route, "advice"), "reason");
-	uint64_t extra = number(json_object_get(route, "verify"), "extra");
-	uint64_t held = number(route, "held_keys");
-
-	return strcmp(reason, "target_went_back") == 0 ? KV_MIN(extra, held)
-						       : 0;
-}
-
 static uint64_t count_differences(const json_t *route)
 {
 	const json_t *v = json_object_get(route, "verify");
@@ -48,7 +36,7 @@ static uint64_t count_differences(const json_t *route)
 			n += number(route, unlisted[i].member);
 		}
 	}
-	return n - count_held_extras(route);
+	return n;
 }
 
 static const char *why_incomplete(const json_t *route)

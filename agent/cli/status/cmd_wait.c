@@ -4,7 +4,8 @@
  *        ^                                |
  *        `------- a short pause <---------'  503, or nobody answers
  *
- * A 503 for held deletes ends the command, because they wait for a person.
+ * A 503 for held deletes or listed differences ends the command, because they
+ * wait for a person.
  *
  * Without --lag, the lag to ask for is the time since the command started. That
  * needs no common clock, and holds across a restart of the agent.
@@ -39,10 +40,9 @@ struct wait {
 	bool saw_ready;	   /* /readyz has succeeded */
 };
 
-static bool holds_deletes(const struct wait *w)
+static bool needs_person(const struct wait *w)
 {
-	return wait_reason_named(word(w->answer, "reason")) ==
-	       WAIT_DELETES_HELD;
+	return wait_reason_named(word(w->answer, "reason")) != WAIT_NONE;
 }
 
 /* Can the answer become another without a change of the command line? An agent
@@ -59,7 +59,7 @@ static bool may_change(struct wait *w, struct admin_client *c, int status)
 		    admin_client_get(c, "/readyz", NULL, &err) == KV_OK;
 		return !was_ready || !w->saw_ready;
 	}
-	return !holds_deletes(w) &&
+	return !needs_person(w) &&
 	       (status == KV_NOT_REACHABLE || status == KV_TIMED_OUT);
 }
 
@@ -223,7 +223,7 @@ static int report_failure(struct wait *w)
 	struct out err = {.f = stderr};
 	char time[DURATION_TEXT_MAX];
 
-	if (holds_deletes(w)) {
+	if (needs_person(w)) {
 		(void)cli_complain(CLI_DIFFERENT, "%s",
 				   word(w->answer, "error"));
 		status_print_advice(&err, json_object_get(w->answer, "advice"));

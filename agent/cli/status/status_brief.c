@@ -47,7 +47,7 @@ static bool is_verified(const json_t *r)
 			   number(r, "quarantine");
 
 	return number(v, "ended_ms") != 0 && unequal == 0 &&
-	       !json_is_object(json_object_get(v, "running"));
+	       status_awaited_verify(v) == NULL;
 }
 
 /* ---- parts of a line ---- */
@@ -344,6 +344,17 @@ static void print_work(struct out *o, const json_t *r)
 	}
 }
 
+static void print_repairs(struct out *o, const struct status_brief *b,
+			  const json_t *r)
+{
+	const json_t *repaired =
+	    json_object_get(json_object_get(r, "verify"), "repaired");
+
+	if (b->now_ms < number(repaired, "time_ms") + DAY_MS) {
+		status_print_repairs(o, r);
+	}
+}
+
 /* This is no advice, because the route may stay as it is. */
 static void print_switch_back(struct out *o, const struct status_brief *b)
 {
@@ -372,6 +383,7 @@ void status_print_explanation(struct out *o, const struct status_brief *b)
 	}
 	for (size_t i = 0; i < KV_COUNT(routes) && routes[i] != NULL; i++) {
 		print_work(o, routes[i]);
+		print_repairs(o, b, routes[i]);
 		print_lists(o, b, routes[i]);
 		status_print_advice(o, json_object_get(routes[i], "advice"));
 	}

@@ -131,6 +131,9 @@ void status_print_explanation(struct out *o, const struct status_brief *b);
 /* The lines that it shares with the long form. */
 void status_print_progress(struct out *o, const json_t *p);
 void status_print_verify(struct out *o, const json_t *route);
+void status_print_repairs(struct out *o, const json_t *route);
+/* The round that is under way, unless it is a regular one; or NULL. */
+const json_t *status_awaited_verify(const json_t *verify);
 void status_print_cutover(struct out *o, const json_t *route);
 void status_print_old_keys(struct out *o, const json_t *old);
 

@@ -5,6 +5,7 @@
 #include "conf/suggest.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shell_word.h"
+#include "store/base/text/shown.h"
 
 void status_print_left_out(struct out *o, const json_t *r)
 {
@@ -213,6 +214,38 @@ static void print_pause(struct out *o, const json_t *r)
 	out_text(o, "\n");
 }
 
+const json_t *status_awaited_verify(const json_t *verify)
+{
+	const json_t *running = json_object_get(verify, "running");
+	bool is_regular = strcmp(word(running, "kind"), "regular") == 0;
+
+	return json_is_object(running) && !is_regular ? running : NULL;
+}
+
+void status_print_repairs(struct out *o, const json_t *r)
+{
+	const json_t *repaired =
+	    json_object_get(json_object_get(r, "verify"), "repaired");
+	char when[TIME_TEXT_MAX], keys[SUMMARY_MAX];
+
+	if (!json_is_object(repaired)) {
+		return;
+	}
+	out_text(o, "  verify: repaired %s at %s",
+		 summary_count(keys, sizeof keys, number(repaired, "keys"),
+			       "key", "keys"),
+		 time_text(number(repaired, "time_ms"), when));
+	if (number(repaired, "times") > 1) {
+		out_text(
+		    o,
+		    ", and %" PRIu64 " %s before; does another client "
+		    "write to the target?",
+		    number(repaired, "times") - 1,
+		    plural(number(repaired, "times") - 1, "time", "times"));
+	}
+	out_text(o, "\n");
+}
+
 static void print_verify_progress(struct out *o, const json_t *running)
 {
 	uint64_t compared = number(running, "keys");
@@ -240,7 +273,7 @@ void status_print_verify(struct out *o, const json_t *r)
 {
 	const json_t *v = json_object_get(r, "verify");
 	uint64_t yielded = number(r, "yielded");
-	const json_t *running = json_object_get(v, "running"), *entry;
+	const json_t *running = status_awaited_verify(v), *entry;
 	uint64_t differ =
 	    number(v, "missing") + number(v, "extra") + number(v, "changed");
 	uint64_t left_out = number(r, "left_out");
@@ -248,7 +281,7 @@ void status_print_verify(struct out *o, const json_t *r)
 	char when[TIME_TEXT_MAX], keys[SUMMARY_MAX];
 	size_t i;
 
-	if (!json_is_object(v)) {
+	if (running == NULL && number(v, "ended_ms") + differ == 0) {
 		return;
 	}
 	out_text(o, "  verify: ");
@@ -492,6 +525,7 @@ void status_print_route(struct out *o, const json_t *r)
 	print_quarantine(o, r);
 	status_print_replaced(o, r);
 	status_print_verify(o, r);
+	status_print_repairs(o, r);
 	print_line(o, "  ", "held", r, "held");
 	print_line(o, "  ", "last error", r, "error");
 	status_print_advice(o, json_object_get(r, "advice"));

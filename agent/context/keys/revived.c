@@ -2,6 +2,7 @@
 #include "agent/context/keys/revived.h"
 
 #include "agent/context/deletes.h"
+#include "agent/rules/identity/row_compare.h"
 #include "state/commit.h"
 #include "state/summary.h"
 #include "store/base/log.h"
@@ -18,19 +19,47 @@ static bool pair_needs_list(const struct route_env *env)
 	return !env->pair.prefer_source && env_source_went_back(env);
 }
 
-bool revived_needs_list(const struct route_env *env)
+/* At a shared target, such a key may be a client's. Once our ledger has it,
+ * other routes would replace it without a conflict. */
+bool revived_applies(const struct route_env *env)
 {
-	if (env->pair.active) {
-		return pair_needs_list(env);
-	}
-	/* Such a key may be a client's. Once our ledger has it, other routes at
-	 * a shared target would replace it without a conflict. */
 	if (env->shared.n_others > 0 &&
 	    env->conf->conflict != CONF_SOURCE_WINS) {
 		return false;
 	}
-	return env->history.target != HISTORY_SAME && env->adopt == NULL &&
+	return !env->pair.active && env->adopt == NULL &&
 	       env->conf->delete_policy == CONF_DELETE_OWNED;
+}
+
+bool revived_needs_list(const struct route_env *env)
+{
+	return env->pair.active ? pair_needs_list(env) : revived_applies(env);
+}
+
+void revived_list_clear(struct revived_list *deleted)
+{
+	key_table_clear(&deleted->keys);
+	key_table_clear(&deleted->copies);
+	arena_free(&deleted->arena);
+	*deleted = (struct revived_list){};
+}
+
+/* Of several deletes of a key, the last one counts. */
+static int add_copies(const struct route_env *env, struct revived_list *deleted,
+		      struct kv_err *err)
+{
+	struct state_deleted *all = NULL;
+	size_t n = 0;
+	int rv = state_deleted_all(env->state, env->route, &deleted->arena,
+				   &all, &n, err);
+
+	for (size_t i = 0; rv == KV_OK && i < n; i++) {
+		const struct state_removed **copy =
+		    key_table_add(&deleted->copies, all[i].key);
+
+		*copy = &all[i].copy;
+	}
+	return rv;
 }
 
 /* Adds the deletes of a route, after undoing this mapping of their names. */
@@ -67,10 +96,9 @@ int revived_load(const struct route_env *env, const char *reverse,
 	struct arena arena = {0};
 	int rv;
 
-	deleted->is_loaded = true;
 	if (reverse == NULL) {
-		return add_deletes(state, env->route, MAPPING_NONE, deleted,
-				   err);
+		rv = add_deletes(state, env->route, MAPPING_NONE, deleted, err);
+		return rv == KV_OK ? add_copies(env, deleted, err) : rv;
 	}
 	rv = add_deletes(state, env->route, env->mapping, deleted, err);
 	if (rv == KV_OK) {
@@ -86,7 +114,7 @@ int revived_load(const struct route_env *env, const char *reverse,
 
 void revived_begin(struct route_env *env, struct revived_list *deleted)
 {
-	key_table_clear(&env->revived.deleted.keys);
+	revived_list_clear(&env->revived.deleted);
 	env->revived.deleted = *deleted;
 	env->revived.source_index = env->pos.cp.source_index;
 	*deleted = (struct revived_list){0};
@@ -98,31 +126,65 @@ void revived_note_foreign(struct route_env *env)
 	    KV_MAX(env->revived.foreign_before, env->lists.foreign);
 }
 
-void revived_note_verified(struct route_env *env, struct slice key)
-{
-	if (env->revived.verified.n < STATE_DELETED_MAX) {
-		key_table_add(&env->revived.verified, key);
-	}
-}
-
-static bool was_deleted(const struct revived *v, struct slice key)
-{
-	return key_table_has(&v->deleted.keys, key) ||
-	       key_table_has(&v->verified, key);
-}
-
 static bool is_in_ledger(const struct state_row *row)
 {
 	return row != NULL && row->kind != STATE_ROW_NONE &&
 	       row->kind != STATE_ROW_GONE;
 }
 
+bool revived_is_copy(const struct route_env *env,
+		     const struct state_removed *removed,
+		     const struct store_pair *target)
+{
+	struct state_row row = {.kind = STATE_ROW_OWNED,
+				.version_a = removed->version_a,
+				.version_b = removed->version_b,
+				.hash = removed->hash};
+	enum row_side side =
+	    row_side_of_target(store_capabilities(env->target));
+
+	/* A key that stays as the parent of others may keep its version. */
+	if (target->leased || target->other_lease || target->directory) {
+		return false;
+	}
+	/* An import gives the copy a new version. */
+	return row_has_content(&row, target) ||
+	       row_compare(side, &row, target) == ROW_OLDER;
+}
+
+static const struct state_removed *removed_copy(const struct revived *v,
+						struct slice key)
+{
+	const struct state_removed *const *copy =
+	    key_table_find(&v->deleted.copies, key);
+
+	return copy == NULL ? NULL : *copy;
+}
+
+bool revived_may_be(const struct route_env *env,
+		    const struct store_pair *target,
+		    const struct state_row *row)
+{
+	if (target == NULL || target->unreadable || target->other_lease) {
+		return false;
+	}
+	return !env->pair.active && !is_in_ledger(row) &&
+	       removed_copy(&env->revived, target->key) != NULL;
+}
+
 bool revived_is(const struct route_env *env, const struct store_pair *target,
 		const struct state_row *row)
 {
-	return !env->pair.active && env->revived.deleted.is_loaded &&
-	       target != NULL && !target->unreadable && !target->other_lease &&
-	       !is_in_ledger(row) && was_deleted(&env->revived, target->key);
+	const struct revived *v = &env->revived;
+
+	if (!revived_may_be(env, target, row)) {
+		return false;
+	}
+	if (env->history.target != HISTORY_SAME &&
+	    key_table_has(&v->deleted.keys, target->key)) {
+		return true;
+	}
+	return revived_is_copy(env, removed_copy(v, target->key), target);
 }
 
 struct state_row revived_take(struct route_env *env, struct slice key,
@@ -166,14 +228,14 @@ void revived_end(struct route_env *env)
 	uint64_t others =
 	    env->lists.foreign - KV_MIN(v->foreign_before, env->lists.foreign);
 
-	if (env->history.target != HISTORY_SAME && v->found + others > 0) {
+	if (v->found > 0 ||
+	    (env->history.target != HISTORY_SAME && others > 0)) {
 		LOG_WARN("keys that the source lacks have appeared at the "
 			 "target, which was probably restored",
 			 LOG_S("route", env->conf->name),
 			 LOG_U("deleted_before", v->found),
 			 LOG_U("others", others));
 	}
-	key_table_clear(&v->deleted.keys);
-	key_table_clear(&v->verified);
+	revived_list_clear(&v->deleted);
 	*v = (struct revived){0};
 }

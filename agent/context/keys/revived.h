@@ -1,10 +1,12 @@
 /* revived.h: keys that a restore has brought back.
  *
  * kvmirror forgets a key once it has deleted it. If the target is then restored
- * from a backup, the key would count as foreign, and stay for good. So the
- * reconcile after a restore consults the state's list of deletes. A key in that
- * list which only the target has is mirrored again, and its delete waits for a
- * person, because somebody else may have written it since.
+ * from a backup, the key would count as foreign, and stay for good. So every
+ * comparison consults the state's list of deletes. A key that only the target
+ * has is revived if it is the copy that was deleted, or an older one. If the
+ * target is known to be restored, its name is enough. Such a key is mirrored
+ * again, and its delete waits for a person, because somebody else may have
+ * written it since.
  *
  * In a pair, such a key would be copied into the intact store. So if the store
  * that is not preferred went back, the route that reads it consults the lists
@@ -16,7 +18,7 @@
 #define KV_REVIVED_H
 
 #include "agent/context/key_table.h"
-#include "state/ledger/ledger.h"
+#include "state/lists.h"
 #include "store/store.h"
 
 struct route_env;
@@ -25,15 +27,19 @@ struct route_env;
 struct revived_list {
 	struct key_table keys; /* by their names at the restored store */
 	bool is_full;	       /* older deletes may be missing */
-	bool is_loaded;
+	/* The copies that those deletes have removed: a pointer into the arena
+	 * for each key. */
+	struct key_table copies;
+	struct arena arena;
 };
 
+void revived_list_clear(struct revived_list *deleted);
+
 struct revived {
-	struct revived_list deleted; /* empty, except in such a reconcile */
+	struct revived_list deleted; /* empty, except in a reconcile */
 	uint64_t source_index;	     /* when it began */
 	uint64_t foreign_before;     /* foreign keys when it began */
 	uint64_t found;
-	struct key_table verified; /* see revived_note_verified() */
 };
 
 /* A reconcile begins. Does it need the list of deletes? */
@@ -46,15 +52,24 @@ int revived_load(const struct route_env *env, const char *reverse,
 void revived_begin(struct route_env *env, struct revived_list *deleted);
 /* Call this before the list of foreign keys is emptied. */
 void revived_note_foreign(struct route_env *env);
-/* A verify has listed a key as foreign that the route once deleted. The list of
- * deletes leaves out foreign keys, but this one may come from a restore that
- * the route has yet to notice. So it counts until the next reconcile ends. */
-void revived_note_verified(struct route_env *env, struct slice key);
+
+/* Can the route tell such keys from other clients'? */
+bool revived_applies(const struct route_env *env);
+/* Is the target's key, which was read with its value, the copy that a delete
+ * has removed, or an older one? */
+bool revived_is_copy(const struct route_env *env,
+		     const struct state_removed *removed,
+		     const struct store_pair *target);
 
 /* Has a restore brought back this key, which the source lacks? `target` and
  * `row` may be NULL. */
 bool revived_is(const struct route_env *env, const struct store_pair *target,
 		const struct state_row *row);
+
+/* Might it be, once its value is known? */
+bool revived_may_be(const struct route_env *env,
+		    const struct store_pair *target,
+		    const struct state_row *row);
 
 /* Counts such a key, makes deletes wait, and returns its row for the ledger. */
 struct state_row revived_take(struct route_env *env, struct slice key,

@@ -118,7 +118,8 @@ static bool must_restore_parent(const struct refill *f,
 		    &(struct store_pair){.attrs = now->attrs,
 					 .acl_stamp = now->acl_stamp});
 	}
-	return !f->policy.only_held && may_replace(f, now->attrs, before) &&
+	return !refill_is_partial(&f->policy) &&
+	       may_replace(f, now->attrs, before) &&
 	       !znode_acl_has_logins(before, now->attrs);
 }
 

@@ -126,6 +126,14 @@ static int look_up(struct refill_batch *b, struct refill_entry *e)
 		status = state_held_has(st, f->ledger, e->key,
 					&e->facts.is_held, &b->err);
 	}
+	if (status == KV_OK && f->policy.only_newer) {
+		struct state_difference d;
+		bool is_listed;
+
+		status = state_difference_get(st, f->ledger, e->key, &d,
+					      &is_listed, &b->err);
+		e->facts.is_newer = is_listed && d.kind == STATE_NEWER;
+	}
 	if (status == KV_OK && f->has_znodes && e->facts.target == NULL) {
 		status = look_around_znode(b, e);
 	}

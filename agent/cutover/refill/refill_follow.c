@@ -49,6 +49,8 @@ void refill_release(struct refill *f)
 	f->follow.moved_ms = now_ms(f);
 	if (f->policy.only_held) {
 		route_want(f->live->route, f->origin.index);
+	} else if (f->policy.only_newer) {
+		route_compare_again(f->live->route);
 	} else if (f->scan.stranded > 0) {
 		refuse_release(f);
 	} else {
@@ -73,12 +75,31 @@ static void give_up(struct refill *f, const struct route_status *st)
 		(void)kv_fail(
 		    &err, KV_REFUSED,
 		    "the source still lacks keys whose deletes are held");
+	} else if (f->policy.only_newer) {
+		(void)kv_fail(&err, KV_REFUSED,
+			      "the route still needs a decision: %.400s",
+			      st->health.reason);
 	} else {
 		(void)kv_fail(&err, KV_REFUSED,
 			      "the route does not follow yet: %.400s",
 			      st->health.reason);
 	}
 	refill_fail(f, &err);
+}
+
+/* The round takes the refilled keys off the list of differences. */
+static bool has_compared_again(struct refill *f, const struct route_status *st)
+{
+	if (st->looks_for_hidden) {
+		f->st.compared = st->verify.keys;
+		f->follow.moved_ms = now_ms(f);
+		return false;
+	}
+	if (st->verify.n[STATE_NEWER] > 0) {
+		give_up(f, st);
+		return false;
+	}
+	return true;
 }
 
 bool refill_await_route(struct refill *f)
@@ -96,7 +117,8 @@ bool refill_await_route(struct refill *f)
 	f->st.compared = st.progress.keys;
 	f->st.is_paused = st.paused;
 	if (st.paused || st.phase == ROUTE_FOLLOWING) {
-		return true;
+		return st.paused || !f->policy.only_newer ||
+		       has_compared_again(f, &st);
 	}
 	if (st.phase < ROUTE_FOLLOWING || st.held_keys < w->held_keys) {
 		w->moved_ms = now_ms(f);

@@ -131,10 +131,18 @@ static enum refill_verdict decide_copy(const struct refill_policy *p,
 	if (k->source != NULL && k->source->unreadable) {
 		return REFILL_UNREADABLE;
 	}
-	if (p->trusts_target || k->shows_open_write || target_matches_row(k)) {
+	if (p->trusts_target || p->only_newer || k->shows_open_write ||
+	    target_matches_row(k)) {
 		return REFILL_WRITE;
 	}
 	return REFILL_LEFT_CHANGED;
+}
+
+/* A change of the source since the key was listed is newer still. */
+static bool is_still_newer(const struct refill_key *k)
+{
+	return k->is_newer && k->source != NULL && k->target != NULL &&
+	       k->source->index == k->row.source_index;
 }
 
 enum refill_verdict refill_decide(const struct refill_policy *p,
@@ -146,6 +154,9 @@ enum refill_verdict refill_decide(const struct refill_policy *p,
 		return REFILL_EQUAL;
 	}
 	if (p->only_held && (k->source != NULL || !k->is_held)) {
+		return REFILL_IGNORE;
+	}
+	if (p->only_newer && !is_still_newer(k)) {
 		return REFILL_IGNORE;
 	}
 	if (k->is_quarantined) {

@@ -13,6 +13,7 @@
 /* What holds for all keys of a refill. */
 struct refill_policy {
 	bool only_held;	  /* the route holds deletes, and is not in doubt */
+	bool only_newer;  /* it follows, and lists newer values of the target */
 	bool deletes_all; /* --delete all */
 	/* In a pair, applications also use the target, so what they have
 	 * written or deleted there counts. */
@@ -25,6 +26,13 @@ struct refill_policy {
 	bool grants_leases; /* the source can give a key a lease of its own */
 };
 
+/* Does it write only listed keys? Then it deletes none, and releases nothing.
+ */
+static inline bool refill_is_partial(const struct refill_policy *p)
+{
+	return p->only_held || p->only_newer;
+}
+
 struct refill_key {
 	const struct store_pair *source, *target; /* NULL: absent */
 	struct state_row row;
@@ -33,7 +41,8 @@ struct refill_key {
 	bool shows_open_write; /* the target has the result of an open intent */
 	bool was_deleted;      /* by an application, says the list of deletes */
 	bool is_emptied;       /* the refill has deleted its last child */
-	bool is_held; /* its delete waits, because the source lost it */
+	bool is_held;  /* its delete waits, because the source lost it */
+	bool is_newer; /* at the target, says the list of differences */
 	bool is_quarantined;
 	bool is_parent; /* a znode with mirrored keys below it */
 	bool lacks_acl; /* the source must get its ACL back */

@@ -3,6 +3,7 @@
 #include "agent/context/dropped.h"
 #include "agent/cutover/refill/refill_int.h"
 #include "agent/read/switch/rescue.h"
+#include "agent/route/health.h"
 #include "agent/rules/advice/store_label.h"
 #include "agent/write/reverse.h"
 #include "conf/suggest.h"
@@ -71,15 +72,18 @@ static struct refill *new_refill(struct agent_route *r,
 	const char *source = agent_uri(r, AGENT_SOURCE);
 	const char *target = agent_uri(r, AGENT_TARGET);
 	struct refill *f = kv_calloc(1, sizeof *f);
+	enum wait_reason reason;
 	struct route_status st;
 
 	agent_status(r, &st);
+	reason = route_wait_reason(&st);
 	list_init(&f->link);
 	f->agent = r->agent;
 	f->live = r;
 	conf_route_copy(&r->conf, &f->conf);
 	f->policy = (struct refill_policy){
-	    .only_held = st.held_for == WAIT_DELETES_HELD,
+	    .only_held = reason == WAIT_DELETES_HELD,
+	    .only_newer = reason == WAIT_TARGET_IS_NEWER,
 	    .deletes_all = o->deletes_all,
 	    .trusts_target = env->pair.active && !env_has_new_target(env),
 	    .shares_target = env->pair.active || env->shared.n_others > 0,
@@ -97,20 +101,21 @@ static struct refill *new_refill(struct agent_route *r,
 	    .labels[AGENT_SOURCE] = store_label(source, target),
 	    .labels[AGENT_TARGET] = store_label(target, source),
 	    .order = *o,
-	    .cause = st.held_for,
+	    .cause = reason,
 	    .began_ms = sched_wall(agent_sched(r->agent)),
 	    .total = st.keys,
 	    .is_redundant = refill_is_redundant(r),
 	    .undoes_switch = st.source_fill == FILL_YES,
 	    .misses_earlier_deletes = st.held_for == WAIT_DELETES_HELD &&
 				      refill_misses_earlier_deletes(r),
-	    .quarantined = f->policy.only_held ? 0 : st.quarantine,
+	    .quarantined = refill_is_partial(&f->policy) ? 0 : st.quarantine,
 	    .replaced = st.hold_saved,
 	    .drops_leases = r->conf.leases == CONF_LEASES_DROP &&
 			    store_has_leases(r->source),
 	    .lacks_flags = dropped_lacks_flags(r->source)};
 	if (!o->dry_run && !f->policy.only_held) {
-		f->st.saved_file = name_saved_file(r, st.hold);
+		f->st.saved_file = name_saved_file(
+		    r, f->policy.only_newer ? st.health.since_ms : st.hold);
 	}
 	return f;
 }

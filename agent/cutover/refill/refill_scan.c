@@ -169,7 +169,7 @@ static void open_merge(struct refill *f)
 void refill_begin_deletes(struct refill *f)
 {
 	reset_findings(f);
-	if (!f->st.order.dry_run && !f->policy.only_held) {
+	if (!f->st.order.dry_run && !refill_is_partial(&f->policy)) {
 		/* An earlier attempt may have ended between two rounds. */
 		f->scan.needs_round = f->emptied.n > 0;
 		open_merge(f);

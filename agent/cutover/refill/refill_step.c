@@ -143,8 +143,9 @@ static void check_cause(struct refill *f)
 {
 	const struct state_doubt *doubt =
 	    &route_env_of(f->live->route)->pos.cp.doubt;
-	bool is_same = f->policy.only_held ? doubt->cause == STATE_DOUBT_NONE
-					   : doubt_is_of_source(doubt);
+	bool is_same = refill_is_partial(&f->policy)
+			   ? doubt->cause == STATE_DOUBT_NONE
+			   : doubt_is_of_source(doubt);
 	struct kv_err err = {0};
 
 	if (f->st.step < REFILL_STEP_FOLLOW && !is_same) {

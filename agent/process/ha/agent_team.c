@@ -36,12 +36,8 @@ static bool has_trouble(const struct route_status *st)
 	       st->outage.course != OUTAGE_RECOVERS;
 }
 
-/* A verify is a full comparison, too. */
 static bool is_steady(const struct route_status *st)
 {
-	if (st->verify.began_ms != 0 && !st->verify.awaits_turn) {
-		return false;
-	}
 	if (st->phase == ROUTE_PAUSED) {
 		return true;
 	}

@@ -11,9 +11,9 @@
 #include "agent/read/sample.h"
 #include "agent/route/identity/fingerprint.h"
 #include "agent/rules/identity/identity.h"
+#include "agent/upkeep/compare/quick_check.h"
 #include "agent/upkeep/known.h"
 #include "agent/upkeep/status/lag.h"
-#include "agent/upkeep/target_sample.h"
 
 #define PAUSE_MS 300 /* between two rounds, at least */
 /* A status in the journal that is younger is proof enough for a look. */
@@ -31,7 +31,8 @@ struct leader_progress {
 	uint64_t next_ms;	  /* of the next round */
 	char why[KV_ERR_TEXT_MAX];
 	enum { FOUND_NOTHING, FOUND_WORK, FOUND_ERROR } found;
-	uint64_t looked_ms; /* as proven_ms, but perhaps without a sample */
+	uint64_t
+	    looked_ms; /* as proven_ms, but perhaps without a quick check */
 	uint64_t saved_ms, known_ms; /* see lag_proof */
 	bool is_look;		     /* this round; see leader_progress_look */
 	bool looker_waits;
@@ -61,11 +62,11 @@ struct leader_progress {
 	struct sample witnesses; /* their keys at the source */
 	struct kv_err err;
 
-	/* As much of a route as `known`, `sample` and `check` need. */
+	/* As much of a route as `known`, `quick` and `check` need. */
 	struct route_env env;
 	struct upkeep upkeep;
 	struct known known;
-	struct target_sample sample;
+	struct quick_check quick;
 	struct key_check check;
 };
 
@@ -395,7 +396,7 @@ static void refreshed_cb(struct lead_read *q)
 	    kv_container_of(q, struct leader_progress, read);
 
 	(void)scope_end(&p->request);
-	target_sample_go_on(&p->sample, &q->err);
+	quick_check_go_on(&p->quick, &q->err);
 }
 
 static void refresh(void *ctx)
@@ -407,14 +408,14 @@ static void refresh(void *ctx)
 	lead_read(agent_lead(p->r), &p->read);
 }
 
-static void sample_done(void *ctx)
+static void quick_check_done(void *ctx)
 {
 	struct leader_progress *p = ctx;
 
-	if (!goes_on(p, &p->sample.err)) {
+	if (!goes_on(p, &p->quick.err)) {
 		return;
 	}
-	if (p->sample.verdict != DAMAGE_NONE) {
+	if (p->quick.verdict != QUICK_INTACT) {
 		end_round(p, "keys at the target are missing or outdated, and "
 			     "the leader has not compared them yet");
 		return;
@@ -432,14 +433,14 @@ static void fill_env(struct leader_progress *p)
 	p->env.shared.n_others = env->shared.n_others;
 }
 
-static void take_sample(struct leader_progress *p)
+static void start_quick_check(struct leader_progress *p)
 {
-	p->sample = (struct target_sample){.env = &p->env,
-					   .scope = &p->scope,
-					   .refresh = refresh,
-					   .done = sample_done,
-					   .ctx = p};
-	target_sample_start(&p->sample);
+	p->quick = (struct quick_check){.env = &p->env,
+					.scope = &p->scope,
+					.refresh = refresh,
+					.done = quick_check_done,
+					.ctx = p};
+	quick_check_start(&p->quick);
 }
 
 /* ---- the journal ---- */
@@ -536,7 +537,7 @@ static void saved_done(void *ctx)
 	}
 	fill_env(p);
 	if (!p->is_look) {
-		take_sample(p);
+		start_quick_check(p);
 	} else if (has_recent_status(p)) {
 		end_round(p, behind);
 		p->found = FOUND_NOTHING;

@@ -2,7 +2,7 @@
  * `wait`.
  *
  * The leader checks its target only once a minute, so each round first compares
- * a sample of keys with the journal's ledger (upkeep/target_sample.h). It then
+ * a few keys with the journal's ledger (upkeep/compare/quick_check.h). It then
  * reads the newest keys at the source, which may have been restored.
  *
  * A leader writes few segments, so its checkpoint there may be old although
@@ -34,9 +34,9 @@ struct leader_progress_looker {
 
 void leader_progress_add_looker(struct agent_route *r,
 				const struct leader_progress_looker *looker);
-/* A round that takes no sample, and asks no store if the journal has a recent
- * status. `looked` is called later, when this round or the one that is under
- * way has ended. */
+/* A round that does not check the target, and asks no store if the journal has
+ * a recent status. `looked` is called later, when this round or the one that is
+ * under way has ended. */
 void leader_progress_look(struct agent_route *r, bool reads_journal);
 /* What the rounds so far have found. */
 void leader_progress_result(const struct agent_route *r, struct lag_proof *out);

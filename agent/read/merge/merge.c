@@ -290,7 +290,6 @@ static void free_merge(struct merge *m)
 	excluded_copies_free(&m->excluded);
 	sorter_free(m->source.sorter);
 	merge_key_free(&m->ledger.after);
-	merge_key_free(&m->ledger.dir);
 	merge_key_free(&m->passed);
 	arena_free(&m->ledger.page.arena);
 	arena_free(&m->ledger.ahead.arena);
@@ -377,6 +376,7 @@ struct merge *merge_open(const struct merge_params *p)
 	m->source.m = m;
 	m->source.store = p->source;
 	m->source.epoch = p->source_epoch;
+	m->source.read_at = p->source_at;
 	m->target.m = m;
 	m->target.store = p->target;
 	m->target.last_fetched = p->target == NULL;
@@ -384,10 +384,6 @@ struct merge *merge_open(const struct merge_params *p)
 	m->is_prefix_due = merge_wants_prefix(p);
 	m->task.run = task_run;
 	pace_start(&m->pace, sched_now(p->sched));
-	if (p->dir.n > 0) {
-		PRE(p->target == NULL);
-		merge_ledger_enter_dir(m);
-	}
 	if (p->after.n > 0) {
 		merge_key_set(&m->source.after, p->after);
 		merge_key_set(&m->target.after, p->after);

@@ -81,7 +81,7 @@ static inline bool merge_is_mirrored(const struct merge_item *item)
 
 /* Merges of one route that may run at the same time sort in different tables.
  */
-enum merge_user { MERGE_FOR_ROUTE, MERGE_FOR_REFILL, MERGE_FOR_AUDIT };
+enum merge_user { MERGE_FOR_ROUTE, MERGE_FOR_REFILL, MERGE_FOR_ROUND };
 
 struct merge_params {
 	struct sched *sched;
@@ -107,12 +107,11 @@ struct merge_params {
 	/* Read each page of the source as it is by then, not all as of the
 	 * index of the first one: for a merge that takes long. */
 	bool source_now;
+	/* Without that: read the source as of this index, if it can. 0: now. */
+	uint64_t source_at;
 	/* Begin after this key of the target; empty: at the start. It is
 	 * copied. */
 	struct slice after;
-	/* Without a target: read only what is below this key of the source,
-	 * which must have a name at the target. It stays the caller's. */
-	struct slice dir;
 	/* Report a value at the target's prefix that is no key of the route. */
 	bool shows_foreign_prefix;
 	bool ends_with_source; /* report nothing after the source's last key */
@@ -182,10 +181,9 @@ struct merge_progress {
 	uint64_t total;	 /* about; 0: not known */
 	uint64_t keys_per_s;
 	uint64_t merged; /* as `keys`, but sorting a key does not count */
-	/* What the source has sent: keys and contents, and the keys alone. */
-	uint64_t bytes, key_bytes;
-	uint64_t
-	    skipped; /* znodes that are no keys, but count in those bytes */
+	uint64_t bytes;	 /* what the source has sent: keys and contents */
+	/* About what it takes to list these keys again at both stores. */
+	uint64_t wire_bytes;
 };
 void merge_progress(const struct merge *m, struct merge_progress *out);
 /* The time left in seconds, at least 1; 0: not known. */

@@ -66,7 +66,6 @@ struct ledger {
 	bool has_ahead;
 	size_t pos;
 	struct key_buf after;
-	struct key_buf dir; /* empty, or all keys begin with it */
 };
 
 /* A key of the source that cannot be read, while keys below it can still
@@ -101,7 +100,7 @@ struct merge {
 	struct excluded_copies excluded;
 	/* See merge_progress.c. */
 	struct scan_tally tally; /* of the pages up to source.page */
-	uint64_t bytes, key_bytes, skipped;
+	uint64_t bytes, wire_bytes;
 	struct pace pace;
 	void (*closed)(void *ctx);
 	void *closed_ctx;
@@ -169,8 +168,6 @@ bool merge_is_hidden(struct merge *m, struct slice key);
 void merge_hidden_free(struct merge *m);
 
 /* merge_ledger.c */
-/* Limits the rows to those below merge_params.dir. */
-void merge_ledger_enter_dir(struct merge *m);
 /* Is the next row known, or the end? */
 bool merge_ledger_ready(struct merge *m);
 /* The next row; NULL: none is left, or the merge has no ledger. */

@@ -15,33 +15,6 @@ static void ledger_work(struct worker_job *job)
 	    &l->ahead.arena, &l->ahead.rows, &l->ahead.n, &l->err);
 }
 
-void merge_ledger_enter_dir(struct merge *m)
-{
-	struct slice dir;
-	uint8_t *begin;
-	int rv =
-	    mapping_to_target(m->p.mapping, m->p.dir, &m->scratch, &dir, NULL);
-
-	PRE(rv == KV_OK);
-	begin = arena_alloc(&m->scratch, dir.n + 1);
-	memcpy(begin, dir.p, dir.n);
-	begin[dir.n] = '/';
-	merge_key_set(&m->ledger.dir, slice_of(begin, dir.n + 1));
-	merge_key_set(&m->ledger.after, merge_key_get(&m->ledger.dir));
-}
-
-/* Drops the rows that come after the directory, so the page is the last. */
-static void trim_to_dir(struct ledger *l)
-{
-	struct rows *page = &l->ahead;
-
-	while (l->dir.n > 0 && page->n > 0 &&
-	       !slice_starts(page->rows[page->n - 1].key,
-			     merge_key_get(&l->dir))) {
-		page->n--;
-	}
-}
-
 static void ledger_done(struct worker_job *job)
 {
 	struct ledger *l = kv_container_of(job, struct ledger, job);
@@ -49,7 +22,6 @@ static void ledger_done(struct worker_job *job)
 
 	l->busy = false;
 	if (l->err.status == KV_OK) {
-		trim_to_dir(l);
 		if (l->ahead.n > 0) {
 			merge_key_set(&l->after,
 				      l->ahead.rows[l->ahead.n - 1].key);

@@ -11,7 +11,7 @@
 
 bool merge_wants_prefix(const struct merge_params *p)
 {
-	if (p->after.n > 0 || p->dir.n > 0) {
+	if (p->after.n > 0) {
 		return false;
 	}
 	return p->conf->prefix_value == CONF_PREFIX_VALUE_AUTO &&

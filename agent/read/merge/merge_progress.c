@@ -34,8 +34,7 @@ void merge_progress(const struct merge *m, struct merge_progress *out)
 	}
 	out->passed = m->count;
 	out->bytes = m->bytes;
-	out->skipped = m->skipped;
-	out->key_bytes = m->key_bytes;
+	out->wire_bytes = m->wire_bytes;
 	out->keys_per_s = pace_get(&m->pace, sched_now(m->p.sched), out->keys);
 }
 

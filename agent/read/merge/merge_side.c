@@ -39,16 +39,32 @@ static int check_page(struct side *s, const struct kv_err *err,
 	return KV_OK;
 }
 
+/* About how many bytes the page takes on the wire, in both directions, if its
+ * values are read only where versions do not tell enough. Consul sends JSON
+ * with values in Base64, and ZooKeeper needs a request and a Stat for each
+ * znode. */
+static uint64_t wire_bytes(const struct side *s, const struct store_page *page)
+{
+	uint64_t prefix = store_uri(s->store)->prefix_n;
+	uint64_t bytes = 0;
+
+	if (!store_capabilities(s->store)->names_tell_versions) {
+		bytes = (paced_page_bytes(page) + page->skipped.bytes) * 4 / 3;
+		return bytes +
+		       (page->n + page->skipped.znodes) * (prefix + 150);
+	}
+	for (size_t i = 0; i < page->n; i++) {
+		bytes += prefix + page->pairs[i].key.n + 30;
+	}
+	return bytes;
+}
+
 static void show_source_page(void *side, const struct store_page *page)
 {
 	struct merge *m = ((struct side *)side)->m;
 
-	m->skipped += page->skipped.znodes;
 	m->bytes += paced_page_bytes(page) + page->skipped.bytes;
-	m->key_bytes += page->skipped.name_bytes;
-	for (size_t i = 0; i < page->n; i++) {
-		m->key_bytes += page->pairs[i].key.n;
-	}
+	m->wire_bytes += wire_bytes(side, page);
 	if (m->p.source_page != NULL && !m->closing) {
 		m->p.source_page(m->p.ctx, page);
 	}
@@ -71,7 +87,9 @@ static void keep_page(struct side *s, struct store_page *page)
 	if (page->n > 0 && s->sorter == NULL) {
 		merge_key_set(&s->after, paging_after(page));
 	}
-	if (s == &s->m->source && s->sorter == NULL) {
+	if (s == &s->m->target) {
+		s->m->wire_bytes += wire_bytes(s, page);
+	} else if (s->sorter == NULL) {
 		show_source_page(s, page);
 	}
 	PRE(s->ahead == NULL);
@@ -140,7 +158,6 @@ static void fetch_page(struct side *s)
 		return;
 	}
 	memset(&s->scan, 0, sizeof s->scan);
-	s->scan.req.dir = s->m->p.dir;
 	s->scan.req.after = merge_key_get(&s->after);
 	s->scan.req.max_bytes = MERGE_PAGE_BYTES;
 	s->scan.req.spare_values = s->m->p.skip_values;
@@ -281,7 +298,6 @@ struct sorter *merge_open_sorter(struct merge *m)
 				  .state = m->p.state,
 				  .route = sort_table(&m->p),
 				  .epoch = m->p.source_epoch,
-				  .dir = m->p.dir,
 				  .after = merge_key_get(&m->source.after),
 				  .page_bytes = MERGE_PAGE_BYTES,
 				  .count = m->p.count,

@@ -253,7 +253,6 @@ static void scan_cb(struct store_scan *req)
 static void scan_next(struct sorter *s)
 {
 	memset(&s->scan, 0, sizeof s->scan);
-	s->scan.req.dir = s->p.dir;
 	s->scan.req.after = s->after;
 	s->scan.req.max_bytes = s->p.page_bytes;
 	s->scan.req.at = s->read_at;

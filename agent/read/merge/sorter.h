@@ -25,7 +25,6 @@ struct sorter_params {
 	struct state *state;
 	int64_t route;
 	const uint64_t *epoch; /* see merge_params.source_epoch */
-	struct slice dir;      /* see merge_params.dir */
 	struct slice after; /* return what comes after this key of the target;
 			       stays the caller's */
 	size_t page_bytes;

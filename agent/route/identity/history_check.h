@@ -15,14 +15,9 @@
  *     HISTORY_SAME      neither
  *
  * After a gap, that is not enough for the source: its newest keys may be
- * heartbeats. Its history is proven if
- *
- *   ZooKeeper      a server has run without a break since before the gap
- *   etcd, SQLite   keys of all ages were, at the checkpoint, as the ledger has
- *                  them; deleted keys were gone, and the source knows of
- *                  the last delete
- *
- * Otherwise it `is_unproven`, and the route lists all keys (route_audit.c).
+ * heartbeats. Unless a ZooKeeper server has run without a break since before
+ * the gap, it `needs_proof`, and the route lists all keys (route_audit.c). It
+ * `is_unproven` if it cannot even show them as they were at the checkpoint.
  *
  * The ledger lacks the changes that still wait for the target. These have a
  * check of their own (undone_check.h).
@@ -52,10 +47,6 @@ struct history_check {
 	bool is_from_journal;
 	struct state_row *rows, *written;
 	size_t n, n_written;
-	struct state_row *older; /* see state_ledger_ages() */
-	size_t n_older;
-	struct state_row deleted[STATE_DELETED_AGES];
-	size_t n_deleted;
 	struct sample read[2]; /* source, target */
 	unsigned pending;      /* outstanding ones of `read` */
 	bool defers_values;
@@ -77,10 +68,6 @@ struct history_check {
 	bool newest_matches;
 	bool looks_familiar; /* one matches, or each has a later change */
 
-	/* [in] Set before history_check_start, for one check: a key of the
-	 * ledger was missing at the target. Any other missing key then makes
-	 * the target doubted. */
-	bool strict;
 	/* [in] 0, or the source's greatest index when the watch saw it go back.
 	 * One write can hide that, so it is kept until a check has a verdict.
 	 */

@@ -10,11 +10,13 @@
 	X(PAUSED, paused) \
 	X(DELETES_HELD, deletes_held) \
 	X(TARGET_WENT_BACK, target_went_back) \
+	X(LEDGER_LOST, ledger_lost) \
 	X(SOURCE_WENT_BACK, source_went_back) \
 	X(SOURCE_REJOINED, source_rejoined) \
 	X(MAYBE_OLD_STORE, maybe_old_store) \
 	X(CONFLICT, conflict) \
 	X(KEYS_DIFFER, keys_differ) \
+	X(TARGET_IS_NEWER, target_is_newer) \
 	X(OLD_STORE_CHANGED, old_store_changed) \
 	X(FAILED_OVER, failed_over) \
 	X(FORCED_FAILOVER, forced_failover) \
@@ -40,6 +42,12 @@ static inline bool wait_is_doubt(enum wait_reason reason)
 static inline bool wait_is_loss(enum wait_reason reason)
 {
 	return reason == WAIT_DELETES_HELD || reason == WAIT_SOURCE_WENT_BACK;
+}
+
+/* Can `refill` end it? */
+static inline bool wait_has_refill(enum wait_reason reason)
+{
+	return wait_is_loss(reason) || reason == WAIT_TARGET_IS_NEWER;
 }
 
 static inline enum wait_reason wait_after_failover(bool is_source_primary,

@@ -5,7 +5,7 @@
 
 static bool is_witness(enum row_side side, const struct state_row *row)
 {
-	if (row->kind == STATE_ROW_REVIVED) {
+	if (row == NULL || row->kind == STATE_ROW_REVIVED) {
 		return false;
 	}
 	if (side != ROW_AT_SOURCE) {

@@ -33,7 +33,8 @@ static inline enum row_side row_side_of_target(const struct store_caps *caps)
 	return caps->local_indexes ? ROW_AT_FOLDER : ROW_AT_TARGET;
 }
 
-/* `pair` is NULL if the store lacks the key. Its value is not needed. */
+/* `row` may be NULL, and `pair` is if the store lacks the key. Its value is not
+ * needed. */
 enum row_finding row_compare(enum row_side side, const struct state_row *row,
 			     const struct store_pair *pair);
 

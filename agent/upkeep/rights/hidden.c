@@ -157,7 +157,7 @@ static void hand_over_readable(struct hidden_keys *h)
 	}
 }
 
-/* The audit reads what is below them. */
+/* A round reads what is below them. */
 static void reveal_unlisted(struct hidden_keys *h)
 {
 	for (size_t i = h->filters->n_unlisted; i-- > 0;) {
@@ -169,7 +169,7 @@ static void reveal_unlisted(struct hidden_keys *h)
 		}
 		pair = named_find(&h->read, key);
 		if (pair == NULL || !pair->unreadable) {
-			revealed_add(&h->u->env->revealed, key, pair != NULL);
+			env_reveal(h->u->env, pair != NULL);
 			filter_log_drop_unlisted(h->filters, i);
 		}
 	}

@@ -58,7 +58,8 @@ void hidden_follow(struct hidden_keys *h, bool has_compared);
 /* Starts whatever is due. Call it at every step of the route. */
 void hidden_step(struct hidden_keys *h);
 /* The next round also asks whether the keys that do not fit the target still
- * exist. An audit does not see their deletes, since they may have no row. */
+ * exist. A comparison does not see their deletes, since they may have no row.
+ */
 void hidden_check_unfit(struct hidden_keys *h);
 /* Has each key been asked for since the route has resumed? Rights often change
  * together with a restart. */

@@ -50,6 +50,13 @@ bool turns_take(struct turns *t, struct turn *turn)
 	return turn->at == TURN_TAKEN;
 }
 
+void turns_promote(struct turns *t, struct turn *turn)
+{
+	PRE(turn->at == TURN_AWAITED);
+	list_remove(&turn->link);
+	list_push_front(&t->waiting, &turn->link);
+}
+
 void turns_force(struct turns *t, struct turn *turn)
 {
 	if (turn->at == TURN_AWAITED) {

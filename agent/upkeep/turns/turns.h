@@ -39,6 +39,8 @@ void turns_clear(struct turns *t);
 /* True: the turn is taken, now or before. False: it is awaited, and `begin` is
  * called later, on the loop. */
 bool turns_take(struct turns *t, struct turn *turn);
+/* An awaited turn is the next to be taken. */
+void turns_promote(struct turns *t, struct turn *turn);
 /* Takes the turn at once, even beyond `max`. `begin` is not called. */
 void turns_force(struct turns *t, struct turn *turn);
 /* Ends the turn, or the wait for it. Without effect if there is neither. */

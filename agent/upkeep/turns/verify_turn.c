@@ -7,6 +7,8 @@
 #define DOUBLINGS_MAX 7
 /* How often a verify that is past its time checks whether others wait. */
 #define LOOK_AGAIN_MS 1000
+/* Audits read only names, and delay their routes' writes. */
+#define AUDITS_MAX 32
 
 static uint64_t length_ms(const struct verify_turn *t)
 {
@@ -35,20 +37,41 @@ static void turn_begins(struct turn *turn)
 	t->granted(t->ctx);
 }
 
-bool verify_turn_take(struct verify_turn *t, bool is_requested)
+void verify_turns_init(struct verify_turns *all, struct sched *sched,
+		       unsigned max)
+{
+	for (size_t i = 0; i < VERIFY_QUEUES; i++) {
+		turns_init(&all->queues[i], sched, max);
+	}
+	turns_init(&all->audits, sched, AUDITS_MAX);
+}
+
+void verify_turns_clear(struct verify_turns *all)
+{
+	for (size_t i = 0; i < VERIFY_QUEUES; i++) {
+		turns_clear(&all->queues[i]);
+	}
+	turns_clear(&all->audits);
+}
+
+bool verify_turn_take(struct verify_turn *t, enum verify_queue kind,
+		      bool is_urgent)
 {
 	struct turns *queue;
 
 	if (t->all == NULL) {
 		return true;
 	}
-	queue = is_requested ? &t->all->requested : &t->all->scheduled;
+	queue = &t->all->queues[kind];
 	if (queue != t->queue) {
 		verify_turn_give_back(t);
 		t->queue = queue;
 	}
 	t->turn.begin = turn_begins;
 	if (!turns_take(queue, &t->turn)) {
+		if (is_urgent) {
+			turns_promote(queue, &t->turn);
+		}
 		return false;
 	}
 	t->began_ms = sched_now(t->scope->sched);

@@ -1,25 +1,27 @@
-/* verify_turn.h: the turn of a route's `verify`.
+/* verify_turn.h: the turn of a route's round (compare/verifier.h).
  *
- * Verifies have queues of their own, so they and other comparisons never wait
- * for each other. A verify can take days, and its store can stop answering. So
- * its turn is limited while others wait, and it continues in a later one. */
+ * Each kind of round has a queue of its own, so a person waits neither for the
+ * regular ones nor for a reconcile. A round can take days, and its store can
+ * stop answering. So its turn is limited while others wait, and it continues in
+ * a later one. */
 #ifndef KV_VERIFY_TURN_H
 #define KV_VERIFY_TURN_H
 
+#include "agent/upkeep/results.h"
 #include "agent/upkeep/turns/turns.h"
 #include "store/base/scope.h"
 
-/* There are two queues, so that a person does not wait for the daily round. */
+/* What the rounds of all routes share. */
 struct verify_turns {
-	struct turns scheduled, requested;
+	struct turns queues[VERIFY_QUEUES];
+	struct turns audits; /* the listings of routes that resume */
+	uint64_t demand;     /* bytes a second; see compare/schedule.h */
 };
 
-/* Audits (rights/audit.h) take turns in the same way, in queues of their own.
- */
-struct audit_turns {
-	struct verify_turns turns;
-	unsigned routes; /* that are audited */
-};
+/* At most `max` rounds of each kind run at once. */
+void verify_turns_init(struct verify_turns *all, struct sched *sched,
+		       unsigned max);
+void verify_turns_clear(struct verify_turns *all);
 
 /* Fill it with zeros, and set the first five members. */
 struct verify_turn {
@@ -37,8 +39,10 @@ struct verify_turn {
 	bool is_long_enough;
 };
 
-/* True: the turn begins. False: granted() is called later. */
-bool verify_turn_take(struct verify_turn *t, bool is_requested);
+/* True: the turn begins. False: granted() is called later. `is_urgent`: it
+ * goes before the others that wait. */
+bool verify_turn_take(struct verify_turn *t, enum verify_queue kind,
+		      bool is_urgent);
 /* Ends the turn, or the wait for it. */
 void verify_turn_give_back(struct verify_turn *t);
 /* The verify has saved a new place to continue from, or its result. */

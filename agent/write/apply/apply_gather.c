@@ -320,7 +320,8 @@ static void gather_item(struct apply *a, struct batch_item *it,
 					   .wall_ms = sched_wall(env->sched),
 					   .source_index = it->source_index,
 					   .why = delete_why_text(it->why),
-					   .kind = delete_why_kind(it->why)};
+					   .kind = delete_why_kind(it->why),
+					   .copy = it->removed};
 	}
 	if (it->conflict && it->report != CONFLICT_SAVED) {
 		gather_conflict(a, it, g, c);
@@ -388,7 +389,7 @@ static bool is_in_sight(const struct batch_item *it)
 }
 
 /* Gathers the keys that may have been hidden until now: see
- * context/keys/revealed.h. */
+ * struct env_revealed. */
 static void gather_revealed(struct apply *a)
 {
 	struct apply_save *s = a->save;

@@ -41,7 +41,7 @@ static int keep_position(const struct apply *a, struct apply_save *s,
 	return rv;
 }
 
-/* Finds the keys that the source has stopped hiding (context/keys/revealed.h).
+/* Finds the keys that the source has stopped hiding (struct env_revealed).
  * Only the quarantine shows that they were hidden, and the commit changes it.
  */
 static int find_revealed(const struct apply *a, struct apply_save *s,
@@ -167,8 +167,7 @@ static void note_saved(struct apply *a)
 	}
 	apply_shared_saved(a, &s->commit);
 	for (size_t i = 0; i < s->n_revealed; i++) {
-		revealed_add(&env->revealed, s->revealed[i].source_key,
-			     s->revealed[i].is_key);
+		env_reveal(env, s->revealed[i].is_key);
 	}
 	for (size_t i = 0; i < b->n; i++) {
 		const struct batch_item *it = &b->items[i];

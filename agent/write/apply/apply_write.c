@@ -63,7 +63,6 @@ static void op_done(struct apply *a, struct batch_item *it,
 {
 	count_written(a, it);
 	tries_note_done(it);
-	recent_writes_note(&a->env->history.recent, op);
 	/* Indexes of the target only grow. If this one is lower than one that
 	 * was seen before the write, the target was set back. One exception:
 	 * Consul writes nothing if the key has this value already. The key then

@@ -181,6 +181,8 @@ void batch_item_set_row(struct batch_item *it, enum state_row_kind kind,
 	it->row = (struct state_row){.key = it->key, .kind = kind};
 	if (state_row_is_ours(&before) && state_row_is_ours(&it->row)) {
 		it->row.acl = before.acl;
+	} else if (state_row_is_ours(&before)) {
+		it->removed = state_removed_of(&before);
 	}
 	if (target != NULL) {
 		it->row.version_a = target->version.a;

@@ -12,12 +12,13 @@
  */
 #include "agent/write/apply/by_row.h"
 
+#include "agent/context/lost_ledger.h"
 #include "agent/write/apply/decision_log.h"
 #include "agent/write/apply/open_writes.h"
 #include "agent/write/apply/unchecked.h"
+#include "agent/write/history.h"
 #include "agent/write/replaced/replaced.h"
 #include "agent/write/reverse.h"
-#include "agent/write/snapshot_day.h"
 #include "store/internal/backup.h"
 
 /* ---- conditions for any change ---- */
@@ -199,7 +200,7 @@ static bool needs_old_value(const struct route_env *env,
 	if (!it->is_delete && delete_came_with_loss(env, it->source_index)) {
 		return true; /* the source may have lost the old value */
 	}
-	return it->may_be_lost || snapshot_day_saves_all(env) ||
+	return it->may_be_lost || history_saves_all(env) ||
 	       !superseded_by_change(env_superseded(env), &it->row, change);
 }
 
@@ -214,8 +215,10 @@ static bool has_no_copy(const struct route_env *env KV_UNUSED,
 static bool may_delete_foreign(const struct route_env *env,
 			       const struct batch_item *it)
 {
+	bool is_held = lost_ledger_holds(env) && delete_is_inferred(it->why);
+
 	return has_no_copy(env, it) &&
-	       env->conf->delete_policy == CONF_DELETE_ALL;
+	       (is_held || env->conf->delete_policy == CONF_DELETE_ALL);
 }
 
 static bool is_skipped_without_copy(const struct route_env *env,

@@ -26,7 +26,8 @@ struct decide_read {
 	uint64_t target_at;
 	const struct state_row *row; /* the ledger's, or NULL */
 	struct acl_decision acl;
-	bool is_skipped; /* `source` is NULL because its lease leaves it out */
+	bool is_reported; /* a change of the source has led to the read */
+	bool is_skipped;  /* `source` is NULL because its lease leaves it out */
 };
 
 /* Have both ZooKeepers of a pair given this sequential name to a znode of their

@@ -405,7 +405,6 @@ static void skip_znode(struct scan *s, const struct zk_walk_node *n,
 
 	if (s->req->keys == NULL) {
 		skipped->znodes++;
-		skipped->name_bytes += name_bytes;
 		skipped->bytes += name_bytes + data_bytes;
 	}
 }

@@ -79,16 +79,16 @@ static struct fake_world *pick_store(struct sim *sim)
 	return p->target_hides ? &sim->target : NULL;
 }
 
-/* Once the route has audited the source, nothing is withheld any more. */
-static void note_audit(struct sim *sim)
+/* Once a round has listed the source, nothing is withheld any more. */
+static void note_round(struct sim *sim)
 {
 	const struct route *route = sim->agent.route;
 
 	if (sim->source.hidden.n > 0 || route == NULL ||
-	    route->auditor.began_ms <= sim->shown_ms) {
+	    route->verify.schedule.covered_ms <= sim->shown_ms) {
 		return;
 	}
-	if (route->auditor.pass.stage != AUDIT_IDLE ||
+	if (route->verify.stage != VERIFIER_RESTS ||
 	    sim->agent.status.phase != ROUTE_FOLLOWING ||
 	    sim->agent.status.looks_for_hidden) {
 		return;

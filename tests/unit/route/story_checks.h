@@ -123,6 +123,14 @@ static const struct state_lease *saved_lease(void)
 	return &lease;
 }
 
+/* How often the round has read its first suspect. */
+static unsigned suspects_reads(void)
+{
+	const struct suspects *s = &the_route()->verify.round.suspects;
+
+	return s->n == 0 ? 0 : s->list[0].reads;
+}
+
 static const char *why_deleted(const char *key)
 {
 	struct state_deleted deleted = {.why = NULL};
@@ -157,9 +165,13 @@ static const char *verify_value(const char *name)
 	route_status(the_route(), &st);
 	NUMBER("verify.missing", n[STATE_MISSING])
 	NUMBER("verify.extra", n[STATE_EXTRA])
-	NUMBER("verify.changed", n[STATE_CHANGED])
-	NUMBER("verify.found",
-	       n[STATE_MISSING] + n[STATE_EXTRA] + n[STATE_CHANGED])
+	NUMBER("verify.changed", n[STATE_CHANGED] + n[STATE_NEWER])
+	NUMBER("verify.newer", n[STATE_NEWER])
+	NUMBER("verify.found", state_count_differences(n))
+	FIELD(verify.repairs.keys)
+	FIELD(verify.repairs.n)
+	FIELD(verify.interval_ms)
+	FIELD(verify.is_overdue)
 	FIELD(verify.began_ms)
 	FIELD(verify.keys)
 	FIELD(verify.ended_ms)
@@ -265,8 +277,8 @@ static const char *value_of(const char *name)
 	NUMBER("state.intents", open_intents())
 	TEXT("state.lease", saved_lease()->id)
 	NUMBER("state.lease_ttl", saved_lease()->ttl_ms)
-	NUMBER("audit.began_ms", the_route()->auditor.began_ms)
-	NUMBER("audit.rounds", the_route()->auditor.pass.rounds)
+	NUMBER("round.began_ms", the_route()->verify.done.began_ms)
+	NUMBER("round.reads", suspects_reads())
 	NUMBER("source.index", PART(source)->index)
 	NUMBER("target.index", PART(target)->index)
 	NUMBER("target.held_writes", PART(target)->held_writes)

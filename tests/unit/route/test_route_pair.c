@@ -762,7 +762,7 @@ static void count_missed(void *count, const char *line, size_t n)
 }
 
 /* The route back drops the puts of the client that contests the key. */
-static void an_audit_passes_over_a_contested_key(void **state KV_UNUSED)
+static void a_round_passes_over_a_contested_key(void **state KV_UNUSED)
 {
 	struct lab *l = begin(&(struct lab_kind){.atomic = true, .pair = true});
 	struct fake_kind *target = &l->target.kind;
@@ -782,7 +782,7 @@ static void an_audit_passes_over_a_contested_key(void **state KV_UNUSED)
 	run_for(l, 130000);
 	log_set_sink(NULL, NULL);
 	assert_true(contested_has(&l->route->env.contested, slice_str("/hot")));
-	assert_true(l->back.route->auditor.began_ms > 0);
+	assert_true(l->back.route->verify.schedule.covered_ms > 50000);
 	assert_int_equal(missed, 0);
 	fake_contest_end(&l->target);
 	end(l);
@@ -808,7 +808,7 @@ int main(void)
 	    cmocka_unit_test(a_pause_keeps_how_far_the_source_was_read),
 	    cmocka_unit_test(a_new_watch_waits_for_the_last_pull),
 	    cmocka_unit_test(an_audit_finds_withheld_changes),
-	    cmocka_unit_test(an_audit_passes_over_a_contested_key),
+	    cmocka_unit_test(a_round_passes_over_a_contested_key),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

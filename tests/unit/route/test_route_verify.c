@@ -31,9 +31,9 @@ static struct world *begin_with(unsigned n, bool relists)
 static uint64_t found(const struct world *w)
 {
 	const struct route_status status = status_of(w);
-	const uint64_t *n = status.verify.n;
 
-	return n[STATE_MISSING] + n[STATE_EXTRA] + n[STATE_CHANGED];
+	return state_count_differences(status.verify.n) +
+	       status.verify.repairs.n;
 }
 
 /* Keys change, come and go all the time while one comparison follows the other,

@@ -22,8 +22,8 @@ static uint64_t time_turn(struct contest *c, uint64_t progress_s)
 	struct turn other = {0};
 	uint64_t began_ms = c->sched.now_ms;
 
-	assert_true(verify_turn_take(&c->turn, false));
-	assert_false(turns_take(&c->all.scheduled, &other));
+	assert_true(verify_turn_take(&c->turn, VERIFY_REGULAR, false));
+	assert_false(turns_take(&c->all.queues[VERIFY_REGULAR], &other));
 	if (progress_s > 0) {
 		c->sched.now_ms += progress_s * 1000;
 		verify_turn_note_progress(&c->turn, false);
@@ -32,7 +32,7 @@ static uint64_t time_turn(struct contest *c, uint64_t progress_s)
 	while (!c->has_expired) {
 		assert_true(sim_sched_step(&c->sched));
 	}
-	turns_give_back(&c->all.scheduled, &other);
+	turns_give_back(&c->all.queues[VERIFY_REGULAR], &other);
 	verify_turn_give_back(&c->turn);
 	return (c->sched.now_ms - began_ms) / 1000;
 }
@@ -45,7 +45,7 @@ static void a_turn_grows_until_it_is_of_use(void **state KV_UNUSED)
 
 	sim_sched_init(&c.sched, 1);
 	scope_init(&scope, &c.sched.base, &owner);
-	turns_init(&c.all.scheduled, &c.sched.base, 1);
+	turns_init(&c.all.queues[VERIFY_REGULAR], &c.sched.base, 1);
 	c.turn = (struct verify_turn){
 	    .all = &c.all, .scope = &scope, .expired = expired_cb, .ctx = &c};
 
@@ -59,7 +59,7 @@ static void a_turn_grows_until_it_is_of_use(void **state KV_UNUSED)
 	}
 	verify_turn_note_progress(&c.turn, true);
 	assert_int_equal(time_turn(&c, 1), 30);
-	turns_clear(&c.all.scheduled);
+	turns_clear(&c.all.queues[VERIFY_REGULAR]);
 }
 
 int main(void)

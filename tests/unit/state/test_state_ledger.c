@@ -1,6 +1,5 @@
 /* test_state_ledger.c: rows, the newest of them, intents; and a random run
  * beside a model. */
-#include "state/ledger/spaced.h"
 #include "tests/unit/state/test_state_world.h"
 
 static const struct slice none = {NULL, 0};
@@ -45,57 +44,6 @@ static void test_put_get_drop(void **state)
 	assert_true(world_row_eq(&got[4], &rows[2]));
 	OK(&w, state_ledger_count(w.st, w.route, &n, &w.err));
 	assert_int_equal(n, 2);
-	world_tear_down(&w);
-}
-
-/* A row's index is the number in its key. */
-static void put_numbered(struct world *w, unsigned from, unsigned to,
-			 enum state_row_kind kind, bool leased)
-{
-	for (unsigned i = from; i < to; i++) {
-		char key[16];
-		struct state_row row;
-
-		(void)snprintf(key, sizeof key, "/%04u", i);
-		row = world_row(key, kind, i);
-		row.leased = leased;
-		world_put(w, &row, 1);
-	}
-}
-
-static void expect_spaced(struct world *w, size_t n, size_t first, size_t step)
-{
-	struct state_row rows[STATE_SPACED];
-	struct arena arena = {0};
-	size_t found;
-
-	OK(w,
-	   state_ledger_spaced(w->st, w->route, &arena, rows, &found, &w->err));
-	assert_int_equal(found, n);
-	for (size_t i = 0; i < n; i++) {
-		assert_int_equal(rows[i].source_index, first + i * step);
-	}
-	arena_free(&arena);
-}
-
-static void test_spaced(void **state)
-{
-	struct world w;
-
-	(void)state;
-	world_begin(&w);
-	put_numbered(&w, 1, 20, STATE_ROW_OWNED, true);
-	put_numbered(&w, 20, 40, STATE_ROW_YIELDED, false);
-	expect_spaced(&w, 0, 0, 0);
-	put_numbered(&w, 100, 103, STATE_ROW_OWNED, false);
-	expect_spaced(&w, 3, 100, 1);
-	put_numbered(&w, 103, 260, STATE_ROW_OWNED, false);
-	expect_spaced(&w, 16, 105, 10);
-	/* A few writes cause no new pass, unless a picked key goes. */
-	put_numbered(&w, 99, 100, STATE_ROW_OWNED, false);
-	expect_spaced(&w, 16, 105, 10);
-	put_numbered(&w, 255, 256, STATE_ROW_GONE, false);
-	expect_spaced(&w, 16, 104, 10);
 	world_tear_down(&w);
 }
 
@@ -810,7 +758,6 @@ int main(void)
 	    cmocka_unit_test(test_pages_ascend_bytewise),
 	    cmocka_unit_test(test_long_keys),
 	    cmocka_unit_test(test_purge),
-	    cmocka_unit_test(test_spaced),
 	    cmocka_unit_test(test_newest),
 	    cmocka_unit_test(test_newest_after_many_deletes),
 	    cmocka_unit_test(test_newest_after_going_back),

@@ -81,12 +81,24 @@ static void test_deletes(void **state)
 {
 	static struct state_deleted many[STATE_DELETED_MAX - 1];
 	struct state_deleted d[] = {
-	    {slice_str("/a"), 5, 9, "reported by the source",
-	     STATE_DELETION_REPORTED},
-	    {slice_str("/b"), 6, 10, "absent at the source",
-	     STATE_DELETION_INFERRED},
-	    {slice_str("/a"), 7, 11, "absent at the source",
-	     STATE_DELETION_INFERRED},
+	    {slice_str("/a"),
+	     5,
+	     9,
+	     "reported by the source",
+	     STATE_DELETION_REPORTED,
+	     {}},
+	    {slice_str("/b"),
+	     6,
+	     10,
+	     "absent at the source",
+	     STATE_DELETION_INFERRED,
+	     {}},
+	    {slice_str("/a"),
+	     7,
+	     11,
+	     "absent at the source",
+	     STATE_DELETION_INFERRED,
+	     {3, 4, kv_hash(slice_str("value"))}},
 	};
 	struct state_commit c = {.deleted = d, .n_deleted = KV_COUNT(d)};
 	struct state_deleted found;
@@ -101,6 +113,7 @@ static void test_deletes(void **state)
 	assert_int_equal(found.wall_ms, 7);
 	assert_int_equal(found.source_index, 11);
 	assert_string_equal(found.why, "absent at the source");
+	assert_memory_equal(&found.copy, &d[2].copy, sizeof found.copy);
 	assert_false(why_of(&w, "/c", &found));
 	/* The newest ones stay. */
 	for (size_t i = 0; i < KV_COUNT(many); i++) {
@@ -115,41 +128,6 @@ static void test_deletes(void **state)
 	c.n_deleted = 1;
 	OK(&w, state_commit(w.st, &c, &w.err));
 	assert_false(why_of(&w, "/a", &found));
-	world_tear_down(&w);
-}
-
-static void test_sample_of_deletes(void **state)
-{
-	struct state_deleted d[] = {
-	    {slice_str("/eighth"), 1, 11, "", STATE_DELETION_REPORTED},
-	    {slice_str("/seventh"), 1, 12, "", STATE_DELETION_REPORTED},
-	    {slice_str("/sixth"), 1, 13, "", STATE_DELETION_REPORTED},
-	    {slice_str("/fifth"), 1, 14, "", STATE_DELETION_REPORTED},
-	    {slice_str("/inferred"), 1, 15, "absent at the source",
-	     STATE_DELETION_INFERRED},
-	    {slice_str("/third"), 1, 16, "", STATE_DELETION_REPORTED},
-	    {slice_str("/back"), 1, 17, "", STATE_DELETION_REPORTED},
-	    {slice_str("/newest"), 1, 18, "", STATE_DELETION_REPORTED},
-	};
-	struct state_row back = {.key = slice_str("/back"),
-				 .kind = STATE_ROW_OWNED,
-				 .source_index = 19};
-	struct state_commit c = {
-	    .deleted = d, .n_deleted = KV_COUNT(d), .rows = &back, .n_rows = 1};
-	struct state_row rows[STATE_DELETED_AGES];
-	struct world w;
-	size_t n;
-
-	(void)state;
-	world_begin(&w);
-	c.route = w.route;
-	OK(&w, state_commit(w.st, &c, &w.err));
-	OK(&w, state_deleted_ages(w.st, w.route, &w.arena, rows, &n, &w.err));
-	assert_int_equal(n, 2);
-	assert_true(slice_eq(rows[0].key, slice_str("/newest")));
-	assert_true(slice_eq(rows[1].key, slice_str("/eighth")));
-	assert_int_equal(rows[1].kind, STATE_ROW_GONE);
-	assert_int_equal(rows[1].source_index, 11);
 	world_tear_down(&w);
 }
 
@@ -689,7 +667,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_conflicts),
 	    cmocka_unit_test(test_deletes),
-	    cmocka_unit_test(test_sample_of_deletes),
 	    cmocka_unit_test(test_conflict_list_is_bounded),
 	    cmocka_unit_test(test_quarantine),
 	    cmocka_unit_test(test_foreign),

@@ -108,7 +108,12 @@ static void some_commit(struct world *w)
 	struct state_conflict conflict = {key,	n,    n & 1, true,
 					  hash, hash, n,     "won"};
 	struct state_deleted deleted = {
-	    key, n, n, "reported", (enum state_deletion)(n % STATE_DELETIONS)};
+	    key,
+	    n,
+	    n,
+	    "reported",
+	    (enum state_deletion)(n % STATE_DELETIONS),
+	    {n, n + 1, hash}};
 	struct state_quarantined q = {key,
 				      "why",
 				      (enum state_cause)(n % STATE_CAUSES),

@@ -67,7 +67,7 @@ static void the_list_has_the_latest_of_each_key(void **state)
 	compare(&w, &v, "d", "", "");
 	expect(&w, "bd", 1, 1, 0);
 	/* Without a part the list stays. */
-	v = (struct state_verify){.tried_ms = 8};
+	v = (struct state_verify){.ended_ms = 8};
 	OK(&w, state_verify_save(w.st, w.route, NULL, &v, &w.err));
 	world_tear_down(&w);
 }

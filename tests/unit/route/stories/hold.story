@@ -77,8 +77,8 @@ delete_at_once /old/000..001; settle
 # Without a restore, such a key is somebody else's.
 target put /old/001 theirs
 set reconciled 0; reconcile; until reconciled = 1; settle; expect foreign = 1
-target restore $backup; holds 1 20
+target restore $backup; holds 2 20
 expect held contains 'target was restored'
-expect foreign = 2 and counters.conflicts = 0
-stop; start; holds 1 20
-release; expect /old/000 = none and count:/old/ = 19 and /theirs = 1
+expect foreign = 1 and counters.conflicts = 0
+stop; start; holds 2 20
+release; expect count:/old/ = 18 and /theirs = 1

@@ -10,7 +10,7 @@ identities s t; start; settle; expect reconciled = 0
 == a newly identified store is doubted if no key is as the route left it
 identities '' ''; source put /a 1; source put /b 1; start; settle; stop
 target set identity t; target put /a x; target put /b x
-start; settle; expect reconciled = 1 and /a = 1
+start; settle; expect reconciled = 1; until verify.newer = 2
 
 == a target that loses its identity is doubted
 source put /a 1; start; settle; set reconciled 0

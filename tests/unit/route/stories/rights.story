@@ -70,27 +70,27 @@ step 7; source put /k10 3; wait 100
 
 == on a busy tree, a change that is on its way is not missed
 zookeeper_source; source put /k00..19 1; mirror
-repeat 1800 churn; settle; expect audit.began_ms > 180s
+repeat 1800 churn; settle; expect round.began_ms > 180s
 expect log:'did not report' = 0 and count:/k = 20; expect_calm
-let before = audit.began_ms; until audit.began_ms != $before; wait 1s
+let before = round.began_ms; until round.began_ms != $before; wait 1s
 withhold_put /app/a; expect /app/a = 1; wait 1m
 expect /app/a = 2 and log:'did not report' = 1
 
 # ZooKeeper's watch reports only the put if a znode is back when it is read.
 == nor is the delete of a lock that is taken again
 zookeeper_source; mirror; withhold delete /app/a
-until audit.rounds = 1; source put /app/a 2; wait 10s
+until round.reads = 1; source put /app/a 2; wait 10s
 expect log:'did not report' = 0 and /app/a = 2
 
 == an audit that finds nothing writes nothing
 zookeeper_source; mirror; let last = target.index
-let since = phase_since_ms; wait 10m; expect audit.began_ms > 10m
+let since = phase_since_ms; wait 10m; expect round.began_ms > 10m
 expect target.index = $last and phase_since_ms = $since; expect_calm
 
 == a large tree is audited less often
 zookeeper_source; source put /k000..999 1; mirror
-wait 4m; expect audit.began_ms = 0
-wait 1m; expect audit.began_ms > 0
+wait 4m; expect round.began_ms = 0
+wait 1m; expect round.began_ms > 0
 
 == new credentials cause an audit, however large the tree is
 zookeeper_source; source put /k000..999 1; mirror; withhold_put /app/new
@@ -98,7 +98,7 @@ source put /open 2; settle; set source_logins 1; source disconnect
 wait 10s; expect /app/new = 2; expect_calm
 
 == a source that reports every change is not audited
-lab relists; mirror; wait 10m; expect audit.began_ms = 0
+lab relists; mirror; wait 10m; expect round.began_ms = 0
 
 # ---- the source hides a subtree
 
