@@ -58,6 +58,8 @@ routes:
     #   owned  the keys that kvmirror wrote or adopted (default)
     #   never  none
     #   all    other clients' keys too
+    # Without this setting, a first copy that meets an earlier one asks you about
+    # the keys that only the target has.
     # delete: owned
 
     # Keys can go missing at the source without a reported delete. If more than
@@ -83,14 +85,16 @@ routes:
     #   all        live changes too
     limit: reconcile
 
-    # Compare both sides while the route follows, and report the differences.
-    # The comparison pauses while the route is more than 10 seconds behind.
+    # A running route compares both sides again and again, and repairs lost
+    # copies and missed changes. These settings adjust that.
     verify:
-      # How often. Default: only when you run `kvmirror ctl verify`.
+      # The longest time between two rounds, after which a round also reads all
+      # values. Default: 50s to a day, depending on the size of the tree.
       every: 24h
-      # Keys per second.
+      # Keys per second in regular and requested rounds.
       rate: 2000
-      # Whether to rewrite a key that differs.
+      # Whether to save and overwrite a newer value at the target, too. With
+      # `no`, the key is listed, and you decide.
       repair: no
 
     # Which keys to copy (default: all). The globs are matched against the key

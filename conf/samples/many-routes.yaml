@@ -11,18 +11,15 @@ routes:
   - name: config-east
     source: etcd://etcd.hq:2379/config
     target: etcd://etcd.east:2379/config
-    verify: {every: 24h}
 
   - name: config-west
     source: etcd://etcd.hq:2379/config
     target: etcd://etcd.west:2379/config
-    verify: {every: 24h}
 
   # A copy on disk that you can read with the sqlite3 program.
   - name: backup
     source: etcd://etcd.hq:2379/config
     target: sqlite:/var/backups/config.db
-    verify: {every: 24h}
     # Keep the copies of keys that were deleted, perhaps by accident.
     delete: never
 
@@ -30,11 +27,9 @@ routes:
   - name: team-a
     source: sqlite:/srv/team-a/kv.db
     target: etcd://etcd.hq:2379/teams/a
-    verify: {every: 24h}
     conflict: stop
 
   - name: team-b
     source: sqlite:/srv/team-b/kv.db
     target: etcd://etcd.hq:2379/teams/b
-    verify: {every: 24h}
     exclude: ["/tmp/**"]

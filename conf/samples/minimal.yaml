@@ -1,4 +1,4 @@
-# One route. It compares both sides once a day (`verify`).
+# One route.
 #
 #   kvmirror check minimal.yaml
 #   kvmirror run -c minimal.yaml
@@ -9,4 +9,3 @@ routes:
   - name: app
     source: etcd://127.0.0.1:2379/app
     target: sqlite:/var/lib/kvmirror/app.db
-    verify: {every: 24h}

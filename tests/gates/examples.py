@@ -48,8 +48,6 @@ def route_faults(text, is_persistent):
         is_backup = "target: sqlite:" in settings
         if is_persistent and not is_backup and "rollback: strict" not in settings:
             yield f"the route from {source[1]} lacks `rollback: strict`"
-        if not re.search(r"verify:[\s{]*(every: )?24h", settings):
-            yield f"the route from {source[1]} lacks a daily `verify`"
 
 
 def paste_faults(text):

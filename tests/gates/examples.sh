@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# People copy examples. Each route from a store has a daily `verify`. A route to a
-# standby has `rollback: strict` if its agent has a persistent disk.
+# People copy examples. A route to a standby has `rollback: strict` if its agent has
+# a persistent disk.
 # The manual's blocks have nothing that serves only a test, and replace no secret.
 EXAMPLES=$(dirname "${BASH_SOURCE[0]}")/examples.py
 
@@ -9,27 +9,28 @@ check() {
 	python3 "$EXAMPLES" "$1"
 }
 
+PRODUCTION=deploy/kubernetes/overlays/production/a.yaml
+VALUES=deploy/helm/kvmirror/values.yaml
+
 good() {
-	put "$1/conf/a.yaml" <<'END'
+	put "$1/$PRODUCTION" <<'END'
 routes:
   - name: folder
     source: dir:config
   - name: app
     source: etcd://a/app
 
-    verify:
-      # How often.
-      every: 24h
+    # Why.
+    rollback: strict
 END
-	sed 's/^./# &/' "$1/conf/a.yaml" | put "$1/deploy/values.yaml"
-	put "$1/deploy/kubernetes/a.yaml" <"$1/conf/a.yaml"
+	sed 's/^./# &/' "$1/$PRODUCTION" | put "$1/$VALUES"
+	sed /rollback/d "$1/$PRODUCTION" | put "$1/conf/a.yaml"
 }
-bad_commented_out() { sed -i 's/verify/# &/' "$1/conf/a.yaml"; }
-bad_no_verify() { sed -i /every/d "$1/conf/a.yaml"; }
-bad_other_route() { sed -i 's|dir:config|zk://a|' "$1/conf/a.yaml"; }
-bad_one_line() { echo '  - {name: b, source: "zk://a"}' >>"$1/conf/a.yaml"; }
-bad_in_comment() { sed -i /every/d "$1/deploy/values.yaml"; }
-bad_not_strict() { put "$1/deploy/kubernetes/overlays/production/a.yaml" <"$1/deploy/kubernetes/a.yaml"; }
+bad_commented_out() { sed -i 's/rollback/# &/' "$1/$PRODUCTION"; }
+bad_not_strict() { sed -i /rollback/d "$1/$PRODUCTION"; }
+bad_other_route() { sed -i 's|dir:config|zk://a|' "$1/$PRODUCTION"; }
+bad_one_line() { echo '  - {name: b, source: "zk://a"}' >>"$1/$PRODUCTION"; }
+bad_in_comment() { sed -i /rollback/d "$1/$VALUES"; }
 
 guide_with() { printf '```sh\n%s\n```\n' "$2" | put "$1/deploy/docs/a.md"; }
 bad_prompt() { guide_with "$1" '> routes:'; }

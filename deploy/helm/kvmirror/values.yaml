@@ -8,7 +8,6 @@ config:
   #    source: etcd://etcd-a:2379/app
   #    target: etcd://etcd-b:2379/app?user=mirror&password=file:/run/secrets/kvmirror/etcd
   #    rollback: strict
-  #    verify: {every: 24h}
 
 # We recommend 2, which needs `ha` in the configuration. The pods then run on different
 # nodes without a state volume, and one takes over within seconds if the other is lost.

@@ -7,6 +7,5 @@ routes:
     target: etcd://etcd-b:2379/app
     # With a state volume, use strict. The dev overlay has none, so each of its new
     # pods could wait for you.
-    verify: {every: 24h}
     # Copied locks would never expire after a failover. With skip, a cutover does
     # not wait for lock holders.

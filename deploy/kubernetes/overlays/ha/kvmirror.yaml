@@ -7,6 +7,5 @@ routes:
   - name: app
     source: etcd://etcd-a:2379/app
     target: etcd://etcd-b:2379/app
-    verify: {every: 24h}
     # Copied locks would never expire after a failover. With skip, a cutover does
     # not wait for lock holders.
