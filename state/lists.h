@@ -283,7 +283,7 @@ struct state_verified {
 	struct slice after, upto;
 	const struct state_difference *found;
 	size_t n;
-	bool is_routine; /* nothing is new, so a journal need not hurry */
+	bool is_routine; /* only the time is new, which no journal needs */
 };
 /* Saves *v, and in the same transaction what a part of the keys has shown.
  * `part` NULL: no key was compared. Updates v->n. */

@@ -145,7 +145,9 @@ int state_verify_save(struct state *st, int64_t route,
 	if (status != KV_OK) {
 		return status;
 	}
-	record_verify(st, route, part, v);
+	if (part == NULL || !part->is_routine) {
+		record_verify(st, route, part, v);
+	}
 	if (part != NULL) {
 		status = drop_part(st, route, part, n, err);
 	}

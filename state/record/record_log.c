@@ -29,9 +29,6 @@ static bool is_routine(const struct record_entry *e)
 {
 	const struct state_commit *c = &e->commit;
 
-	if (e->kind == RECORD_VERIFY) {
-		return e->verify.part.is_routine;
-	}
 	if (e->kind != RECORD_COMMIT || clears_a_list(c) ||
 	    c->n_conflicts + c->n_quarantine + c->n_foreign + c->n_hold > 0) {
 		return false;

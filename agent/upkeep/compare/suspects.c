@@ -119,7 +119,8 @@ static bool has_moved(const struct state_row *a, const struct state_row *b)
 }
 
 /* The row of a parked key lags behind the stream's position. The stream drops
- * the puts of a key that the reverse route contests, and rereads it later. */
+ * the puts of a key that the reverse route contests or doubts, and rereads it
+ * later. */
 static bool is_with_stream(const struct suspects *s, const struct suspect *x)
 {
 	const struct batch *park = s->u->stream->park.batch;
@@ -129,8 +130,11 @@ static bool is_with_stream(const struct suspects *s, const struct suspect *x)
 	if (parked != NULL && parked->relevance != ITEM_BLANK) {
 		return true;
 	}
-	return x->has_open_write || has_moved(&x->row, &x->state.row) ||
-	       reverse_has_contested(s->u->env, x->key);
+	if (x->has_open_write || has_moved(&x->row, &x->state.row)) {
+		return true;
+	}
+	return reverse_has_contested(s->u->env, x->key) ||
+	       reverse_doubts_target(s->u->env);
 }
 
 /* An absent key has no index, so it may have been created and deleted between
@@ -202,10 +206,27 @@ static void look_up_done(void *ctx)
 	s->n = n;
 }
 
+/* The stream has nothing to bring for a key whose source matches its row. */
+static bool needs_stream(const struct suspects *s)
+{
+	for (size_t i = s->n_sure; i < s->n; i++) {
+		const struct suspect *x = &s->list[i];
+
+		if (x->view.source.as != SEEN_READABLE ||
+		    x->row.kind != STATE_ROW_OWNED ||
+		    x->view.source.index != x->row.source_index) {
+			return true;
+		}
+	}
+	return false;
+}
+
 static bool has_passed(const struct suspects *s)
 {
-	return upkeep_has_passed(s->u, s->source_at) &&
-	       (s->peer == NULL || upkeep_has_passed(s->peer, s->target_at));
+	if (needs_stream(s) && !upkeep_has_passed(s->u, s->source_at)) {
+		return false;
+	}
+	return s->peer == NULL || upkeep_has_passed(s->peer, s->target_at);
 }
 
 static void look_up(struct suspects *s)

@@ -58,6 +58,13 @@ static void note_gap(struct verifier *v)
 	schedule_call(&v->schedule, now_ms(v), true);
 }
 
+/* Calls for the round that has to end before the route is fine again. */
+static void call_in_doubt(struct verifier *v)
+{
+	schedule_call(&v->schedule, now_ms(v), false);
+	v->doubted_call = v->schedule.calls;
+}
+
 /* The general reader has a watch on each znode, but none on those that were
  * hidden. The round begins after the new watch. */
 static void take_revealed(struct verifier *v)
@@ -70,7 +77,7 @@ static void take_revealed(struct verifier *v)
 	}
 	env->revealed = (struct env_revealed){};
 	v->checks_revealed = true;
-	schedule_call(&v->schedule, now_ms(v), false);
+	call_in_doubt(v);
 }
 
 static void take_news(struct verifier *v)
@@ -100,7 +107,8 @@ void verifier_doubt_target(struct verifier *v)
 {
 	v->doubts_target = true;
 	upkeep_want(v->u)->status_changed = true;
-	verifier_call(v);
+	call_in_doubt(v);
+	scope_wake(v->u->run);
 }
 
 bool verifier_is_called(const struct verifier *v)
@@ -203,7 +211,7 @@ static void handle_error(struct verifier *v)
 		     backoff_next(&v->backoff, sched_random(v->u->env->sched));
 	if (kv_err_has(&err, KV_TAG_WENT_BACK) || err.status == KV_DENIED) {
 		upkeep_want(v->u)->error = err;
-		schedule_call(&v->schedule, now_ms(v), false);
+		call_in_doubt(v);
 		v->checks_revealed |= kv_err_has(&err, KV_TAG_SOURCE);
 		v->doubts_target |= kv_err_has(&err, KV_TAG_TARGET);
 	} else if (class == KV_CLASS_RETRY || class == KV_CLASS_RESYNC) {

@@ -54,8 +54,9 @@ struct verifier {
 	struct verify_state state;
 	struct verifier_links links;
 	uint64_t intact_at; /* see round_params */
-	/* Why the route is not fine until the calls so far are answered. */
+	/* Why the route is not fine until this call is answered. */
 	bool doubts_target, checks_revealed;
+	uint64_t doubted_call;
 	/* What the state has yet to get. */
 	bool cancels, forgets, is_outdated;
 	uint64_t n_logged; /* differences, after the last round */

@@ -156,8 +156,6 @@ static void maybe_save_part(struct verifier *v)
 	 * would say that the stores were equal. */
 	row.is_outdated |=
 	    row.ended_ms != 0 && verify_state_differences(&v->state) > 0;
-	part.is_routine = !is_requested(v) && !v->done.has_values &&
-			  verify_state_differences(&v->state) > 0;
 	verify_state_save(&v->state, &row, &part, false);
 	v->saved_ms = now_ms(v);
 	set_listed_to(v, v->round.upto);
@@ -303,14 +301,14 @@ void verifier_round_count(struct verifier *v)
 	if (v->done.answers) {
 		v->intact_at = v->target_index;
 	}
-	if (schedule_is_called(&v->schedule)) {
-		return;
+	if (!schedule_is_called(&v->schedule)) {
+		history_set_unproven(v->u->env, false);
 	}
-	if (v->doubts_target || v->checks_revealed) {
+	if (v->schedule.answered >= v->doubted_call &&
+	    (v->doubts_target || v->checks_revealed)) {
+		v->doubts_target = v->checks_revealed = false;
 		upkeep_want(v->u)->status_changed = true;
 	}
-	v->doubts_target = v->checks_revealed = false;
-	history_set_unproven(v->u->env, false);
 }
 
 /* What else follows from a listing of a source that withholds changes. */

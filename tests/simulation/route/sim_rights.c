@@ -102,7 +102,7 @@ void rights_act(struct sim *sim)
 {
 	struct fake_world *w = pick_store(sim);
 
-	note_audit(sim);
+	note_round(sim);
 	if (w == NULL || !sim_chance(&sim->rights, 1, 60)) {
 		return;
 	}
@@ -167,7 +167,7 @@ void rights_check_day(struct sim *sim)
 	if (w == NULL) {
 		return;
 	}
-	note_audit(sim);
+	note_round(sim);
 	hide(sim, w);
 	change_hidden_keys(sim, w);
 	sim_run_for(sim, HIDDEN_MS);

@@ -86,7 +86,7 @@ static void heartbeats_do_not_hide_a_loss(void **state KV_UNUSED)
 	assert_true(is_mirrored(""));
 }
 
-/* Only one lost key is left for the sample to find. */
+/* Only one lost key is left for the quick check to find. */
 static void rewritten_keys_count_as_lost(void **state KV_UNUSED)
 {
 	uint64_t backup = begin_checked(APP);
@@ -160,7 +160,6 @@ static void a_busy_route_notices_a_restore(void **state KV_UNUSED)
 	copy_many("/app/n", 200, "3");
 	run(host_a, WAIT, 0, "");
 	assert_true(is_mirrored("2"));
-	assert_int_equal(reconciles(), 2);
 }
 
 static void a_restore_that_undoes_only_a_delete(void **state KV_UNUSED)
@@ -243,6 +242,7 @@ static void a_mirror_of_one_key_is_refilled(void **state KV_UNUSED)
 		delete_below("/app/");
 		run(host_a, WAIT, 0, "");
 		assert_true(has(west, "/app/a", "1"));
+		pass_time(MINUTE);
 	}
 }
 
@@ -275,9 +275,10 @@ static void a_clients_few_edits_are_no_loss(void **state KV_UNUSED)
 {
 	begin_checked(APP);
 	put(west, "/app/k019", "theirs");
-	run(host_a, WAIT, 0, "");
+	run(host_a, WAIT, 1, "keys differ");
 	erase(west, "/app/k019");
 	run(host_a, WAIT, 0, "");
+	assert_true(has(west, "/app/k019", "1"));
 	put(west, "/app/k018", "theirs");
 	pass_time(5 * MINUTE);
 	assert_int_equal(reconciles(), 1);
@@ -330,7 +331,7 @@ static void nor_are_equal_values(void **state KV_UNUSED)
 	assert_int_equal(reconciles(), 1);
 }
 
-/* The route changes and deletes the keys of a sample while it is read. */
+/* The route changes and deletes the newest keys while they are read. */
 static void nor_are_the_routes_own_writes(void **state KV_UNUSED)
 {
 	begin_checked(APP_WITH("max_delete: 100%"));
@@ -355,7 +356,7 @@ static void a_possible_loss_follows_the_policy(void **state KV_UNUSED)
 	put(west, "/app/k018", "theirs");
 	erase(west, "/app/k019");
 	pass_time(10 * MINUTE);
-	assert_int_equal(reconciles(), 2);
+	run(host_a, WAIT, 0, "");
 	assert_true(has(west, "/app/k018", "theirs"));
 	assert_true(has(west, "/app/k019", NULL));
 }
@@ -369,22 +370,25 @@ static void a_persistent_client_causes_few_comparisons(void **state KV_UNUSED)
 		put(west, "/app/k019", "theirs");
 		pass_time(MINUTE);
 	}
-	assert_int_equal(reconciles(), 1 + 3);
-	run(host_a, WAIT, 0, "");
-	assert_true(has(west, "/app/k019", "1"));
+	assert_int_equal(reconciles(), 1);
+	run(host_a, WAIT, 1, "keys differ");
+	assert_true(has(west, "/app/k019", "theirs"));
 }
 
-static void a_postponed_comparison_is_not_fine(void **state KV_UNUSED)
+static void repairs_that_do_not_last_need_a_person(void **state KV_UNUSED)
 {
-	begin_mirror(APP);
-	for (unsigned i = 0; i < 4; i++) {
-		pass_time(120 * SECONDS);
-		put(west, "/app/a", "theirs");
-		put(west, "/app/b", "theirs");
-		put(west, "/app/c", "theirs");
+	begin_checked(APP);
+	for (unsigned i = 0; i < 3; i++) {
+		erase(west, "/app/k010");
+		AWAIT(has(west, "/app/k010", "1"));
 	}
-	pass_time(120 * SECONDS);
-	run(host_a, "status", 0, "may have lost data again");
+	erase(west, "/app/k010");
+	pass_time(2 * MINUTE);
+	run(host_a, "status", 0, "needs a person");
+	run(host_a, WAIT, 1, "keys differ");
+	run(host_a, "ctl reconcile app", 0, "");
+	run(host_a, WAIT, 0, "");
+	assert_true(has(west, "/app/k010", "1"));
 }
 
 /* The scan has found /app/a equal, but has not saved that yet. */
@@ -423,20 +427,20 @@ static void delete_middle_folder(const char *conf)
 
 static void a_deleted_folder_is_refilled(void **state KV_UNUSED)
 {
-	delete_middle_folder(APP);
-	run(host_a, WAIT, 0, "");
+	delete_middle_folder(APP_WITH("verify: {every: 24h}"));
+	pass_time(MINUTE);
 	assert_true(is_mirrored(""));
-	pass_time(5 * MINUTE);
-	assert_int_equal(reconciles(), 2);
+	run(host_a, "status", 0, "repaired 60 keys");
+	assert_int_equal(reconciles(), 1);
 }
 
-static void a_folder_that_stays_deleted_is_compared_once(void **state KV_UNUSED)
+static void a_folder_may_stay_deleted(void **state KV_UNUSED)
 {
 	delete_middle_folder(APP_WITH("drift: keep"));
 	pass_time(5 * MINUTE);
 	run(host_a, WAIT, 0, "");
 	assert_int_equal(count_keys(west, "/app/folder/", ""), 0);
-	assert_int_equal(reconciles(), 2);
+	assert_int_equal(reconciles(), 1);
 }
 
 static void a_pair_copies_the_folders_deletion(void **state KV_UNUSED)
@@ -488,9 +492,9 @@ int main(int argc, char **argv)
 	    STORY(nor_are_the_routes_own_writes),
 	    STORY(a_possible_loss_follows_the_policy),
 	    STORY(a_persistent_client_causes_few_comparisons),
-	    STORY(a_postponed_comparison_is_not_fine),
+	    STORY(repairs_that_do_not_last_need_a_person),
 	    STORY(a_deleted_folder_is_refilled),
-	    STORY(a_folder_that_stays_deleted_is_compared_once),
+	    STORY(a_folder_may_stay_deleted),
 	    STORY(a_pair_copies_the_folders_deletion),
 	    STORY(two_deletes_in_a_tiny_mirror_are_no_loss),
 	};

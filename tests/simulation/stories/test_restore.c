@@ -147,9 +147,9 @@ static void a_route_that_follows_saves_and_copies(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", east);
 }
 
-/* The sample has /app/c in place of /app/b, which is about as old. In the new
- * history, `key` is written at the index of the lost change. */
-static void restore_past_the_sample(const char *key)
+/* In the new history, `key` is written at the index of the lost change, and the
+ * newest keys are as they were. */
+static void hide_restore(const char *key, bool has_gap)
 {
 	uint64_t backup;
 
@@ -159,31 +159,41 @@ static void restore_past_the_sample(const char *key)
 	put(east, "/app/c", "2");
 	beat(40);
 	settle();
-	fake_restore(east, backup, false);
+	if (has_gap) {
+		fake_restore(east, backup, false);
+	} else {
+		fake_rewind(east, backup);
+	}
 	put(east, key, "other");
 	put(east, "/app/c", "2");
 	beat(45);
-	settle();
 }
 
-static void verify_finds_what_the_sample_misses(void **state KV_UNUSED)
+static void the_listing_after_a_gap_finds_it(void **state KV_UNUSED)
 {
-	restore_past_the_sample("/cfg/a");
-	run(host_a, "ctl verify app", 0, "");
+	hide_restore("/cfg/a", true);
+	holds();
+}
+
+static void a_round_finds_it_without_a_gap(void **state KV_UNUSED)
+{
+	hide_restore("/cfg/a", false);
+	pass_time(60 * SECONDS);
 	holds();
 }
 
 static void a_reconcile_finds_it_too(void **state KV_UNUSED)
 {
-	restore_past_the_sample("/cfg/a");
+	hide_restore("/cfg/a", false);
 	run(host_a, "ctl reconcile app", 0, "");
+	pass_time(10 * SECONDS);
 	holds();
 }
 
 static void another_value_at_an_index_is_proof(void **state KV_UNUSED)
 {
-	restore_past_the_sample("/app/b");
-	run(host_a, "ctl verify app", 0, "");
+	hide_restore("/app/b", true);
+	pass_time(10 * SECONDS);
 	holds();
 }
 
@@ -218,7 +228,7 @@ static void a_pair_refills_its_restored_loser(void **state KV_UNUSED)
 	assert_int_equal(count_keys(disk, "", "after the restore"), 1);
 }
 
-/* The sample leaves out a key with an open write. */
+/* The check of the newest keys leaves out one with an open write. */
 static void a_read_by_name_finds_it(void **state KV_UNUSED)
 {
 	uint64_t backup;
@@ -422,28 +432,28 @@ static void use_locks(unsigned n)
 	}
 }
 
-static unsigned listings;
+static unsigned reconciles;
 
-static void count_listing(void *ctx, const char *line, size_t n)
+static void count_reconcile(void *ctx, const char *line, size_t n)
 {
-	static const char text[] = "no key of the source went back";
+	static const char text[] = "\"msg\":\"reconcile\"";
 
-	listings += memmem(line, n, text, strlen(text)) != NULL;
+	reconciles += memmem(line, n, text, strlen(text)) != NULL;
 	trace_log(ctx, line, n);
 }
 
-static void restarts_without_a_listing(void)
+static void resumes_at_a_restart(void)
 {
 	kill_agent(host_a);
-	listings = 0;
+	reconciles = 0;
 	log_set_level(LOG_LEVEL_INFO);
-	log_set_sink(count_listing, NULL);
+	log_set_sink(count_reconcile, NULL);
 	start_agent(host_a);
 	settle();
-	assert_int_equal(listings, 0);
+	assert_int_equal(reconciles, 0);
 }
 
-/* The sample has only the locks, which are gone in both histories. */
+/* The newest keys are locks, which are gone in both histories. */
 static void later_locks_do_not_hide_a_lost_delete(void **state KV_UNUSED)
 {
 	uint64_t backup;
@@ -455,16 +465,16 @@ static void later_locks_do_not_hide_a_lost_delete(void **state KV_UNUSED)
 	restore_quietly(backup);
 	assert_true(has(west, "/app/a", "1"));
 	use_locks(1);
-	restarts_without_a_listing();
+	resumes_at_a_restart();
 }
 
 static void a_restore_that_was_handled_is_no_sign(void **state KV_UNUSED)
 {
 	delete_and_restore(false);
-	restarts_without_a_listing();
+	resumes_at_a_restart();
 	reload(host_a, APP_WITH("exclude: [/a]"));
 	settle();
-	restarts_without_a_listing();
+	resumes_at_a_restart();
 }
 
 static void ordinary_deletes_are_no_sign(void **state KV_UNUSED)
@@ -475,7 +485,7 @@ static void ordinary_deletes_are_no_sign(void **state KV_UNUSED)
 	put(east, "/app/a", "leased^");
 	settle();
 	assert_true(has(west, "/app/a", NULL));
-	restarts_without_a_listing();
+	resumes_at_a_restart();
 }
 
 static void an_emptied_etcd_is_restored(void **state KV_UNUSED)
@@ -515,7 +525,8 @@ int main(int argc, char **argv)
 	    STORY(consul_is_restored_without_a_gap),
 	    STORY(the_verdict_outlasts_its_witness),
 	    STORY(a_route_that_follows_saves_and_copies),
-	    STORY(verify_finds_what_the_sample_misses),
+	    STORY(the_listing_after_a_gap_finds_it),
+	    STORY(a_round_finds_it_without_a_gap),
 	    STORY(a_reconcile_finds_it_too),
 	    STORY(another_value_at_an_index_is_proof),
 	    STORY(a_pair_holds_if_its_winner_is_restored),

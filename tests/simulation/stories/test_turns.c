@@ -12,8 +12,7 @@
 	    ROUTE("r2", settings) ROUTE("r3", settings)
 /* Gives the routes r0 to r3 these settings, and `app` its own. */
 #define FIVE(settings, app) FOUR(settings) ROUTE("app", app)
-#define DAILY ", verify: {every: 24h}"
-#define SLOW ", verify: {every: 24h, rate: 1}"
+#define SLOW ", verify: {rate: 1}"
 #define WAITS "verify: waiting for its turn"
 #define APP_IS_EQUAL "app: compared 3 keys; no differences.\n"
 
@@ -81,21 +80,26 @@ static void stop_agent(void)
 
 /* ---- verify ---- */
 
+static void ask_five(void)
+{
+	run_four("ctl verify", "");
+	run(host_a, "ctl verify app", 0, "");
+	pass_time(SECONDS);
+	run(host_a, "status app", 0, WAITS);
+}
+
 static void begin_with_app_waiting(void)
 {
 	begin_five(FIVE(SLOW, ""), 60);
-	change_to(FIVE(SLOW, DAILY));
-	run(host_a, "status app", 0, WAITS);
+	ask_five();
 }
 
 static void slow_verifies_make_way_and_continue(void **state KV_UNUSED)
 {
-	begin_five(FIVE("", ""), 60);
+	begin_five(FIVE(SLOW, ""), 60);
 	put(west, "/r0/k00010", "theirs");
 	put(west, "/r0/k00050", "theirs");
-	change_to(FIVE(SLOW, ""));
-	change_to(FIVE(SLOW, DAILY));
-	run(host_a, "status app", 0, WAITS);
+	ask_five();
 	pass_time(30 * SECONDS);
 	assert_true(is_verified("app"));
 	assert_false(is_verified("r0"));
@@ -110,9 +114,7 @@ static void verifies_without_answers_make_way(void **state KV_UNUSED)
 {
 	begin_five(FIVE("", ""), 3);
 	stall(west, FAKE_READS, "/r");
-	change_to(FIVE(DAILY, ""));
-	change_to(FIVE(DAILY, DAILY));
-	run(host_a, "status app", 0, WAITS);
+	ask_five();
 	pass_time(30 * SECONDS);
 	assert_true(is_verified("app"));
 }
@@ -137,11 +139,13 @@ static void a_turn_that_cannot_be_used_is_passed_on(void **state KV_UNUSED)
 	run(host_a, "status r0", 0, "verify: running");
 }
 
-static void scheduled_verifies_delay_no_command(void **state KV_UNUSED)
+static void regular_rounds_delay_no_command(void **state KV_UNUSED)
 {
 	uint64_t began_ms;
 
-	begin_with_app_waiting();
+	begin_five(FIVE(SLOW, ""), 60);
+	pass_time(55 * SECONDS);
+	assert_false(is_verified("r3"));
 	began_ms = story_now();
 	put(west, "/app/a", "theirs");
 	run(host_a, "ctl reconcile app", 0, "");
@@ -175,7 +179,7 @@ static void a_waiting_verify_ends_with_its_route(void **state KV_UNUSED)
 {
 	begin_with_app_waiting();
 	change_to(FOUR(SLOW));
-	change_to(FIVE(SLOW, DAILY));
+	change_to(FIVE(SLOW, ""));
 	run(host_a, "status app", 0, WAITS);
 	stop_agent();
 }
@@ -183,8 +187,7 @@ static void a_waiting_verify_ends_with_its_route(void **state KV_UNUSED)
 static void a_waiting_verify_follows_the_lead(void **state KV_UNUSED)
 {
 	begin_five(HA FIVE(SLOW, ""), 60);
-	change_to(HA FIVE(SLOW, DAILY));
-	run(host_a, "status app", 0, WAITS);
+	ask_five();
 	start_agent(host_b);
 	run(host_b, "wait app", 0, "");
 	run(host_b, "ctl verify app --wait", 0, APP_IS_EQUAL);
@@ -267,7 +270,7 @@ int main(int argc, char **argv)
 	    STORY(verifies_without_answers_make_way),
 	    STORY(a_paused_route_makes_way),
 	    STORY(a_turn_that_cannot_be_used_is_passed_on),
-	    STORY(scheduled_verifies_delay_no_command),
+	    STORY(regular_rounds_delay_no_command),
 	    STORY(the_wait_for_a_turn_is_no_timeout),
 	    STORY(a_waiting_verify_is_canceled),
 	    STORY(a_waiting_verify_ends_with_its_route),

@@ -186,7 +186,7 @@ static void fill_by_switch_in_team(void)
 
 static void restore_long_after_switch(void)
 {
-	put(west, "/in/a", "1");
+	put(west, "/in/own", "1");
 	begin_mirror(APP FEEDER);
 	run(host_a, "wait in", 0, "");
 	run(host_a, "cutover in", 0, "");
@@ -355,11 +355,35 @@ static void stop_at_conflict(void)
 	write_both();
 }
 
-static void verify_drift(void)
+static void edit_copy(void)
 {
 	begin_mirror(APP);
 	put(west, KEY, "west");
-	run(host_a, "ctl verify app", 0, "");
+}
+
+static void edit_copy_of_fed_source(void)
+{
+	begin_mirror(APP FEEDER);
+	put(west, KEY, "west");
+}
+
+static void keep_deleting(void)
+{
+	begin_mirror(APP);
+	for (unsigned i = 0; i < 3; i++) {
+		erase(west, KEY);
+		AWAIT(has(west, KEY, "1"));
+	}
+	erase(west, KEY);
+}
+
+static void lose_ledger(void)
+{
+	begin_mirror(APP);
+	kill_agent(host_a);
+	lose_state(host_a);
+	erase(east, KEY);
+	start_agent(host_a);
 }
 
 /* ---- what the operator does where a step is no command ---- */
@@ -367,6 +391,16 @@ static void verify_drift(void)
 static void set_target_wins(void)
 {
 	machine_write_conf(host_a, APP_WITH("conflict: target-wins"));
+}
+
+static void set_delete_owned(void)
+{
+	machine_write_conf(host_a, APP_WITH("delete: owned"));
+}
+
+static void delete_at_east(void)
+{
+	erase(east, KEY);
 }
 
 static void copy_to_east(void)
@@ -454,9 +488,18 @@ static struct trial {
 	{WAIT_CONFLICT, WAIT_NONE, "take_target", 1, stop_at_conflict, "west", "west", copy_to_east},
 	{WAIT_CONFLICT, WAIT_NONE, "take_source", 2, stop_at_conflict, "east", "east", copy_to_west},
 
-	{WAIT_KEYS_DIFFER, WAIT_KEYS_DIFFER, "list", 0, verify_drift, "1", "west", NULL},
-	{WAIT_KEYS_DIFFER, WAIT_NONE, "take_target", 1, verify_drift, "west", "west", copy_to_east},
-	{WAIT_KEYS_DIFFER, WAIT_NONE, "reconcile", 2, verify_drift, "1", "1", NULL},
+	{WAIT_KEYS_DIFFER, WAIT_KEYS_DIFFER, "list", 0, keep_deleting, "1", NULL, NULL},
+	{WAIT_KEYS_DIFFER, WAIT_NONE, "take_target", 1, keep_deleting, NULL, NULL, delete_at_east},
+	{WAIT_KEYS_DIFFER, WAIT_NONE, "reconcile", 2, keep_deleting, "1", "1", NULL},
+
+	{WAIT_TARGET_IS_NEWER, WAIT_TARGET_IS_NEWER, "list", 0, edit_copy, "1", "west", NULL},
+	{WAIT_TARGET_IS_NEWER, WAIT_NONE, "refill", 1, edit_copy, "west", "west", NULL},
+	{WAIT_TARGET_IS_NEWER, WAIT_NONE, "take_target", 1, edit_copy_of_fed_source, "west", "west", copy_to_east},
+	{WAIT_TARGET_IS_NEWER, WAIT_NONE, "reconcile", 2, edit_copy, "1", "1", NULL},
+
+	{WAIT_LEDGER_LOST, WAIT_LEDGER_LOST, "list", 0, lose_ledger, NULL, "1", NULL},
+	{WAIT_LEDGER_LOST, WAIT_NONE, "keep", 1, lose_ledger, NULL, "1", set_delete_owned},
+	{WAIT_LEDGER_LOST, WAIT_NONE, "release", 2, lose_ledger, NULL, NULL, NULL},
 
 	{WAIT_FAILED_OVER, WAIT_FORCED_FAILOVER, "start", 0, rehearse_and_stop_agent, "east", "west", NULL},
 	{WAIT_FAILED_OVER, WAIT_NONE, "rejoin", 0, fail_over, "west", "west", NULL},
@@ -604,7 +647,7 @@ static void skipping_a_step_keeps_the_chosen_values(void **state KV_UNUSED)
 	json_t *route, *ways;
 	char *way;
 
-	verify_drift();
+	edit_copy_of_fed_source();
 	pass_time(60 * SECONDS);
 	route = find_waiting_route();
 	ways = json_object_get(json_object_get(route, "advice"), "ways");

@@ -83,10 +83,10 @@ static void an_idle_hour(void **state)
 	told = store_answers(w->to);
 	batches = w->counts.batches;
 	assert_in_range(run(w, HOUR, 0), 1, 4 * SECOND);
-	/* One small question every two seconds, two to the target every 50
-	 * seconds, and nothing else. */
-	assert_in_range(store_answers(w->from) - asked, 1700, 1801);
-	assert_in_range(store_answers(w->to) - told, 2 * 71, 2 * 72);
+	/* One small question every two seconds. Every 50 seconds, a round lists
+	 * both stores, and the quick check asks the target twice. */
+	assert_in_range(store_answers(w->from) - asked, 1700, 1801 + 2 * 72);
+	assert_in_range(store_answers(w->to) - told, 3 * 71, 4 * 72);
 	assert_int_equal(w->counts.batches, batches);
 	assert_int_equal(status_of(w).source_index, w->source.index);
 	world_finish(w);

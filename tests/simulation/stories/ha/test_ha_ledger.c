@@ -14,7 +14,7 @@ static void let_empty_agent_win(void)
 {
 	erase(east, "/app/a");
 	start_agent(host_b);
-	run(host_b, "wait app", 0, "");
+	run(host_b, "wait app", 1, "an earlier copy");
 	put(east, "/app/of_b", "1");
 	AWAIT(has(west, "/app/of_b", "1"));
 	assert_true(has(west, "/app/a", "1"));

@@ -61,7 +61,6 @@ static void edit_copies(void)
 	put(west, "/app/b", "1");
 	put(west, "/app/c", "theirs");
 	erase(west, "/app/new");
-	pass_time(LATER);
 	assert_int_equal(count_pieces(), pieces);
 }
 

@@ -229,7 +229,9 @@ static void an_edit_at_the_target_stays(void **state KV_UNUSED)
 	begin(APP_WITH("conflict: stop"));
 	put(west, "/app/b", "edited");
 	have_long_outage();
-	expect_recovery(1);
+	AWAIT(count_keys(west, "/app/old", "") == 0);
+	run(host_a, "wait app", 1, "keys differ");
+	assert_int_equal(reconciles(), 2);
 	assert_true(has(west, "/app/b", "edited"));
 }
 
@@ -355,7 +357,7 @@ static void held_deletes_stay_held(void **state)
 
 static void change_both_stores(void)
 {
-	put(west, "/app/b", "edited");
+	erase(west, "/app/b");
 	pass_night(east);
 }
 
