@@ -207,11 +207,12 @@ groups:
           runbook: deploy/docs/on-call.md#kvmirrorstrayserver
 
       # For the causes that no other alert of the route reports.
+      # KvmirrorRepairs can last a day, so it must not hide this alert.
       - alert: KvmirrorUnhealthy
         expr: >-
           kvmirror_route_health{level="needs_person"} == 1
           unless on(instance, route)
-          ALERTS{alertstate="firing",alertname!="KvmirrorUnhealthy"}
+          ALERTS{alertstate="firing",alertname!~"KvmirrorUnhealthy|KvmirrorRepairs"}
         for: 15m
         labels:
           severity: warning
@@ -320,34 +321,46 @@ groups:
             client writes to the target.
           runbook: deploy/docs/on-call.md#kvmirrorconflicts
 
+      # `ctl verify` also lists keys that the next round repairs.
       - alert: KvmirrorDiffers
         expr: sum without (kind) (kvmirror_route_verify_differences) > 0
+        for: 2m
         labels:
           severity: critical
         annotations:
           summary: >-
             Route {{ $labels.route }} has keys that differ ({{ $value }}).
           description: >-
-            Another client changed these keys in the target, or a store lost
-            them. kvmirror status shows how to list them, and how to make either
-            store win.
+            The target has newer values, or repairs of these keys did not last.
+            kvmirror status shows how to list them, and how to make either store
+            win.
           runbook: deploy/docs/on-call.md#kvmirrordiffers
 
-      # The timestamp is 0 until the first comparison has finished.
-      - alert: KvmirrorDiffers
-        expr: >-
-          time() - kvmirror_route_verify_last_success_timestamp_seconds
-          > 3 * (kvmirror_route_verify_interval_seconds > 0)
-          and kvmirror_route_verify_last_success_timestamp_seconds > 0
+      - alert: KvmirrorVerifyOverdue
+        expr: kvmirror_route_verify_overdue == 1
+        for: 15m
         labels:
           severity: warning
         annotations:
-          summary: Verification of route {{ $labels.route }} is overdue.
+          summary: The comparison of route {{ $labels.route }} is overdue.
           description: >-
-            The scheduled comparison (verify) has not finished for
-            {{ $value | humanizeDuration }}. kvmirror status shows its progress,
-            and the agent's log reports any failure.
-          runbook: deploy/docs/on-call.md#kvmirrordiffers
+            A loss at the target can go unnoticed until the route has compared
+            both stores. The agent's log reports any failure.
+          runbook: deploy/docs/on-call.md#kvmirrorverifyoverdue
+
+      # increase() extrapolates, so its result is not a whole number.
+      - alert: KvmirrorRepairs
+        expr: round(increase(kvmirror_route_verify_repairs_total[1d])) >= 3
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Route {{ $labels.route }} has repaired keys {{ $value }} times in a
+            day.
+          description: >-
+            Another client probably keeps deleting keys at the target. The
+            agent's log says what each repair has found.
+          runbook: deploy/docs/on-call.md#kvmirrorrepairs
 
       - alert: KvmirrorConfigRejected
         expr: kvmirror_config_last_reload_successful == 0

@@ -409,40 +409,75 @@ tests:
       - expr: last_over_time(ALERTS[70m])
         eval_time: 88m
 
-  # A comparison once an hour. It finds something, later it comes no more.
+  # The next round repairs what `ctl verify` has listed for the route `asked`.
   - name: both sides differ
     interval: 1m
     input_series:
       - series: kvmirror_build_info{instance="a"}
-        values: 1x400
+        values: 1x30
       - series: kvmirror_route_verify_differences{instance="a",route="app",kind="missing"}
-        values: 0x400
+        values: 0x30
       - series: kvmirror_route_verify_differences{instance="a",route="app",kind="changed"}
-        values: 0x10 2x10 0x380
-      - series: kvmirror_route_verify_interval_seconds{instance="a",route="app"}
-        values: 3600x400
-      - series: kvmirror_route_verify_last_success_timestamp_seconds{instance="a",route="app"}
-        values: 0x5 360x400
-      # This one is compared only when somebody asks.
-      - series: kvmirror_route_verify_interval_seconds{instance="a",route="asked"}
-        values: 0x400
-      - series: kvmirror_route_verify_last_success_timestamp_seconds{instance="a",route="asked"}
-        values: 360x400
+        values: 0x10 2x10 0x10
+      - series: kvmirror_route_verify_differences{instance="a",route="asked",kind="missing"}
+        values: 0x2 1 0x27
     promql_expr_test:
-      - expr: ALERTS{alertstate="firing"}
-        eval_time: 3m
-      - expr: ALERTS{alertstate="firing"}
+      - expr: last_over_time(ALERTS{alertstate="firing"}[12m])
         eval_time: 12m
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 14m
         exp_samples:
           - labels: ALERTS{alertname="KvmirrorDiffers",alertstate="firing",instance="a",route="app",severity="critical"}
             value: 1
       - expr: ALERTS{alertstate="firing"}
-        eval_time: 3h
+        eval_time: 25m
+
+  - name: a round is overdue
+    interval: 1m
+    input_series:
+      - series: kvmirror_build_info{instance="a"}
+        values: 1x50
+      - series: kvmirror_route_verify_overdue{instance="a",route="app"}
+        values: 0x9 1x29 0x10
+    promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
-        eval_time: 4h
+        eval_time: 24m
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 26m
         exp_samples:
-          - labels: ALERTS{alertname="KvmirrorDiffers",alertstate="firing",instance="a",route="app",severity="warning"}
+          - labels: ALERTS{alertname="KvmirrorVerifyOverdue",alertstate="firing",instance="a",route="app",severity="warning"}
             value: 1
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 41m
+
+  # A repair after each of the first three hours, and a restart before the third.
+  # In the fifth hour, the route needs a person for another reason.
+  - name: repairs recur
+    interval: 1m
+    input_series:
+      - series: kvmirror_build_info{instance="a"}
+        values: 1x1600
+      - series: kvmirror_route_verify_repairs_total{instance="a",route="app"}
+        values: 0x59 1x59 2x29 0x29 1x1420
+      - series: kvmirror_route_health{instance="a",route="app",level="needs_person"}
+        values: 0x239 1x59 0x1300
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 179m
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 181m
+        exp_samples:
+          - labels: ALERTS{alertname="KvmirrorRepairs",alertstate="firing",instance="a",route="app",severity="warning"}
+            value: 1
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 270m
+        exp_samples:
+          - labels: ALERTS{alertname="KvmirrorRepairs",alertstate="firing",instance="a",route="app",severity="warning"}
+            value: 1
+          - labels: ALERTS{alertname="KvmirrorUnhealthy",alertstate="firing",instance="a",level="needs_person",route="app",severity="warning"}
+            value: 1
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 26h
 
   - name: a stray server
     interval: 1m
