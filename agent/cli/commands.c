@@ -152,8 +152,8 @@ static const struct cli_command commands[] = {
 	 "  resume ROUTE       continue after a pause\n"
 	 "  reconcile ROUTE    compare both sides in full and overwrite the target's\n"
 	 "                     keys that differ, even if they are newer\n"
-	 "  verify ROUTE       start comparing both sides while the route keeps\n"
-	 "                     copying changes; with --wait, print the result\n"
+	 "  verify ROUTE       compare all values now and list the differences; with\n"
+	 "                     --wait, print the result\n"
 	 "  release ROUTE --hold ID\n"
 	 "                     allow the deletes that `status` shows as held, once,\n"
 	 "                     or let a route in doubt write again\n"
@@ -179,13 +179,14 @@ static const struct cli_command commands[] = {
 	 .help =
 	 "Waits until the target of a route has everything that its source had when the\n"
 	 "command started. If the agent is still starting, it waits for that too.\n"
+	 "After a restart or an outage, it also waits until both stores are compared.\n"
 	 "ROUTE is optional if the agent runs only one route.\n"
 	 "\n"
-	 "If deletes are held for your decision, it says so and exits with 1, without\n"
-	 "waiting for --timeout. It does not wait for quarantined keys.\n",
+	 "If held deletes or listed differences need your decision, it says so and exits\n"
+	 "with 1, without waiting for --timeout. It does not wait for quarantined keys.\n",
 	 .exit_codes =
 	 "  0  the route has caught up\n"
-	 "  1  deletes are held, or the route did not catch up within --timeout\n"
+	 "  1  a decision is needed, or the route did not catch up within --timeout\n"
 	 "  2  invalid command line, or no such route\n"
 	 "  3  no agent answered, or the route was cut over or has failed over\n"},
 	{"cutover", CUTOVER, 1, CLI_ARGS_MAX, cmd_cutover,
@@ -248,7 +249,8 @@ static const struct cli_command commands[] = {
 	 "If the source went back or was replaced, stop its applications first. Values\n"
 	 "that differ are saved and overwritten, and deleted keys that a restore has\n"
 	 "brought back are deleted again. If the route only holds deletes, just those\n"
-	 "keys are created. After an interruption, repeat the command.\n",
+	 "keys are created. If the target has newer values, just those are copied.\n"
+	 "After an interruption, repeat the command.\n",
 	 .exit_codes =
 	 "  0  success; with --dry-run, the refill can run\n"
 	 "  1  refused or incomplete, or the route still waits\n"

@@ -84,9 +84,11 @@ static void print_keys_and_lag(struct out *o, const struct status_brief *b)
 	print_keys(o, number(r, "keys"));
 	out_text(o, ", %s behind",
 		 duration_about(lag, sizeof lag, number(r, "lag_ms")));
-	if (is_verified(r) && number(r, "foreign") == 0 &&
+	if (is_verified(r) &&
 	    !json_flag_of(json_object_get(r, "verify"), "outdated")) {
-		print_time(o, b, ", verified equal at ",
+		print_time(o, b,
+			   number(r, "foreign") == 0 ? ", verified equal at "
+						     : ", verified at ",
 			   number(json_object_get(r, "verify"), "ended_ms"));
 	}
 }

@@ -178,10 +178,13 @@ static bool stores_agree(const struct key_view *view)
 static enum key_finding judge_source(const struct key_view *view,
 				     const struct state_row *row)
 {
-	bool is_change = view->source.as == SEEN_ABSENT ||
-			 (view->source.as == SEEN_READABLE &&
-			  view->source.index > row->source_index);
+	bool is_change = view->source.as == SEEN_READABLE &&
+			 view->source.index > row->source_index;
 
+	/* A yielded row has no copy to delete. */
+	if (view->source.as == SEEN_ABSENT) {
+		is_change = !state_row_is_yielded(row);
+	}
 	if (!is_change || view->is_apart || stores_agree(view)) {
 		return FINDING_UPKEEP;
 	}

@@ -89,6 +89,25 @@ static bool has_intent(const struct state_stakes *stakes)
 	return false;
 }
 
+/* Either route of a pair may leave a key to the other one, as an intent. */
+static int note_reverse_intents(struct suspects *s)
+{
+	struct state_intent *intents = NULL;
+	int64_t *ids = NULL;
+	size_t n = 0;
+	int rv = state_intents_load(s->u->env->state, s->reverse_route,
+				    &s->state_arena, &intents, &ids, &n,
+				    &s->job_err);
+
+	for (size_t i = 0; rv == KV_OK && i < n; i++) {
+		for (size_t k = s->n_sure; k < s->n; k++) {
+			s->list[k].has_open_write |=
+			    slice_eq(intents[i].key, s->list[k].source_key);
+		}
+	}
+	return rv;
+}
+
 /* Runs on the worker. */
 static void look_up_work(void *ctx)
 {
@@ -108,6 +127,9 @@ static void look_up_work(void *ctx)
 	for (size_t i = 0; i < n && rv == KV_OK; i++) {
 		open[i].has_open_write = has_intent(&stakes[i]);
 		rv = load_lists(s, &open[i]);
+	}
+	if (rv == KV_OK && s->reverse_route != 0) {
+		rv = note_reverse_intents(s);
 	}
 	s->job_err.status = rv;
 }
@@ -235,6 +257,7 @@ static void look_up(struct suspects *s)
 	s->had_passed = has_passed(s);
 	kv_err_clear(&s->job_err);
 	arena_reset(&s->state_arena);
+	s->reverse_route = reverse_route(s->u->env);
 	shared_others(s->u->env, &s->state_arena, &s->routes);
 	scope_submit(s->u->run, &s->job, s->u->env->worker, look_up_work,
 		     look_up_done, s);

@@ -56,6 +56,7 @@ struct suspects {
 	bool had_passed;	       /* when the last lookup began */
 	struct scope_job job;
 	struct state_others routes;
+	int64_t reverse_route; /* or 0 */
 	struct arena state_arena;
 	struct kv_err job_err;
 	struct named read[2]; /* source, target */

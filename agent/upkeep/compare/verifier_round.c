@@ -263,7 +263,7 @@ static void save_result(struct verifier *v)
 	row.ended_ms = sched_wall(v->u->env->sched);
 	row.ended_keys = v->round.keys;
 	row.is_outdated = v->u->env->lists.held > 0;
-	part.is_routine = !v->done.has_values && !has_list &&
+	part.is_routine = v->kind == VERIFY_REGULAR && !has_list &&
 			  row.is_outdated == before->is_outdated &&
 			  row.repairs.last_ms == before->repairs.last_ms;
 	v->is_outdated = v->forgets = false;

@@ -144,6 +144,18 @@ static bool awaits_paused_writer(const struct gather *g, size_t key)
 	       (t->writer->is_paused || t->writer->is_cut_off);
 }
 
+/* Once the rounds have had their time, a route has to call for a person. */
+static bool may_keep_drift(const struct gather *g, size_t key)
+{
+	const struct gather_route *winner = model_winner(g, key);
+
+	if (!g->must_heal || winner == NULL ||
+	    g->plan.conflict == CONF_TARGET_WINS) {
+		return true;
+	}
+	return status_of(g, winner).health.level == HEALTH_NEEDS_PERSON;
+}
+
 /* Returns the counter of the reason why the key may differ, or NULL. */
 static uint64_t *find_excuse(const struct gather *g, size_t key,
 			     bool has_reconciled)
@@ -156,7 +168,7 @@ static uint64_t *find_excuse(const struct gather *g, size_t key,
 	if (target_has_won(g, key)) {
 		return &g->counts->excused_target_wins;
 	}
-	if (is_drift(g, key) && !has_reconciled) {
+	if (is_drift(g, key) && !has_reconciled && may_keep_drift(g, key)) {
 		return &g->counts->excused_drift;
 	}
 	if (has_accepted_change(g, model_winner(g, key), key) &&
@@ -325,6 +337,9 @@ static void check_lists(struct gather *g, const struct gather_route *r)
 	g->counts->conflicts += st.counters.conflicts;
 	g->counts->yielded += st.conflicts_open;
 	check_overridden(g, r, &st);
+	if (!g->plan.clients) {
+		rounds_expect_no_finding(&st);
+	}
 
 	if (!lists_as_foreign(g, r, FOREIGN_KEY)) {
 		run_fail("%s does not list %s as foreign", r->name,
@@ -406,6 +421,12 @@ void check_rest(struct gather *g)
 	operator_resume_all(g);
 	settle_and_release(g);
 	check_settled(g, false);
+	if (g->plan.clients) {
+		process_run_for(g, ROUNDS_HEAL_MS);
+		settle_and_release(g);
+		g->must_heal = true;
+		check_settled(g, false);
+	}
 	for (size_t i = 0; i < g->n; i++) {
 		await_checkpoint(g, &g->routes[i]);
 	}

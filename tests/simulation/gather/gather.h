@@ -16,6 +16,7 @@
 
 #include "tests/simulation/harness.h"
 #include "tests/simulation/packed.h"
+#include "tests/simulation/rounds.h"
 #include "tests/simulation/seeds.h"
 #include "tests/simulation/transactions.h"
 
@@ -162,6 +163,7 @@ struct gather {
 	 * excludes it. */
 	bool may_conflict[KEYS];
 	unsigned values; /* how many the users have made up */
+	bool must_heal;	 /* the rounds have had their time */
 	bool has_new_commit;
 	uint64_t reordered_ms; /* when the routes were last reordered */
 	struct transactions transactions;

@@ -99,6 +99,8 @@ void plan_draw(struct gather *g, const struct seeds_run *run)
 	}
 	for (size_t i = 0; i < g->n; i++) {
 		draw_route(g, i, has_fuse);
+		g->routes[i].conf.verify_every_ms =
+		    rounds_every_ms(run->number);
 	}
 	if (packed_is_chosen(run->number)) {
 		packed_draw(&g->target, 4, 14);

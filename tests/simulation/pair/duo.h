@@ -24,6 +24,7 @@
 
 #include "../excuse.h"
 #include "../harness.h"
+#include "../rounds.h"
 #include "../trace.h"
 #include "../transactions.h"
 #include "state/commit.h"

@@ -125,11 +125,19 @@ void duo_start(struct duo *d)
 	duo_look(d);
 }
 
+static bool is_healthy(const struct duo_plan *p)
+{
+	return !p->eras && !p->restores && !p->older_state;
+}
+
 void duo_look(struct duo *d)
 {
 	for (size_t i = 0; i < 2; i++) {
 		if (duo_route(d, i) != NULL) {
 			route_status(duo_route(d, i), &d->agent.status[i]);
+		}
+		if (is_healthy(&d->plan)) {
+			rounds_expect_no_finding(&d->agent.status[i]);
 		}
 	}
 }

@@ -114,7 +114,9 @@ static void draw_conf(struct duo *d)
 	for (size_t i = 0; i < 2; i++) {
 		struct conf_route *c = &d->conf[i];
 
-		*c = (struct conf_route){.name = names[i]};
+		*c = (struct conf_route){.name = names[i],
+					 .verify_every_ms =
+					     rounds_every_ms(d->seed)};
 		c->conflict = stop ? CONF_STOP : CONF_SOURCE_WINS;
 		c->delete_policy = CONF_DELETE_OWNED;
 		c->drift = CONF_DRIFT_REPAIR;

@@ -3,7 +3,7 @@
  *   fill --> storm: steps of the agent, actions of the world, crashes
  *        --> rest: faults end, the source rests, the agent gets time
  *        --> equal (G1) --> late writes are dead --> still equal
- *        --> the quarantine is right
+ *        --> the quarantine is right --> drift is repaired or listed
  *        --> a reconcile --> equal, foreign keys and drift as the policies say
  *        --> an ordinary day (sim_day.c)
  *        --> close: nothing leaks --> the state's lists are right (G6)
@@ -259,6 +259,20 @@ static bool held_to_the_end(struct sim *sim)
 	return true;
 }
 
+/* Without any command. False: the route is held, or the run has failed. */
+static bool heals(struct sim *sim)
+{
+	bool is_healed;
+
+	sim->must_heal = true;
+	is_healed = sim_run_until(sim, is_equal, ROUNDS_HEAL_MS);
+	if (!is_healed) {
+		fail_converge(sim, false, "by itself");
+	}
+	sim->must_heal = false;
+	return is_healed && !held_to_the_end(sim);
+}
+
 static void rest_following(struct sim *sim)
 {
 	/* Longer than a lease stands that nobody renews any more. */
@@ -302,6 +316,9 @@ static void rest_following(struct sim *sim)
 	}
 	expect_equal(sim, false, "when late writes are dead");
 	await_right_quarantine(sim);
+	if (run_failed() || !heals(sim)) {
+		return;
+	}
 	sim->reconciles_before = sim->agent.status.counters.reconciles;
 	route_reconcile(sim->agent.route);
 	/* A route that a conflict holds tries again now and then, and is not in

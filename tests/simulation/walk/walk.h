@@ -158,7 +158,8 @@ struct tree_key {
 	uint64_t changed_ms; /* in either store */
 	/* By node: why its ledger may not know the mirror's copy. */
 	enum excuse unknown[SITE_MACHINES];
-	enum excuse unnoticed; /* why a route may miss that it differs */
+	enum excuse unnoticed; /* why only a round may find that it differs */
+	uint64_t unnoticed_ms; /* since then */
 	bool has_drifted;      /* a client or a restore changed it last, at the
 				  mirror */
 	size_t left_alone;     /* the value that a cutover does not copy back */
@@ -200,12 +201,8 @@ struct walk_tree {
 	bool mirror_is_damaged;
 	/* Both end with a switch at which all machines have the same
 	 * addresses. */
-	bool has_new_address[2]; /* on any machine, by site_world */
-	bool had_alias;		 /* on one machine only */
-	struct {
-		bool has_happened;
-		size_t key;
-	} last_delete;		  /* of a route, at the mirror */
+	bool has_new_address[2];  /* on any machine, by site_world */
+	bool had_alias;		  /* on one machine only */
 	uint64_t ledger_lost_ms;  /* the last time, on any machine */
 	uint64_t two_writers_ms;  /* when two agents last ran it; 0: never */
 	uint64_t told_generation; /* `newest` when the primary was last set */
@@ -294,14 +291,6 @@ struct walk_members {
 	struct sim_event repair;
 };
 
-/* Faults that the agents may not have dealt with yet. See walk_limits.c. */
-struct recent_faults {
-	bool has_new_settings;
-	/* By site_world: the index from before a restore, until the store has
-	 * passed it again; or 0. */
-	uint64_t former_index[2];
-};
-
 struct walk {
 	struct site site;
 	struct sim_rand rand;
@@ -322,7 +311,6 @@ struct walk {
 	struct command commands[WALK_COMMANDS];
 	struct trap trap;
 	struct walk_members members;
-	struct recent_faults recent;
 
 	struct value *values;
 	size_t n_values, cap_values;
@@ -621,13 +609,6 @@ bool key_went_back(const struct walk *w, const struct walk_tree *t, size_t key,
 void limits_note_restore(struct walk *w, enum site_world side);
 /* Call this after the node's state file has gone back to n->restored. */
 void limits_note_old_state(const struct walk_node *n);
-/* Call this after an application has put the key at the primary. */
-void limits_note_put(const struct walk *w, struct walk_tree *t, size_t key);
-/* Call this before a client puts a new value at the mirror's key. */
-void limits_note_stray_put(const struct walk *w, struct walk_tree *t,
-			   size_t key);
-/* Call this after a restore, and after each step. */
-void limits_follow_recent(struct walk *w);
 /* May the copy of `value` be replaced unsaved, as nothing shows the restore? */
 enum excuse limits_excuse_loss(const struct walk *w, size_t value,
 			       size_t new_value, enum site_world source);
@@ -667,7 +648,9 @@ void copies_note_rejoin(const struct walk_node *n, struct walk_tree *t,
 struct comparison {
 	uint64_t before_ms; /* only keys that last changed before; 0: all */
 	bool is_full;	    /* no difference may be unnoticed, or a conflict */
-	bool allows_held;   /* the route holds deletes, and says so */
+	/* The route says that it is fine, and has had time for a round. */
+	bool has_compared;
+	bool allows_held; /* the route holds deletes, and says so */
 };
 
 struct verdict {
@@ -678,6 +661,8 @@ struct verdict {
 
 bool key_differs(const struct walk *w, const struct walk_tree *t, size_t key);
 /* Why may the ledger of an agent in service not know the mirror's copy? */
+void key_note_unnoticed(const struct walk *w, struct tree_key *k,
+			enum excuse why);
 enum excuse copy_why_unknown(const struct walk *w, const struct tree_key *k);
 struct verdict tree_compare(const struct walk *w, const struct walk_tree *t,
 			    struct comparison how);

@@ -134,9 +134,6 @@ static void change(struct walk *w, struct walk_tree *t, size_t key,
 	fake_end(world);
 	t->keys[key].changed_ms = walk_now(w);
 	t->keys[key].is_delete_due = false;
-	if (who == FAKE_OWNER && number != 0) {
-		limits_note_put(w, t, key);
-	}
 	trace("%s %llu: %s %s %s %s", world->name,
 	      (unsigned long long)world->index,
 	      who == FAKE_OWNER ? "an application" : "a stray client",
@@ -336,7 +333,7 @@ static void write_stray(struct walk *w, struct walk_tree *t, size_t key,
 {
 	note_replaced_at_mirror(w, t, key);
 	change(w, t, key, tree_mirror(t), number);
-	t->keys[key].unnoticed = EXCUSE_DRIFT;
+	key_note_unnoticed(w, &t->keys[key], EXCUSE_DRIFT);
 	t->keys[key].has_drifted = true;
 	copy_note_unknown(t, key, EXCUSE_CLIENTS_KEY);
 	w->counts->stray_writes++;
@@ -351,7 +348,6 @@ static void write_equal_stray(struct walk *w, struct walk_tree *t, size_t key)
 
 void apps_put_stray(struct walk *w, struct walk_tree *t, size_t key)
 {
-	limits_note_stray_put(w, t, key);
 	write_stray(w, t, key, new_value(w, t, key));
 }
 

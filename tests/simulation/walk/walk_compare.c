@@ -61,7 +61,8 @@ static enum excuse excuse_extra(const struct walk *w, const struct tree_key *k,
 static enum excuse excuse_lack(const struct walk *w, const struct tree_key *k,
 			       size_t value, struct comparison how)
 {
-	bool may_conflict = copy_why_unknown(w, k) != EXCUSE_NONE;
+	bool may_conflict =
+	    k->has_drifted || copy_why_unknown(w, k) != EXCUSE_NONE;
 
 	if (value == k->left_alone) {
 		return EXCUSE_LEFT_ALONE;
@@ -76,6 +77,19 @@ static enum excuse excuse_lack(const struct walk *w, const struct tree_key *k,
 	return EXCUSE_NONE;
 }
 
+void key_note_unnoticed(const struct walk *w, struct tree_key *k,
+			enum excuse why)
+{
+	k->unnoticed = why;
+	k->unnoticed_ms = walk_now(w);
+}
+
+static bool may_be_unnoticed(const struct tree_key *k, struct comparison how)
+{
+	return k->unnoticed != EXCUSE_NONE &&
+	       (!how.has_compared || k->unnoticed_ms >= how.before_ms);
+}
+
 static enum excuse key_excuse(const struct walk *w, const struct tree_key *k,
 			      size_t value, struct comparison how)
 {
@@ -85,7 +99,7 @@ static enum excuse key_excuse(const struct walk *w, const struct tree_key *k,
 	if (why != EXCUSE_NONE || how.is_full) {
 		return why;
 	}
-	if (k->unnoticed != EXCUSE_NONE) {
+	if (may_be_unnoticed(k, how)) {
 		return k->unnoticed;
 	}
 	return k->had_two_agents ? EXCUSE_TWO_AGENTS : EXCUSE_NONE;

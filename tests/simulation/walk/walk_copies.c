@@ -100,10 +100,6 @@ void copy_note_written(const struct walk_node *n, struct walk_tree *t,
 	t->keys[key].had_two_agents =
 	    !n->w->has_ha &&
 	    tree_had_two_writers(t, walk_now(n->w), IN_FLIGHT_MS);
-	if (tree_rev(n->w, t, key, tree_mirror(t)) == NULL) {
-		t->last_delete.has_happened = true;
-		t->last_delete.key = key;
-	}
 	hide_from_others(n, t, key);
 	if (t->ledger_lost_ms == 0 ||
 	    walk_now(n->w) > t->ledger_lost_ms + IN_FLIGHT_MS) {

@@ -32,23 +32,15 @@
 	/* One of the last two, in a switch with an unknown outcome. */  \
 	X(UNSEEN_SWITCH, unseen_switch)
 
-/* A route may not notice that a key differs. These end when an application or
- * the route writes the key, with a full comparison, or when a route that has
- * caught up has the key equal. */
-#define UNNOTICED_MAP(X)                                               \
-	/* kvmirror does not watch the target (conflicts.md). */       \
-	X(DRIFT, drift)                                                \
-	X(DRIFT_AGAIN, drift_again)                                    \
-	/* A restore of the mirror looks like drift (conflicts.md). */ \
-	X(MIRROR_LOOKS_EDITED, mirror_looks_edited)                    \
-	X(SINGLE_LOSS, single_loss)                                    \
-	X(LOSS_BESIDE_EDIT, loss_beside_edit)                          \
-	/* A change of settings repairs no drift (undetected.md). */   \
-	X(NEW_SETTINGS, new_settings)                                  \
-	/* A restore of the primary does not show (undetected.md). */  \
-	X(REUSED_INDEX, reused_index)                                  \
-	X(STATE_AS_OLD, state_as_old)                                  \
-	X(NOT_IN_SAMPLE, not_in_sample)
+/* Only a round finds that a key differs, and then repairs or lists it. Until
+ * then, `wait` may succeed and the route may be fine. */
+#define UNNOTICED_MAP(X)                                         \
+	/* kvmirror does not watch the target (conflicts.md). */ \
+	X(DRIFT, drift)                                          \
+	X(DRIFT_AGAIN, drift_again)                              \
+	/* A restore looks like drift (conflicts.md). */         \
+	X(MIRROR_LOOKS_EDITED, mirror_looks_edited)              \
+	X(STATE_AS_OLD, state_as_old)
 
 /* A route leaves a key different on purpose. */
 #define INTENDED_MAP(X)                                                   \

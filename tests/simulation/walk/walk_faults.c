@@ -286,7 +286,6 @@ void fault_restore_to(struct walk *w, enum site_world side,
 {
 	struct fake_world *world = &w->site.worlds[side];
 	uint64_t former = world->index;
-	uint64_t *former_index = &w->recent.former_index[side];
 
 	w->trouble_ms = walk_now(w);
 	trace("%s: goes back to index %llu of era %u%s", world->name,
@@ -300,9 +299,7 @@ void fault_restore_to(struct walk *w, enum site_world side,
 	}
 	if (gets_identity) {
 		w->identity_era[side] = world->era;
-		*former_index = 0;
 	} else {
-		*former_index = KV_MAX(*former_index, former);
 		limits_note_restore(w, side);
 	}
 	note_restore(w, side, to.index == 0);
@@ -310,7 +307,6 @@ void fault_restore_to(struct walk *w, enum site_world side,
 		overtake(w, side, former);
 		apps_beat(w, side);
 	}
-	limits_follow_recent(w);
 }
 
 void fault_restore(struct walk *w, enum site_world side)
@@ -484,7 +480,6 @@ static void rename_route(struct walk_node *n)
 static void change_settings(struct walk_node *n)
 {
 	n->w->counts->settings_changed++;
-	n->w->recent.has_new_settings = true;
 	n->setup.settings = plan_draw_settings(n->w);
 	node_reload(n);
 }

@@ -105,40 +105,8 @@ static void note_newer_copies(const struct walk *w, struct walk_tree *t)
 
 		if (now != NULL && now[-1].present &&
 		    now->index > now[-1].index) {
-			t->keys[key].unnoticed = EXCUSE_MIRROR_LOOKS_EDITED;
-		}
-	}
-}
-
-static bool is_revived(const struct walk *w, const struct walk_tree *t,
-		       size_t key)
-{
-	const struct fake_rev *now = tree_rev(w, t, key, t->primary);
-
-	return now != NULL && !now[-1].present;
-}
-
-/* A route that resumes from etcd samples its list of deletes, and always reads
- * the newest one. With `ha`, a new leader's list lacks the deletes since the
- * journal's last summary. */
-static bool sample_shows_restore(const struct walk *w,
-				 const struct walk_tree *t)
-{
-	size_t key = t->last_delete.key;
-
-	return t->last_delete.has_happened && !w->has_ha &&
-	       is_revived(w, t, key) &&
-	       tree_rev(w, t, key, tree_mirror(t)) == NULL;
-}
-
-static void note_revived_keys(const struct walk *w, struct walk_tree *t)
-{
-	if (!w->site.worlds[t->primary].kind.at || sample_shows_restore(w, t)) {
-		return;
-	}
-	for (size_t key = 0; key < w->n_keys; key++) {
-		if (is_revived(w, t, key)) {
-			t->keys[key].unnoticed = EXCUSE_NOT_IN_SAMPLE;
+			key_note_unnoticed(w, &t->keys[key],
+					   EXCUSE_MIRROR_LOOKS_EDITED);
 		}
 	}
 }
@@ -173,7 +141,8 @@ static void note_old_rows(const struct walk_node *n, struct walk_tree *t)
 	for (size_t key = 0; key < n->w->n_keys; key++) {
 		if (matches_old_ledger(n, t, key) &&
 		    key_differs(n->w, t, key)) {
-			t->keys[key].unnoticed = EXCUSE_STATE_AS_OLD;
+			key_note_unnoticed(n->w, &t->keys[key],
+					   EXCUSE_STATE_AS_OLD);
 		}
 	}
 }
@@ -217,7 +186,8 @@ static void note_undone_writes(const struct walk *w, struct walk_tree *t)
 			continue;
 		}
 		if (clients_have_replaced(copy, value)) {
-			t->keys[key].unnoticed = EXCUSE_DRIFT_AGAIN;
+			key_note_unnoticed(w, &t->keys[key],
+					   EXCUSE_DRIFT_AGAIN);
 			t->keys[key].has_drifted = true;
 		}
 	}
@@ -227,7 +197,6 @@ void limits_note_restore(struct walk *w, enum site_world side)
 {
 	for (struct walk_tree *t = w->trees; t < w->trees + w->n_trees; t++) {
 		if (side == t->primary) {
-			note_revived_keys(w, t);
 			note_undone_writes(w, t);
 			for (size_t i = 0; i < w->n_nodes; i++) {
 				note_old_rows(&w->nodes[i], t);
@@ -235,127 +204,5 @@ void limits_note_restore(struct walk *w, enum site_world side)
 		} else {
 			note_newer_copies(w, t);
 		}
-	}
-}
-
-/* A listing has no values, so a key looks unchanged if an application has
- * rewritten it at the very index of the value that the restore took. */
-void limits_note_put(const struct walk *w, struct walk_tree *t, size_t key)
-{
-	const struct fake_rev *lost = lost_original(w, t, key, t->primary);
-
-	if (lost != NULL && lost->era >= w->identity_era[t->primary] &&
-	    tree_rev(w, t, key, t->primary)->index == lost->index) {
-		t->keys[key].unnoticed = EXCUSE_REUSED_INDEX;
-	}
-}
-
-/* ---- a restored mirror whose index has caught up ---- */
-
-/* Has a restore taken the mirror's copy of a value that the primary keeps? */
-static bool has_lost_copy(const struct walk *w, const struct walk_tree *t,
-			  size_t key)
-{
-	const struct fake_key *copy = tree_key(w, t, key, tree_mirror(t));
-
-	if (copy == NULL || !fake_now(copy)->start) {
-		return false;
-	}
-	return t->keys[key].has_drifted && key_differs(w, t, key) &&
-	       tree_rev(w, t, key, t->primary) != NULL;
-}
-
-/* If a mirror has lost just one key, a client may have deleted it. */
-static void note_single_loss(const struct walk *w, struct walk_tree *t)
-{
-	size_t n_lost = 0, last = 0;
-
-	for (size_t key = 0; key < w->n_keys; key++) {
-		if (has_lost_copy(w, t, key)) {
-			n_lost++;
-			last = key;
-		}
-	}
-	if (n_lost == 1 && tree_rev(w, t, last, tree_mirror(t)) == NULL) {
-		t->keys[last].unnoticed = EXCUSE_SINGLE_LOSS;
-	}
-}
-
-/* Has a restore removed the copy, with neither the mirror's identity nor its
- * index left to show that? */
-static bool is_removed_unseen(const struct walk *w, const struct walk_tree *t,
-			      size_t key)
-{
-	enum site_world mirror = tree_mirror(t);
-
-	if (!has_lost_copy(w, t, key) || tree_rev(w, t, key, mirror) != NULL) {
-		return false;
-	}
-	return w->recent.former_index[mirror] == 0 &&
-	       fake_now(tree_key(w, t, key, mirror))[-1].era >=
-		   w->identity_era[mirror];
-}
-
-/* If a client puts one of two lost keys, it may have deleted the other. */
-void limits_note_stray_put(const struct walk *w, struct walk_tree *t,
-			   size_t key)
-{
-	size_t n_others = 0, other = 0;
-
-	for (size_t i = 0; i < w->n_keys; i++) {
-		if (i != key && t->keys[i].has_drifted &&
-		    key_differs(w, t, i)) {
-			n_others++;
-			other = i;
-		}
-	}
-	if (n_others == 1 && has_lost_copy(w, t, key) &&
-	    is_removed_unseen(w, t, other)) {
-		t->keys[other].unnoticed = EXCUSE_LOSS_BESIDE_EDIT;
-	}
-}
-
-/* The comparison after a change of settings leaves clients' changes alone, and
- * its own writes then make the mirror look intact. */
-static void note_losses_at_new_settings(const struct walk *w,
-					struct walk_tree *t)
-{
-	for (size_t key = 0; key < w->n_keys; key++) {
-		if (has_lost_copy(w, t, key)) {
-			t->keys[key].unnoticed = EXCUSE_NEW_SETTINGS;
-		}
-	}
-}
-
-static void note_caught_up(struct walk *w, enum site_world side)
-{
-	for (struct walk_tree *t = w->trees; t < w->trees + w->n_trees; t++) {
-		if (side != tree_mirror(t)) {
-			continue;
-		}
-		if (w->recent.has_new_settings) {
-			note_losses_at_new_settings(w, t);
-		}
-		note_single_loss(w, t);
-	}
-}
-
-/* A lower index shows a restore only until other writes have raised it. After a
- * long calm, every agent has had the chance to see it, and to compare. */
-void limits_follow_recent(struct walk *w)
-{
-	bool has_recent = w->recent.has_new_settings;
-
-	for (enum site_world side = SITE_EAST; side <= SITE_WEST; side++) {
-		uint64_t *former = &w->recent.former_index[side];
-
-		if (*former != 0 && w->site.worlds[side].index >= *former) {
-			*former = 0;
-			note_caught_up(w, side);
-		}
-		has_recent = has_recent || *former != 0;
-	}
-	if (has_recent && walk_is_settled(w)) {
-		w->recent = (struct recent_faults){0};
 	}
 }

@@ -185,7 +185,7 @@ static void check_caught_up(const struct walk_node *n, struct walk_tree *t,
 			    const struct view *v)
 {
 	struct walk *w = n->w;
-	struct comparison how = {0};
+	struct comparison how = {.has_compared = v->is_fine};
 	struct verdict verdict;
 
 	if (!walk_is_settled(w) || copies_nothing(v) || v->is_standby ||
@@ -261,7 +261,9 @@ static void check_health(struct walk *w, const struct walk_tree *t,
 			 const unsigned fine_looks[SITE_MACHINES])
 {
 	struct verdict v =
-	    tree_compare(w, t, (struct comparison){.before_ms = since_ms + 1});
+	    tree_compare(w, t,
+			 (struct comparison){.before_ms = since_ms + 1,
+					     .has_compared = true});
 
 	w->counts->lacks_watched += !v.is_accepted;
 	for (size_t i = 0; i < w->n_nodes; i++) {

@@ -197,7 +197,6 @@ void walk_step(struct walk *w, uint64_t limit_ms)
 		supervise(&w->nodes[i]);
 	}
 	commands_reap(w);
-	limits_follow_recent(w);
 	maybe_spring_trap(w);
 }
 

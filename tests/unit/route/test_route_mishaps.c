@@ -255,6 +255,7 @@ static void many_yielded(void **state)
 	(void)state;
 	log_set_level(LOG_LEVEL_ERROR);
 	init(l, &kind);
+	l->conf.has_delete = true;
 	l->source.kind.caps.scan_page = 500;
 	l->target.kind.caps.scan_page = 500;
 	for (unsigned i = 0; i < 2500; i++) {

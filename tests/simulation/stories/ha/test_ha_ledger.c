@@ -14,7 +14,7 @@ static void let_empty_agent_win(void)
 {
 	erase(east, "/app/a");
 	start_agent(host_b);
-	run(host_b, "wait app", 1, "an earlier copy");
+	pass_time(TTL);
 	put(east, "/app/of_b", "1");
 	AWAIT(has(west, "/app/of_b", "1"));
 	assert_true(has(west, "/app/a", "1"));
@@ -151,7 +151,7 @@ static void a_ledger_of_another_source_claims_nothing(void **state KV_UNUSED)
 	run_without_ha();
 	put(east, "/new/b", "1");
 	switch_ha_on(HA "routes:\n- {name: app, source: 'fake://east:1/new', "
-			"target: 'fake://west:1/app'}\n");
+			"target: 'fake://west:1/app', delete: owned}\n");
 	start_agent(host_b);
 	run(host_b, "wait app", 0, "");
 	start_agent(host_a);
@@ -207,7 +207,7 @@ static void hold_and_let_empty_agent_win(const char *conf, const char *ha_conf)
 	kill_agent(host_a);
 	switch_ha_on(ha_conf);
 	start_agent(host_b);
-	run(host_b, "wait app", 0, "");
+	run(host_b, "wait app", 1, "an earlier copy");
 	start_agent(host_a);
 }
 
@@ -251,7 +251,7 @@ static void claims_reveal_a_restored_source(void **state KV_UNUSED)
 	fake_restore(east, backup, false);
 	switch_ha_on(HA APP);
 	start_agent(host_b);
-	run(host_b, "wait app", 0, "");
+	run(host_b, "wait app", 1, "an earlier copy");
 	start_agent(host_a);
 	pass_time(6 * TTL);
 	assert_true(has(west, "/app/late", "1"));

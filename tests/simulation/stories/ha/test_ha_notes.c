@@ -84,12 +84,15 @@ static void edits_outlast_a_crash(void **state KV_UNUSED)
 	expect_edits_to_stay(host_b);
 }
 
-static void edits_do_not_stop_the_next_leader(void **state KV_UNUSED)
+/* Only the deleted copy is a conflict. */
+static void the_next_leader_stops_at_a_loss(void **state KV_UNUSED)
 {
 	begin_with_standby(HA APP_WITH("conflict: stop"));
 	edit_copies();
 	take_over();
-	expect_edits_to_stay(host_b);
+	run(host_b, "status", 0, "conflict at key /new");
+	assert_true(has(west, "/app/a", "theirs"));
+	assert_true(has(west, "/app/c", "theirs"));
 }
 
 static void edits_outlast_a_restart(void **state KV_UNUSED)
@@ -303,7 +306,7 @@ int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	    STORY(edits_outlast_a_crash),
-	    STORY(edits_do_not_stop_the_next_leader),
+	    STORY(the_next_leader_stops_at_a_loss),
 	    STORY(edits_outlast_a_restart),
 	    STORY(edits_outlast_a_command_at_a_standby),
 	    STORY(a_third_leader_has_the_rows),

@@ -90,7 +90,8 @@ stop; start; ctl resume; until count:/k <= 101; settle
 expect /k007 = 1 and count:/k = 101
 
 == the rest of a canceled release waits again
-hold_100_of_200; ctl release; until count:/k <= 199
+hold_100_of_200; set max_writes 10; set limit all; reload
+ctl release; until count:/k <= 199
 ctl cancel; step 2000
 expect count:/k > 150 and count:/k <= 199
 expect command = none and phase = HELD

@@ -82,23 +82,15 @@ zookeeper_source; mirror; withhold delete /app/a
 until round.reads = 1; source put /app/a 2; wait 10s
 expect log:'did not report' = 0 and /app/a = 2
 
-== an audit that finds nothing writes nothing
+== a round that finds nothing writes nothing
 zookeeper_source; mirror; let last = target.index
 let since = phase_since_ms; wait 10m; expect round.began_ms > 10m
 expect target.index = $last and phase_since_ms = $since; expect_calm
 
-== a large tree is audited less often
-zookeeper_source; source put /k000..999 1; mirror
-wait 4m; expect round.began_ms = 0
-wait 1m; expect round.began_ms > 0
-
-== new credentials cause an audit, however large the tree is
+== new credentials cause a round, however large the tree is
 zookeeper_source; source put /k000..999 1; mirror; withhold_put /app/new
 source put /open 2; settle; set source_logins 1; source disconnect
 wait 10s; expect /app/new = 2; expect_calm
-
-== a source that reports every change is not audited
-lab relists; mirror; wait 10m; expect round.began_ms = 0
 
 # ---- the source hides a subtree
 
@@ -208,7 +200,7 @@ expect count:/app/k = 40 and now < $began+5s
 == it does not wait for writes that are still denied
 deny_writes
 let began = now; crash; start; until phase = FOLLOWING and looks_for_hidden = 0
-expect quarantine = 40 and now < $began+5s
+expect quarantine = 42 and now < $began+5s
 
 define delete_behind_acl STYLE
 lab; target set denies_keys 1; target set told_deletes 0; target set czxid $1

@@ -26,7 +26,8 @@ expect verify.n_first = 3 and verify.first = /k007
 source put /k007 2; settle; differences 1 1 1
 compare; differences 1 1 0
 # A reconcile repairs all of them, and nobody has to ask for a comparison.
-set reconciled 0; reconcile; until reconciled = 1; settle
+source put /k150 2; target put /k008 theirs; compare; expect verify.changed = 1
+ctl reconcile; until /k008 = 1; settle
 until verify.found = 0; differences 0 0 0
 
 == nothing is a difference until a throttled route has caught up
@@ -55,10 +56,15 @@ expect verify.ended_keys = 200 and verify.ended_ms >= $began+19s
 ctl verify; until verify.keys >= 100; ctl cancel; until verify.began_ms = 0
 differences 0 0 1; expect verify.keys = 0
 
-== comparisons follow their schedule
+== `every` never slows the rounds
 mirror /k000..019; set verify_every 60m; reload
 next_end; let first = verify.ended_ms; next_end
-expect verify.ended_ms >= $first+60m and verify.ended_ms <= $first+60m+100s
+expect verify.ended_ms >= $first+50s and verify.ended_ms <= $first+52s
+
+== `every` overrules the budget
+source put /k0000..4999 1; set verify_every 60s; start; settle
+next_end; let first = verify.ended_ms; next_end
+expect verify.ended_ms >= $first+60s and verify.ended_ms <= $first+70s
 
 == a comparison updates the list of foreign keys
 target put /old 1; mirror /k000..019; expect foreign = 1
@@ -86,5 +92,5 @@ compare; expect foreign = 0
 == a key that verify lists before the route notices the restore is still held
 mirror /k000..019; let backup = target.index
 source delete /k007; source put /new0..9 1; settle
-target put /k007 1; compare; expect foreign = 1
+target put /k007 other; compare; expect foreign = 1
 target restore $backup; until held_keys = 1; expect foreign = 0
