@@ -18,6 +18,7 @@
  */
 #include "agent/context/lost_ledger.h"
 #include "agent/context/position.h"
+#include "agent/context/text/scheme.h"
 #include "agent/context/text/topic.h"
 #include "agent/route/env_life.h"
 #include "agent/route/identity/fingerprint.h"
@@ -27,7 +28,6 @@
 #include "agent/write/reverse.h"
 #include "state/commit.h"
 #include "store/base/log.h"
-#include "store/internal/folder.h"
 
 /* ---- PREPARE, WATCH ---- */
 
@@ -206,8 +206,8 @@ static void note_loss(struct route *r)
 static bool expects_other_keys(const struct route *r)
 {
 	const struct route_env *env = &r->env;
-	bool is_file = fingerprint_is_known_by_path(env->source) &&
-		       !store_is_folder(env->source);
+	bool is_file = scheme_is(env->conf->source, "file") ||
+		       scheme_is(env->conf->source, "sqlite");
 
 	if (env->conf->has_delete ||
 	    env->conf->delete_policy != CONF_DELETE_OWNED || env->pair.active ||
