@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# test_zk_audit_interval.sh: audits read the znodes that a URI leaves out, so these
-# count for the time between audits.
+# test_zk_round_interval.sh: rounds read the znodes that a URI leaves out, so these
+# count for the time between rounds.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 need jq
 need_zk
@@ -21,7 +21,7 @@ printf 'ephemeral /app/member%s up\n' {1..200} >&"$CLIENT"
 echo 'say made' >&"$CLIENT"
 await 30 grep -q made members.log
 
-# interval_with OPTION VALUE: a second pass audits the source.
+# interval_with OPTION VALUE: a restart begins a round.
 interval_with() {
 	local name=$2
 	local pass=("$KVMIRROR" sync "$(zk_uri z "/app?$1=$2")" "sqlite:$name.db?attributes=drop" --state "$name.state")
@@ -35,7 +35,7 @@ interval_with() {
 
 interval_with data all
 whole=$INTERVAL
-((whole > 300)) || fail "the whole tree is audited every $whole s"
+((whole > 300)) || fail "the whole tree is compared every $whole s"
 for data in nonempty leaves; do
 	interval_with data "$data"
 	equal "the interval with data=$data" "$whole" "$INTERVAL"
