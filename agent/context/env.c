@@ -25,6 +25,9 @@ bool env_spares_edits(const struct route_env *env)
 	    store_capabilities(env->source)->local_indexes) {
 		return false;
 	}
+	if (env_has_new_target(env) && !env->history.target_only_lacks) {
+		return false; /* its versions are of another history */
+	}
 	return !env->history.overwrites_edits &&
 	       env->conf->verify_repair != CONF_REPAIR_YES;
 }

@@ -27,8 +27,11 @@ bool bulletin_eq(const struct bulletin *a, const struct bulletin *b)
 	    strcmp(a->left_out_text, b->left_out_text) != 0) {
 		return false;
 	}
+	if (a->target_may_lack != b->target_may_lack ||
+	    a->is_comparing != b->is_comparing) {
+		return false;
+	}
 	return a->lost_ms == b->lost_ms && a->source_fill == b->source_fill &&
-	       a->target_may_lack == b->target_may_lack &&
 	       a->client_changes == b->client_changes;
 }
 
@@ -73,6 +76,9 @@ char *bulletin_format(const struct bulletin *b, uint64_t term, uint64_t beat)
 	add_number(object, "left_out", b->left_out);
 	add_text(object, "left_out_reason", b->left_out_text);
 	add_number(object, "lost_ms", b->lost_ms);
+	if (b->is_comparing) {
+		(void)json_object_set_new(object, "comparing", json_true());
+	}
 	if (b->target_may_lack) {
 		(void)json_object_set_new(object, "target_may_lack",
 					  json_true());
@@ -117,6 +123,7 @@ static void take_members(const json_t *object, struct bulletin *b)
 	take_text(object, "left_out_reason", b->left_out_text,
 		  sizeof b->left_out_text);
 	b->lost_ms = json_number_of(object, "lost_ms");
+	b->is_comparing = json_flag_of(object, "comparing");
 	b->target_may_lack = json_flag_of(object, "target_may_lack");
 	b->client_changes = json_number_of(object, "stray");
 	b->ttl_ms = json_number_of(object, "ttl_ms");

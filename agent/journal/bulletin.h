@@ -28,6 +28,7 @@ struct bulletin {
 	char left_out_text[KV_ERR_TEXT_MAX];
 	uint64_t lost_ms;
 	bool target_may_lack;
+	bool is_comparing; /* after a gap or a suspicion */
 	uint64_t
 	    client_changes; /* of a way back: see agent_route.client_changes */
 };

@@ -280,6 +280,7 @@ static void add_findings(struct bulletin *b, const struct route_status *st)
 	b->source_fill = st->source_fill;
 	b->lost_ms = st->lost_ms;
 	b->target_may_lack = st->verify.doubts_target;
+	b->is_comparing = st->verify.is_called;
 }
 
 /* `st` is the route's status. */

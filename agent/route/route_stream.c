@@ -45,7 +45,6 @@ void route_renew_watch(struct route *r)
 
 static void restart_with_new_target(struct route *r, const char *why)
 {
-	history_note(&r->env, HISTORY_SAME, HISTORY_REPLACED);
 	route_restart_reverse(r);
 	route_restart(r, why);
 }
@@ -59,9 +58,11 @@ void route_recheck_target(struct route *r)
 	}
 	sign = history_take_sign(&r->env);
 	if (sign == ENV_SIGN_BACK) {
+		history_note(&r->env, HISTORY_SAME, HISTORY_REPLACED);
 		restart_with_new_target(
 		    r, "the target was rolled back to an older state");
 	} else if (sign == ENV_SIGN_EMPTIED) {
+		history_note_emptied_target(&r->env);
 		restart_with_new_target(r, "the target has lost its keys");
 	} else if (sign == ENV_SIGN_DOUBT) {
 		history_note(&r->env, HISTORY_SAME, HISTORY_DOUBTED);
@@ -170,7 +171,7 @@ static void follow_counters_anew(struct route *r)
 	if (env_keeps_counters(&r->env)) {
 		env_recall_witnesses(&r->env);
 		counters_follow(&r->counters);
-		verifier_call(&r->verify);
+		verifier_call_for_source(&r->verify);
 	}
 }
 

@@ -59,6 +59,7 @@ struct verify_status {
 	/* Only a following route knows the rest. */
 	uint64_t interval_ms;
 	bool is_overdue;
+	bool is_called;	      /* a round at full speed has yet to end */
 	bool doubts_target;   /* it may lack data, until a round has ended */
 	bool checks_revealed; /* keys that the source had hidden */
 };

@@ -24,6 +24,8 @@ void history_continue(struct route_env *env, const struct store_origin *source,
 /* Adds to what is known of both stores. HISTORY_SAME changes nothing. */
 void history_note(struct route_env *env, enum history source,
 		  enum history target);
+/* The same for a target that counts as replaced because it lacks its keys. */
+void history_note_emptied_target(struct route_env *env);
 /* The store that the route has worked with last. */
 struct state_store history_known_store(const struct route_env *env,
 				       enum mark_side side);

@@ -211,10 +211,9 @@ continue_verified() {
 
 	check "as released" released_shows verified current "$current"
 	still_shows verified outdated .verify.outdated
-	start_situation verified current outdated
+	start_situation verified
+	refuse "the difference needs a person" 1 kv_with verified wait current --timeout 2m
 	check "the current result" released_shows verified current "$current"
-	check "the outdated one" released_shows verified outdated .verify.outdated
-	check "verify" kv_with verified ctl verify outdated
 	await 30 released_shows verified outdated '.verify.outdated == false'
 }
 

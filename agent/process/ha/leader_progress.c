@@ -472,6 +472,9 @@ static const char *find_obstacle(const struct leader_progress *p)
 	if (s->live.held[0] != '\0' && s->held == 0) {
 		return s->live.held; /* a conflict has stopped it */
 	}
+	if (!p->is_look && lead_bulletin(agent_lead(p->r))->is_comparing) {
+		return "the leader is still comparing both stores";
+	}
 	return lists_lack_room(&p->lists, p->n_contested) > 0
 		   ? "the target has no room for new values"
 		   : NULL;

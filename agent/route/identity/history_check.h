@@ -87,6 +87,8 @@ struct history_check {
 	bool all_newest_differ;
 	bool source_forgot; /* the doubt is routine: caps.local_indexes */
 	bool target_lacks;  /* one of the keys that were read is missing */
+	/* Nothing but missing keys makes the target HISTORY_REPLACED. */
+	bool is_target_emptied;
 	struct store_origin source;
 	struct store_origin target;
 	void (*done)(struct history_check *c);

@@ -51,6 +51,7 @@ static enum history judge_target_keys(struct history_check *c,
 	 * nothing. */
 	if (present == 0 && missing >= HISTORY_EMPTIED_KEYS &&
 	    !c->env->pair.active) {
+		c->is_target_emptied = c->target_history != HISTORY_REPLACED;
 		return HISTORY_REPLACED;
 	}
 	if (missing > 0 && present == 0) {
@@ -94,6 +95,7 @@ static void judge_target(struct history_check *c)
 	struct state_store known = history_known_store(c->env, MARK_TARGET);
 
 	c->target_history = judge_target_origin(c);
+	c->is_target_emptied = false;
 	if (!env_has_new_target(c->env)) {
 		enum history by_keys =
 		    judge_target_keys(c, !identity_is_unknown(&known));

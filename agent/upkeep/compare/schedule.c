@@ -19,12 +19,18 @@ static void set_demand(struct schedule *s, uint64_t demand)
 	s->demand = demand;
 }
 
-void schedule_call(struct schedule *s, uint64_t now_ms, bool after_gap)
+void schedule_call_for_source(struct schedule *s, uint64_t now_ms)
 {
 	if (!schedule_is_called(s)) {
 		s->called_ms = now_ms;
 	}
 	s->calls++;
+}
+
+void schedule_call(struct schedule *s, uint64_t now_ms, bool after_gap)
+{
+	schedule_call_for_source(s, now_ms);
+	s->target_call = s->calls;
 	s->owes_values = s->owes_values || after_gap;
 }
 

@@ -25,8 +25,9 @@ struct schedule {
 
 	/* A round answers the calls that were made before it began. */
 	uint64_t calls, answered;
-	uint64_t called_ms; /* of the first unanswered one */
-	bool is_awaited;    /* by a command */
+	uint64_t target_call; /* the last one that concerns the target */
+	uint64_t called_ms;   /* of the first unanswered one */
+	bool is_awaited;      /* by a command */
 
 	bool owes_values;
 	uint64_t values_ms; /* when a round has last read them */
@@ -46,6 +47,8 @@ struct schedule_round {
 /* Calls for a round at full speed. After a gap, an index may have been given
  * out twice, so the values have to be compared. */
 void schedule_call(struct schedule *s, uint64_t now_ms, bool after_gap);
+/* The same for a round that need not list the target. */
+void schedule_call_for_source(struct schedule *s, uint64_t now_ms);
 void schedule_note_round(struct schedule *s, const struct schedule_round *round,
 			 uint64_t now_ms);
 void schedule_clear(struct schedule *s);

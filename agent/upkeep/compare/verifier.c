@@ -91,16 +91,21 @@ static void take_news(struct verifier *v)
 	if (history_take_spared_drift(v->u->env)) {
 		verifier_doubt_target(v);
 	}
-	/* Until the verdict, each write has to save what it replaces. */
-	if (v->u->env->history.is_unproven) {
-		v->schedule.is_awaited = true;
+	if (v->awaits_end_of_hold && v->u->env->lists.held == 0) {
+		v->awaits_end_of_hold = false;
+		schedule_call(&v->schedule, now_ms(v), false);
+	}
+	/* The round that has raised the doubt was given up. */
+	if (v->doubts_target && v->stage == VERIFIER_RESTS &&
+	    !schedule_is_called(&v->schedule)) {
+		call_in_doubt(v);
 	}
 }
 
-void verifier_call(struct verifier *v)
+void verifier_call_for_source(struct verifier *v)
 {
-	schedule_call(&v->schedule, now_ms(v), false);
-	scope_wake(v->u->run);
+	schedule_call_for_source(&v->schedule, now_ms(v));
+	verifier_hurry(v);
 }
 
 void verifier_doubt_target(struct verifier *v)
@@ -133,7 +138,7 @@ bool verifier_has_as_of(struct verifier *v, uint64_t when_ms)
 	}
 	/* Listed keys may have been put right since. */
 	if (verify_state_differences(&v->state) > 0 && !verifier_is_called(v)) {
-		verifier_call(v);
+		schedule_call(&v->schedule, now_ms(v), false);
 	}
 	verifier_hurry(v);
 	return !verifier_is_called(v);
@@ -262,6 +267,9 @@ static bool must_wait_for_route(const struct upkeep *u)
 static void maybe_begin(struct verifier *v)
 {
 	uint64_t due_ms = v->next_ms;
+	/* Until the verdict, each write has to save what it replaces. */
+	bool is_urgent =
+	    v->schedule.is_awaited || v->u->env->history.is_unproven;
 
 	if (v->stage == VERIFIER_RESTS) {
 		v->kind = kind_needed(v);
@@ -271,8 +279,7 @@ static void maybe_begin(struct verifier *v)
 	}
 	if (!verifier_time_has_come(v, due_ms) || must_wait_for_route(v->u)) {
 		verify_turn_give_back(&v->slot);
-	} else if (verify_turn_take(&v->slot, v->kind,
-				    v->schedule.is_awaited)) {
+	} else if (verify_turn_take(&v->slot, v->kind, is_urgent)) {
 		v->is_in_turn = true;
 		verifier_round_begin(v);
 	}
@@ -336,7 +343,6 @@ void verifier_reconcile_begins(struct verifier *v)
 	    .calls = v->schedule.calls,
 	    .began_ms = now_ms(v),
 	    .has_values = !env->history.versions_are_enough};
-	v->target_index = env->pos.cp.target_index;
 	if (env->history.overwrites_edits) {
 		repairs_clear(&v->repairs);
 	}
@@ -348,6 +354,7 @@ void verifier_reconciled(struct verifier *v, const struct merge_progress *read)
 	if (!v->u->env->history.has_spared_drift) {
 		v->forgets = verify_state_differences(&v->state) > 0;
 	}
+	v->target_index = v->u->env->pos.cp.target_index;
 	v->done.answers = true;
 	v->done.bytes = read->bytes;
 	v->done.wire_bytes = read->wire_bytes;
@@ -426,6 +433,7 @@ void verifier_status(const struct verifier *v, struct verify_status *out)
 		out->began_ms = v->u->orders.verify_ms;
 	}
 	out->doubts_target = v->doubts_target || env->history.has_spared_drift;
+	out->is_called = verifier_is_called(v);
 	out->checks_revealed = v->checks_revealed || env->revealed.any;
 	if (works) {
 		out->interval_ms = schedule_interval_ms(&v->schedule);

@@ -57,6 +57,7 @@ struct verifier {
 	/* Why the route is not fine until this call is answered. */
 	bool doubts_target, checks_revealed;
 	uint64_t doubted_call;
+	bool awaits_end_of_hold; /* to repair what is listed */
 	/* What the state has yet to get. */
 	bool cancels, forgets, is_outdated;
 	uint64_t n_logged; /* differences, after the last round */
@@ -68,7 +69,7 @@ struct verifier {
 	struct repairs repairs;
 	struct schedule_round done;
 	uint64_t began_wall_ms;
-	uint64_t target_index; /* when it began */
+	uint64_t target_index; /* when a round began, or a reconcile ended */
 	bool has_taken_part;
 	uint64_t part_ms;  /* when the part began */
 	uint64_t saved_ms; /* when a part was last saved */
@@ -113,9 +114,10 @@ void verifier_note_hold(struct verifier *v);
 
 /* ---- asking for a round ---- */
 
-/* Calls for a fast round that begins after this call. */
-void verifier_call(struct verifier *v);
-/* The same, because the target seems to have lost data. */
+/* A switch waits for a new listing of the source. It compares the target
+ * itself. */
+void verifier_call_for_source(struct verifier *v);
+/* Calls for a fast round, because the target seems to have lost data. */
 void verifier_doubt_target(struct verifier *v);
 /* Has a fast round yet to end? */
 bool verifier_is_called(const struct verifier *v);

@@ -58,16 +58,25 @@ static void set_listed_to(struct verifier *v, struct slice key)
 
 /* ---- the beginning ---- */
 
+static bool needs_target(const struct verifier *v)
+{
+	if (is_requested(v) || verify_state_differences(&v->state) > 0) {
+		return true;
+	}
+	return !v->u->env->pair.active &&
+	       (v->kind == VERIFY_REGULAR ||
+		v->schedule.target_call > v->schedule.answered);
+}
+
 static void begin_new(struct verifier *v)
 {
 	struct route_env *env = v->u->env;
 	const struct state_verify *saved = &v->state.saved.row;
 	bool has_differences = verify_state_differences(&v->state) > 0;
 	struct round_params p = {
-	    .with_values = is_requested(v) ||
+	    .with_values = is_requested(v) || saved->n[STATE_CHANGED] > 0 ||
 			   schedule_wants_values(&v->schedule, now_ms(v)),
-	    .with_target =
-		!env->pair.active || is_requested(v) || has_differences,
+	    .with_target = needs_target(v),
 	    .logs_foreign_keys = is_requested(v),
 	    .part_keys = KV_MIN(schedule_rate(&v->schedule), PART_KEYS),
 	    .intact_at = v->intact_at};
@@ -95,6 +104,7 @@ static void begin_new(struct verifier *v)
 	v->stage = VERIFIER_LISTS;
 	repairs_begin(&v->repairs, is_requested(v), has_differences);
 	round_begin(&v->round, &p);
+	set_listed_to(v, v->round.place);
 }
 
 void verifier_round_begin(struct verifier *v)
@@ -104,7 +114,11 @@ void verifier_round_begin(struct verifier *v)
 	} else {
 		round_continue(&v->round);
 	}
-	set_listed_to(v, v->round.place);
+	/* The round lists some keys again. Parts without a difference may not
+	 * be saved yet. */
+	if (slice_cmp(v->round.place, v->listed_to) < 0) {
+		set_listed_to(v, v->round.place);
+	}
 	v->has_taken_part = false;
 	v->part_ms = now_ms(v);
 }
@@ -260,13 +274,16 @@ static void save_result(struct verifier *v)
 	struct state_verified part = part_to_save(v);
 	bool has_list = verify_state_differences(&v->state) + part.n > 0;
 
-	row.ended_ms = sched_wall(v->u->env->sched);
-	row.ended_keys = v->round.keys;
-	row.is_outdated = v->u->env->lists.held > 0;
+	/* The reverse route of a pair has listed the target. */
+	if (v->round.p.with_target || v->u->env->pair.active) {
+		row.ended_ms = sched_wall(v->u->env->sched);
+		row.ended_keys = v->round.keys;
+		row.is_outdated = v->u->env->lists.held > 0;
+		v->is_outdated = v->forgets = false;
+	}
 	part.is_routine = v->kind == VERIFY_REGULAR && !has_list &&
 			  row.is_outdated == before->is_outdated &&
 			  row.repairs.last_ms == before->repairs.last_ms;
-	v->is_outdated = v->forgets = false;
 	v->stage = VERIFIER_SAVES;
 	verify_state_save(&v->state, &row, &part, is_requested(v));
 }
@@ -343,6 +360,7 @@ static void finish(struct verifier *v)
 	verifier_round_count(v);
 	log_result(v);
 	v->n_logged = verify_state_differences(&v->state);
+	v->awaits_end_of_hold = v->repairs.spares_target && v->n_logged > 0;
 	repairs_end(&v->repairs, true);
 	verifier_round_drop(v);
 }

@@ -95,8 +95,8 @@ await 30 both_follow_in_state
 run_expecting "status of an agent" 0 status -c c.yaml --json
 jq -e '.pid > 0 and .version != null and .routes[0].written >= 0' out >/dev/null ||
 	fail "this is not what an agent says: $(cat out)"
-# (limits: the agent alone knows them.)
-members() { jq -c '(.routes[] | .limits, .replaced) = null | [paths | map(if type == "number" then 0 else . end)] | unique' "$1"; }
+# Only the agent knows the limits, and the first round may end at any time.
+members() { jq -c '(.routes[] | .limits, .replaced, .verify) = null | [paths | map(if type == "number" then 0 else . end)] | unique' "$1"; }
 members out >agent.members
 run_expecting "status of a URL" 0 status --admin "unix:$(cat s.db-admin)" --json
 members out | diff agent.members - || fail "members of a URL's status (>)"

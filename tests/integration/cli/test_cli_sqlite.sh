@@ -27,7 +27,7 @@ out_has "help of a command" "--max-delete"
 ! grep -q newest out || fail "help offers what is always refused: newest"
 run_expecting "help of status" 0 status --help
 run_expecting "help of wait" 0 wait --help
-out_has "help of wait" "1  deletes are held"
+out_has "help of wait" "1  a decision is needed"
 expect_error "no such policy" 2 "target-wins, stop" sync sqlite:a sqlite:b --conflict x
 ! grep -q newest err || fail "an error offers what is always refused: newest"
 run_expecting "no command" 2

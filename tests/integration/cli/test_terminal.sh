@@ -194,7 +194,7 @@ await 30 is_shown '^Following 0 routes; 1 is paused;'
 press_ctrl_c
 
 # ---- status ------------------------------------------------------------------
-headlines() { sed -E '/^ /d; s/[0-9.]+ s behind/LAG/; s/([0-9-]+ )?[0-9:]+ UTC/TIME/' "$T/screen"; }
+headlines() { sed -E '/^ /d; s/[0-9.]+ s behind(, verified .*UTC)?/LAG/; s/([0-9-]+ )?[0-9:]+ UTC/TIME/' "$T/screen"; }
 
 type_at_terminal 0 status -c "$T/run.yaml"
 equal "without an agent" "one: needs you: no agent is running

@@ -116,7 +116,7 @@ note "a changed setting still leaves a client's edit alone"
 put_key sqlite:reloaded.db /k1 mine
 sed -i 's|name: reloaded,|& exclude: [/other],|' run.yaml
 check "reload" kv_here ctl reload
-await_caught_up reloaded
+refuse "it needs a person" 1 kv_here wait reloaded --timeout 2m
 check "the edit" key_is sqlite:reloaded.db /k1 mine
 put_key sqlite:reloaded.db /k1 today
 

@@ -124,7 +124,7 @@ said "/TREE is /billing, or begins with it"
 
 note "keys that the backup no longer updates"
 etcd del /app/billing-other
-check "without its state" "$KVMIRROR" sync "$APP" sqlite:etcd.db --exclude /binary --state new.state
+check "without its state" "$KVMIRROR" sync "$APP" sqlite:etcd.db --exclude /binary --state new.state --delete owned
 restore etcd --dry-run
 said "keys that its source did not have"
 said "1 key is outside"

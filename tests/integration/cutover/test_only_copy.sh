@@ -64,8 +64,8 @@ await 30 is_held
 check "the log counts" grep '"deleted_before":1,"others":1' "$T/$AGENT.log"
 check "status" "$KVMIRROR" status --state "$STATE" --key /k7
 said "held until you release it"
-check "verify" "$KVMIRROR" ctl verify sync --state "$STATE"
-await 30 status_is extra 1
+refuse "verify" 1 "$KVMIRROR" ctl verify sync --wait --state "$STATE"
+said "with the delete held"
 check "release" "$KVMIRROR" ctl release sync --hold "$(status hold)" --state "$STATE"
 await 30 target_is /k7 ''
 equal "a key of somebody else" 1 "$(target_get /theirs)"

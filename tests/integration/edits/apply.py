@@ -19,6 +19,7 @@ from table import ALL, ANEW, EDITS, KEPT, OTHER_DATA
 BEFORE, AFTER = 0, 1
 FIRST_KEYS = {"still": "1", "beat": "1", "gone": "1", "other-beat": "1", "other-gone": "1"}
 WARNING = "--list foreign"
+QUESTION = "the target has an earlier copy"
 ROUTES_PER_AGENT = 30
 PATIENCE_S = 120
 NUMBERS = itertools.count(1000)
@@ -91,6 +92,9 @@ class Case:
         return None
 
     def check_route(self, status):
+        if self.starts_anew and self.leftovers:
+            reason = (status.get("advice") or {}).get("reason")
+            return None if reason == "ledger_lost" and status["held_keys"] == 1 else f"no question: {status['health']}"
         if status["phase"] != "FOLLOWING" or status["health"]["level"] != "fine" or status["intents"]:
             return f"{status['name']} is {status['phase']}: {status['health']}"
         if status["conflicts"] or status["foreign"] > len(self.leftovers):
@@ -99,8 +103,8 @@ class Case:
 
     def check_log(self, log):
         if self.starts_anew:
-            return None if WARNING in log else f"no warning in: {log}"
-        alarm = re.search(f".*({WARNING}|new ledger|different store|is another one).*", log)
+            return None if QUESTION in log else f"no question in: {log}"
+        alarm = re.search(f".*({WARNING}|{QUESTION}|new ledger|different store|is another one).*", log)
         return alarm and f"a false alarm: {alarm[0]}"
 
 
@@ -254,7 +258,7 @@ def check_second_sync(case):
     if has_same_file and case.starts_anew:
         log = sync_once(case, AFTER, code=2)
         return None if "belongs to a different" in log else log
-    log = sync_once(case, AFTER)
+    log = sync_once(case, AFTER, code=1 if case.starts_anew else 0)
     return case.check_keys() or case.check_log(log)
 
 

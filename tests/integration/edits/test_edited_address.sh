@@ -40,7 +40,7 @@ check "edit" ectl e put /alone/edited mine
 address_routes "$NEW" "$OLD" "$OLD"
 check "reload" kv_here ctl reload
 not_said warning
-check "wait" kv_here wait alone
+refuse "it needs a person" 1 kv_here wait alone
 check "the edit" etcd_has /alone/edited mine
 
 note "a target that lacks the newest key is compared"

@@ -105,14 +105,18 @@ check "wait" kv_here wait
 equal "the clone" "new old" "$(names_in_dc dc2 clone)"
 stop_agent
 
-note "with ha, an agent without a state file warns after a rename"
-for name in before after; do
-	echo "{state: $name.state, ha: {ttl: 10s}, routes: [{name: $name, source: 'sqlite:a.db', target: '$NEAR/ha'}]}" >run.yaml
+note "with ha, an agent without a state file asks after a rename"
+start_with_name() {
+	echo "{state: $1.state, ha: {ttl: 10s}, routes: [{name: $1, source: 'sqlite:a.db', target: '$NEAR/ha'}]}" >run.yaml
 	start_here
-	check "wait" kv_here wait
-	stop_agent
-	file_sql a.db "DELETE FROM kv WHERE key = '/old'"
-done
-equal "warnings" after "$(grep 'another route name.*--list foreign' agent.log | jq -r .route)"
+}
+start_with_name before
+check "wait" kv_here wait
+stop_agent
+file_sql a.db "DELETE FROM kv WHERE key = '/old'"
+start_with_name after
+refuse "wait" 1 kv_here wait
+said "an earlier copy"
+stop_agent
 
 echo PASS

@@ -180,10 +180,10 @@ class Case:
 
     def check_met(self, found, statuses):
         """Each route has copied the heartbeat, or shows that it cannot."""
+        if self.row.role.startswith("pair") and any(map(is_stopped_by_error, statuses)):
+            return None  # one route can stop the other
         for status, (source, target) in zip(statuses, self.routes.values()):
             if is_stopped_by_error(status):
-                if self.row.role.startswith("pair"):  # one route can stop the other
-                    return None
                 continue
             beat = f"{source}-beat"
             has_beat = found[target].get(beat) == self.written[source][beat]

@@ -43,7 +43,7 @@ verify_route() {
 }
 switch_app() { check "cutover $*" kv_here cutover app --quiet 0.1 "$@"; }
 
-note "a changed setting does not repair drift"
+note "a changed setting overwrites no edit"
 for key in changed deleted x/new; do
 	put_in_file a "/$key" old
 done
@@ -57,8 +57,8 @@ verify_route app
 change_setting reload 'exclude: ["/x/**"], leases: skip'
 change_setting restart 'exclude: ["/x/**"], delete: never'
 change_setting reload 'prefix_value: copy'
-equal "only the included key is written" "/changed=newer /x/new=old" "$(file_keys b)"
-status_says app "1 missing, 0 extra, 1 changed"
+await 20 file_keys_are b "/changed=newer /deleted=old /x/new=old"
+await 20 named_field_is app 'verify | [.missing, .newer]' '[0,1]'
 
 note "nor if the agent is killed before it has compared"
 check "pause" kv_here ctl pause app
@@ -71,7 +71,7 @@ await 20 named_field_is app phase PAUSED
 check "resume" kv_here ctl resume app
 await 20 named_field_is app seeded true
 await_idle app
-equal "drift" "/changed=newer /x/new=old" "$(file_keys b)"
+equal "drift" "/changed=newer /deleted=old /x/new=old" "$(file_keys b)"
 equal "the reason in the log" "an earlier comparison did not finish" \
 	"$(jq -r 'select(.msg == "reconcile").why' agent.log | tail -n 1)"
 

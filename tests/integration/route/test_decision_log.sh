@@ -36,7 +36,7 @@ was_decided() { decisions_end_with "$@" >/dev/null || fail "$1: $(decisions_of "
 # ---- a first copy ------------------------------------------------------------
 put_secrets 1 /a/{new,same,other,excluded} /a/many/{1..50} /b/{same,foreign} '/a/odd\n\x1b[2J\xff'
 put_secrets 2 /b/other /b/many/{1..50}
-debug_pass first 0 "$A" "$B" --exclude /excluded
+debug_pass first 0 "$A" "$B" --exclude /excluded --delete owned
 was_decided /new "put: the target lacks the key"
 was_decided /same "skip: both stores have the same value"
 was_decided /other "put: the target has another client's value \[source wins\]"

@@ -253,7 +253,6 @@ delete_keys_of_event() {
 }
 
 reconcile_each_route() {
-	on_each_route wait
 	count_comparisons >comparisons
 	on_each_route ctl reconcile
 	await 60 has_compared 'n > 0'
@@ -286,6 +285,7 @@ event_pause() {
 
 event_reconcile() {
 	delete_keys_of_event
+	on_each_route wait
 	reconcile_each_route
 }
 

@@ -40,17 +40,17 @@ check "restore" curl -fsS -T snapshot "$SNAPSHOT"
 put_key "$(consul_uri c /app)" /visitor 1
 put_key "$(consul_uri c /app)" /local 1
 agent_start agent run -c run.yaml
-await 30 run_field_is phase FOLLOWING
-check "verify" ctl_run verify app --wait
-equal "the result" "app: compared 5 keys; no differences.
-  not counting 2 keys only at the target (status --list foreign)
-    foreign /users/mallory
+await 30 run_field_is advice.reason target_went_back
+refuse "verify" 1 ctl_run verify app --wait
+equal "the result" "app: compared 5 keys; 1 differs.
+  including 1 key missing at the source, with the delete held (status --list held)
+  not counting 1 key only at the target (status --list foreign)
     foreign /visitor" "$(cat check.out)"
-check "the log" grep 'new foreign key.*/users/mallory' agent.log
-foreign_list_is /users/mallory,/visitor
+foreign_list_is /visitor
 
 note "the account is deleted"
-check "delete" curl -fsS -X DELETE "http://$(consul_host c)/v1/kv/app/users/mallory"
+check "release" ctl_run release app --hold "$(run_field hold)"
+await 30 run_field_is held_keys 0
 check "verify" ctl_run verify app --wait --json
 equal "JSON" '[1,"/visitor",true]' \
 	"$(jq -c '[.foreign, .first_foreign[].key, .compared_ms == .verify.ended_ms]' check.out)"

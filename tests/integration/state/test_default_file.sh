@@ -65,11 +65,13 @@ not_said "left behind"
 
 note "two files fit"
 check "delete" ectl e del /users/6
-by_servers sync "$B" --exclude /9
+refuse "a new ledger" 1 "$KVMIRROR" sync "etcd://$B/users" sqlite:copy.db --exclude /9
+said "an earlier copy"
 expect_state_files 3
 COMMAND=$(grep 'left behind' check.out | jq -r .command)
 check "the advice" eval "\"\$KVMIRROR\" ${COMMAND#kvmirror}"
 said /6
+file_sql copy.db "DELETE FROM kv WHERE key = '/6'"
 
 note "other filters, no common server, and raw_prefix"
 for source in "$A,$B/users" "$B/users" "$A?raw_prefix=/users/"; do
@@ -84,7 +86,7 @@ note "a job does not delete what another one keeps"
 rm -r state
 by_servers sync "$A" --delete never
 check "delete" ectl e del /users/8
-by_servers sync "$A,$B"
+by_servers sync "$A,$B" --delete owned
 check "the deleted key" key_is sqlite:copy.db /8 x
 expect_state_files 2
 

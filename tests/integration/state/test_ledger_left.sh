@@ -9,7 +9,7 @@ cd "$T" || exit 1
 route_named() {
 	echo "state: run.db
 routes:
-- {name: $1, source: 'sqlite:$FROM.db', target: 'sqlite:$TO.db', ${2:-}}" >run.yaml
+- {name: $1, source: 'sqlite:$FROM.db', target: 'sqlite:$TO.db', delete: owned, ${2:-}}" >run.yaml
 }
 # Like route_named. check.out has the answer.
 reload_as() {

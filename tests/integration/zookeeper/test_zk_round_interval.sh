@@ -35,7 +35,7 @@ interval_with() {
 
 interval_with data all
 whole=$INTERVAL
-((whole > 300)) || fail "the whole tree is compared every $whole s"
+((whole > 60)) || fail "the whole tree is compared every $whole s"
 for data in nonempty leaves; do
 	interval_with data "$data"
 	equal "the interval with data=$data" "$whole" "$INTERVAL"

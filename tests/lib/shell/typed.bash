@@ -42,6 +42,7 @@ plain() {
 		/^(Comparing|Stop the|Start the|  If|      \S+|  \S+ ->) /s/(127\.0\.0\.1):[0-9]+/\1:PORT/g
 		s/(index|behind)[= ][0-9]+/\1 N/g; s/[0-9]+ ms/N ms/
 		s/[0-9.]+ s behind/N s behind/; s/[0-9-]{10} WHEN/WHEN/
+		s/(behind), verified (equal )?at WHEN/\1/
 		s/^(  (source|target): .*127\.0\.0\.1):[0-9]+/\1:PORT/
 		s/(source|target)=[0-9a-f]{16}\b/\1=KEYED/g
 		s/sqlite:\S*-replaced\.sqlite (etcd:..127\.0\.0\.1):[0-9]+/sqlite:SAVED \1:PORT/

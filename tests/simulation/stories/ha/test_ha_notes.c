@@ -57,11 +57,11 @@ static void edit_copies(void)
 	put(east, "/app/c", "2");
 	put(east, "/app/new", "2");
 	pass_time(LATER);
+	assert_int_equal(count_pieces(), pieces);
 	put(west, "/app/a", "theirs");
 	put(west, "/app/b", "1");
 	put(west, "/app/c", "theirs");
 	erase(west, "/app/new");
-	assert_int_equal(count_pieces(), pieces);
 }
 
 static void expect_edits_to_stay(struct machine *leader)

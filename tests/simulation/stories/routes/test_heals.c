@@ -1,5 +1,7 @@
 /* test_heals.c: the rounds repair what the ledger proves, and ask about the
  * rest. test_loss.c has the losses at the target. */
+#include <stdio.h>
+
 #include "../story.h"
 
 #define MINUTE (60 * SECONDS)
@@ -67,6 +69,50 @@ static void a_restored_etcd_overtakes_the_position(void **state KV_UNUSED)
 	assert_true(has(west, "/app/missed", "1"));
 }
 
+static void a_few_deletes_are_no_wipe(void **state KV_UNUSED)
+{
+	put_many(east, "/app/k", 100);
+	begin_mirror(APP_WITH("drift: keep"));
+	erase(west, "/app/k00020");
+	erase(west, "/app/k00030");
+	erase(west, "/app/k00040");
+	erase(west, "/app/k00050");
+	pass_time(2 * MINUTE);
+	assert_int_equal(count_keys(west, "/app/k", ""), 96);
+}
+
+static void a_standby_waits_for_the_leaders_round(void **state KV_UNUSED)
+{
+	put_many(east, "/app/k", 100);
+	begin_mirror(HA APP);
+	start_agent(host_b);
+	run(host_b, "wait app", 0, "");
+	erase(west, "/app/k00050");
+	stall(west, FAKE_WRITES, "/app/k00050");
+	fake_cut(east);
+	pass_time(5 * SECONDS);
+	run(host_b, "wait app --timeout 3s", 1, "still comparing");
+	repair(west);
+	run(host_b, "wait app", 0, "");
+	assert_true(has(west, "/app/k00050", "1"));
+}
+
+/* The first key is equal again before the round is interrupted. */
+static void an_interrupted_round_drops_old_findings(void **state KV_UNUSED)
+{
+	put_many(east, "/app/k", 100);
+	begin_mirror(APP_WITH("verify: {rate: 10}"));
+	put(west, "/app/a", "newer");
+	run(host_a, "ctl verify app --wait", 1, "changed /a");
+	put(east, "/app/a", "2");
+	pass_time(54 * SECONDS);
+	refuse(west, FAKE_READS, "/app/k", KV_NOT_REACHABLE);
+	AWAIT(refusals(west) > 0);
+	repair(west);
+	pass_time(20 * SECONDS);
+	run(host_a, "status --json", 0, "\"changed\":0");
+}
+
 /* ---- newer values at the target ---- */
 
 static void edit_copy(const char *conf)
@@ -86,6 +132,27 @@ static void a_newer_value_outlasts_a_gap(void **state KV_UNUSED)
 	run(host_a, "wait app", 1, "keys differ");
 	run(host_a, "status --json", 0, "\"target_is_newer\"");
 	assert_true(has(west, "/app/b", "newer"));
+}
+
+/* So it looks after the source and the state file were restored together, if
+ * the newest keys were in a queue. */
+static void missing_keys_do_not_disprove_it(void **state KV_UNUSED)
+{
+	char key[32];
+
+	begin_mirror(APP);
+	put_many(east, "/app/job", 20);
+	run(host_a, "wait app", 0, "");
+	kill_agent(host_a);
+	for (unsigned i = 0; i < 20; i++) {
+		(void)snprintf(key, sizeof key, "/app/job%05u", i);
+		erase(west, key);
+	}
+	put(west, "/app/b", "newer");
+	start_agent(host_a);
+	run(host_a, "wait app", 1, "keys differ");
+	assert_true(has(west, "/app/b", "newer"));
+	assert_int_equal(count_keys(west, "/app/job", ""), 20);
 }
 
 static void a_refill_takes_only_newer_values(void **state KV_UNUSED)
@@ -109,7 +176,7 @@ static void kept_drift_calls_nobody(void **state KV_UNUSED)
 {
 	edit_copy(APP_WITH("drift: keep"));
 	run(host_a, "wait app", 0, "");
-	run(host_a, "status --json", 0, "\"fine\"");
+	run(host_a, "status --json", 0, "\"advice\":null");
 	assert_true(has(west, "/app/b", "newer"));
 }
 
@@ -169,7 +236,11 @@ int main(int argc, char **argv)
 	    STORY(wait_includes_the_round_after_a_gap),
 	    STORY(a_paused_route_repairs_nothing),
 	    STORY(a_restored_etcd_overtakes_the_position),
+	    STORY(a_few_deletes_are_no_wipe),
+	    STORY(a_standby_waits_for_the_leaders_round),
+	    STORY(an_interrupted_round_drops_old_findings),
 	    STORY(a_newer_value_outlasts_a_gap),
+	    STORY(missing_keys_do_not_disprove_it),
 	    STORY(a_refill_takes_only_newer_values),
 	    STORY(repair_saves_and_overwrites_it),
 	    STORY(kept_drift_calls_nobody),
