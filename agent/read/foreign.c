@@ -381,16 +381,26 @@ static bool looks_foreign(const struct route_env *env,
 
 void foreign_note(struct foreign *f, const struct merge_item *item)
 {
+	/* A round could not list such a key again if it was only hidden. */
+	bool stays =
+	    merge_has_row(item, STATE_ROW_YIELDED) && item->source != NULL;
+	struct seen_key *seen;
+
 	PRE(!f->is_busy);
-	if (item->target == NULL || item->outside || merge_is_mirrored(item)) {
+	if (item->outside || merge_is_mirrored(item)) {
+		return;
+	}
+	if (item->target == NULL && !stays) {
 		return;
 	}
 	mem_grow((void **)&f->seen, &f->cap, f->n + 1, sizeof *f->seen);
-	f->seen[f->n++] =
-	    (struct seen_key){.key = slice_dup(&f->arena, item->key),
-			      .version = item->target->version,
-			      .size = item->target->value.n,
-			      .is_new = looks_foreign(f->env, item)};
+	seen = &f->seen[f->n++];
+	*seen = (struct seen_key){.key = slice_dup(&f->arena, item->key)};
+	if (item->target != NULL) {
+		seen->version = item->target->version;
+		seen->size = item->target->value.n;
+		seen->is_new = looks_foreign(f->env, item);
+	}
 }
 
 void foreign_update(struct foreign *f, struct slice upto)

@@ -81,8 +81,9 @@
 #   thin     first copy through a thin line, beside what the values alone take
 #   traffic  bytes of a second sync, and of TRAFFIC_SECONDS (200) idle (traffic.sh)
 #   heartbeat bytes of a day on which an excluded Consul key changes every second
-#   audit    bytes of a restart and of an idle day with a ZooKeeper source of
-#            AUDIT_KEYS (20 10000 100000 1000000) znodes (audit.sh)
+#   rounds   the time between rounds, and their cost, for ROUND_KEYS
+#            (1000 100000 1000000) keys (rounds.sh)
+#   roundcost  idle traffic and lag beside BASELINE, with 1 and 200 routes
 #   servers  processor time and memory of the servers in SERVERS_KINDS (etcd zk
 #            consul), and another client's latency, with SERVERS_KEYS (100000) keys
 #            and phases of SERVERS_SECONDS (10); prints the manual's table (servers.sh)
@@ -164,7 +165,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover refill pause group turns zkread zkmem zkseed zkresume zklag \
-	zktarget zklist zkacls zkacllag leases consultarget consulseed consulstream far thin traffic heartbeat audit servers grow memory behind ha hacost haidle team history backup inspect replaced dir file snapshot}
+	zktarget zklist zkacls zkacllag leases consultarget consulseed consulstream far thin traffic heartbeat rounds servers grow memory behind ha hacost haidle team history backup inspect replaced dir file snapshot}
 
 build_bench() {
 	PATH=$("$ROOT/deploy/get-toolchain.sh") || exit
@@ -757,8 +758,8 @@ part_consulstream() {
 . "$ROOT/tests/bench/turns.sh"
 # shellcheck source=tests/bench/traffic.sh
 . "$ROOT/tests/bench/traffic.sh"
-# shellcheck source=tests/bench/audit.sh
-. "$ROOT/tests/bench/audit.sh"
+# shellcheck source=tests/bench/rounds.sh
+. "$ROOT/tests/bench/rounds.sh"
 # shellcheck source=tests/bench/servers.sh
 . "$ROOT/tests/bench/servers.sh"
 # shellcheck source=tests/bench/others.sh

@@ -51,14 +51,25 @@ static void keep(struct repairs *r, const struct round_finding *f)
 	r->found[f->finding]++;
 }
 
+/* After a switch, ZooKeeper removes TTL znodes from the old store. A client's
+ * delete looks the same, and a repair would hide it from cutover/old_store.c.
+ */
+static bool is_for_person(const struct route_env *env, enum key_finding finding)
+{
+	if (!env_spares_edits(env) || keeps_drift(env->conf)) {
+		return false;
+	}
+	return finding == FINDING_NEWER ||
+	       (finding == FINDING_LOST && history_expects_deletes(env));
+}
+
 bool repairs_take(struct repairs *r, const struct round_finding *f)
 {
 	const struct route_env *env = r->u->env;
 	bool is_at_target = f->finding != FINDING_MISSED;
 	unsigned tries = is_at_target ? tries_of(r, f->key) : 0;
 
-	if (f->finding == FINDING_NEWER && env_spares_edits(env) &&
-	    !keeps_drift(env->conf)) {
+	if (is_for_person(env, f->finding)) {
 		return r->lists_edits;
 	}
 	if (tries == TRIES_MAX) {

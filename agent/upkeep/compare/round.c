@@ -3,30 +3,31 @@
 
 #include "agent/write/reread.h"
 
-static void fail(struct round *r, const struct kv_err *err)
+static void fail(struct round *round, const struct kv_err *err)
 {
-	if (r->stage != ROUND_INTERRUPTED) {
-		r->err = *err;
-		round_interrupt(r);
+	if (round->stage != ROUND_INTERRUPTED) {
+		round->err = *err;
+		round_interrupt(round);
 	}
 }
 
-static void add_finding(struct round *r, struct round_finding f)
+static void add_finding(struct round *round, struct round_finding f)
 {
-	mem_grow((void **)&r->found, &r->cap_found, r->n_found + 1, sizeof f);
-	f.key = slice_dup(&r->arena, f.key);
-	f.source_key = slice_dup(&r->arena, f.source_key);
-	r->found[r->n_found++] = f;
+	mem_grow((void **)&round->found, &round->cap_found, round->n_found + 1,
+		 sizeof f);
+	f.key = slice_dup(&round->arena, f.key);
+	f.source_key = slice_dup(&round->arena, f.source_key);
+	round->found[round->n_found++] = f;
 }
 
-static void add_upkeep(struct round *r, struct slice source_key,
+static void add_upkeep(struct round *round, struct slice source_key,
 		       struct sighting seen)
 {
 	struct store_pair pair = {.index = seen.index,
 				  .unreadable = seen.as == SEEN_HIDDEN};
 
-	r->upkeep = reread_make_room(r->u->env, r->upkeep);
-	(void)reread_add_seen(r->u->env, r->upkeep, source_key,
+	round->upkeep = reread_make_room(round->u->env, round->upkeep);
+	(void)reread_add_seen(round->u->env, round->upkeep, source_key,
 			      seen.as == SEEN_ABSENT ? NULL : &pair);
 }
 
@@ -34,104 +35,108 @@ static void add_upkeep(struct round *r, struct slice source_key,
 
 /* A version of ZooKeeper has only the index at which the key was created. A
  * folder's versions have no order. */
-static bool is_old_copy(const struct round *r, const struct merge_item *item)
+static bool is_old_copy(const struct round *round,
+			const struct merge_item *item)
 {
 	const struct state_row *row = item->row;
 
 	if (item->target == NULL || !merge_is_mirrored(item)) {
 		return false;
 	}
-	if (store_capabilities(r->u->env->target)->local_indexes) {
+	if (store_capabilities(round->u->env->target)->local_indexes) {
 		return true;
 	}
 	return (row->version_b != 0 ? row->version_b : row->version_a) <=
-		   r->p.intact_at &&
+		   round->p.intact_at &&
 	       !item->target->directory;
 }
 
 /* No watch reports a new ACL. */
-static bool needs_acl(const struct round *r, const struct merge_item *item)
+static bool needs_acl(const struct round *round, const struct merge_item *item)
 {
-	return store_copies_acls(r->u->env->target) &&
+	return store_copies_acls(round->u->env->target) &&
 	       acl_may_have_changed(item->row, item->source, item->target);
 }
 
-static void look_at(struct round *r, const struct merge_item *item)
+static void look_at(struct round *round, const struct merge_item *item)
 {
-	const struct route_env *env = r->u->env;
-	struct key_view view = key_view_of(env, item, r->p.with_target);
+	const struct route_env *env = round->u->env;
+	struct key_view view = key_view_of(env, item, round->p.with_target);
 	struct key_state state = {};
 
 	if (item->row != NULL) {
 		state.row = *item->row;
 	}
 	if (finding_of(env->conf, &view, &state) == FINDING_NONE) {
-		if (!r->only_lists && needs_acl(r, item)) {
-			add_upkeep(r, item->source_key, view.source);
+		if (!round->only_lists && needs_acl(round, item)) {
+			add_upkeep(round, item->source_key, view.source);
 		}
-	} else if (r->only_lists) {
-		r->n_unchecked++;
+	} else if (round->only_lists) {
+		round->n_unchecked++;
 	} else {
-		suspects_add(&r->suspects, item, &view);
+		suspects_add(&round->suspects, item, &view);
 	}
 }
 
 /* The sorter puts the keys without a name at the target first, out of order. */
-static bool is_in_order(const struct round *r, const struct merge_item *item)
+static bool is_in_order(const struct round *round,
+			const struct merge_item *item)
 {
-	return r->u->env->mapping == MAPPING_NONE ||
+	return round->u->env->mapping == MAPPING_NONE ||
 	       slice_eq(item->key, item->item_key);
 }
 
 static bool item_cb(void *ctx, const struct merge_item *item)
 {
-	struct round *r = ctx;
+	struct round *round = ctx;
 
-	r->keys++;
-	r->has_old_copy = r->has_old_copy || is_old_copy(r, item);
-	if (r->foreign != NULL) {
-		foreign_note(r->foreign, item);
+	round->keys++;
+	round->has_old_copy = round->has_old_copy || is_old_copy(round, item);
+	if (round->foreign != NULL) {
+		foreign_note(round->foreign, item);
 	}
 	if (!item->outside && !item->may_exist && item->source_key.n > 0) {
-		look_at(r, item);
+		look_at(round, item);
 	}
-	if (++r->part_keys < r->p.part_keys && r->suspects.n < SUSPECTS_MAX) {
+	if (++round->part_keys < round->p.part_keys &&
+	    round->suspects.n < SUSPECTS_MAX) {
 		return true;
 	}
-	if (is_in_order(r, item)) {
-		r->upto = slice_dup(&r->arena, item->key);
-		r->can_continue = merge_can_begin_here(r->merge);
+	if (is_in_order(round, item)) {
+		round->upto = slice_dup(&round->arena, item->key);
+		round->can_continue = merge_can_begin_here(round->merge);
 	}
-	r->is_complete = true;
-	scope_wake(r->u->run);
+	round->is_complete = true;
+	scope_wake(round->u->run);
 	return false;
 }
 
 static void page_cb(void *ctx, const struct store_page *page)
 {
-	struct round *r = ctx;
+	struct round *round = ctx;
 
-	if (r->is_whole) {
-		env_note_parents(r->u->env, page);
+	if (round->is_whole) {
+		env_note_parents(round->u->env, page);
 	}
-	if (filter_log_find_unlisted(r->filters, r->u->env->conf, page)) {
-		r->has_unlisted = true;
+	if (filter_log_find_unlisted(round->filters, round->u->env->conf,
+				     page)) {
+		round->has_unlisted = true;
 	}
 }
 
 static void end_cb(void *ctx, const struct kv_err *err)
 {
-	struct round *r = ctx;
+	struct round *round = ctx;
 
 	if (err->status == KV_OK) {
-		r->is_last = r->is_complete = true;
-		if (r->is_whole) {
-			env_listing_ends(r->u->env);
+		round->is_last = round->is_complete = true;
+		if (round->is_whole) {
+			env_listing_ends(round->u->env);
 		}
 	} else {
-		fail(r, err);
+		fail(round, err);
 	}
-	scope_wake(r->u->run);
+	scope_wake(round->u->run);
 }
 
 static void merge_closed(void *ctx)
@@ -141,30 +146,30 @@ static void merge_closed(void *ctx)
 
 static void close_merge(void *ctx)
 {
-	struct round *r = ctx;
+	struct round *round = ctx;
 	struct merge_progress read;
 
-	if (r->merge != NULL) {
-		merge_progress(r->merge, &read);
-		r->bytes += read.bytes;
-		r->wire_bytes += read.wire_bytes;
-		merge_close(r->merge, merge_closed, r);
-		r->merge = NULL;
+	if (round->merge != NULL) {
+		merge_progress(round->merge, &read);
+		round->bytes += read.bytes;
+		round->wire_bytes += read.wire_bytes;
+		merge_close(round->merge, merge_closed, round);
+		round->merge = NULL;
 	}
 }
 
-static void drop_part(struct round *r)
+static void drop_part(struct round *round)
 {
-	if (r->upkeep != NULL) {
-		batch_free(r->upkeep);
-		r->upkeep = NULL;
+	if (round->upkeep != NULL) {
+		batch_free(round->upkeep);
+		round->upkeep = NULL;
 	}
-	suspects_reset(&r->suspects);
-	arena_reset(&r->arena);
-	r->n_found = 0;
-	r->part_keys = 0;
-	r->upto = slice_of(NULL, 0);
-	r->is_complete = r->is_last = r->can_continue = false;
+	suspects_reset(&round->suspects);
+	arena_reset(&round->arena);
+	round->n_found = 0;
+	round->part_keys = 0;
+	round->upto = slice_of(NULL, 0);
+	round->is_complete = round->is_last = round->can_continue = false;
 }
 
 /* ---- FOREIGN ---- */
@@ -178,11 +183,11 @@ static void revived_cb(void *ctx, struct slice key)
 
 static void foreign_cb(void *ctx, const struct kv_err *err)
 {
-	struct round *r = ctx;
+	struct round *round = ctx;
 
-	(void)scope_end(&r->updating);
+	(void)scope_end(&round->updating);
 	if (err->status != KV_OK) {
-		fail(r, err);
+		fail(round, err);
 	}
 }
 
@@ -191,88 +196,90 @@ static void cancel_foreign(void *foreign)
 	foreign_cancel(foreign);
 }
 
-static void free_foreign(struct round *r)
+static void free_foreign(struct round *round)
 {
-	if (r->foreign != NULL) {
-		foreign_free(r->foreign);
-		r->foreign = NULL;
+	if (round->foreign != NULL) {
+		foreign_free(round->foreign);
+		round->foreign = NULL;
 	}
 }
 
-static void update_foreign(struct round *r)
+static void update_foreign(struct round *round)
 {
-	r->stage = ROUND_FOREIGN;
-	if (r->foreign != NULL && (r->is_last || r->upto.n > 0)) {
-		scope_begin(r->u->run, &r->updating, cancel_foreign,
-			    r->foreign);
-		foreign_update(r->foreign, r->upto);
+	round->stage = ROUND_FOREIGN;
+	if (round->foreign != NULL && (round->is_last || round->upto.n > 0)) {
+		scope_begin(round->u->run, &round->updating, cancel_foreign,
+			    round->foreign);
+		foreign_update(round->foreign, round->upto);
 	}
 }
 
 /* ---- the step ---- */
 
-static void take_suspects(struct round *r)
+static void take_suspects(struct round *round)
 {
-	for (size_t i = 0; i < r->suspects.n; i++) {
-		const struct suspect *x = &r->suspects.list[i];
+	for (size_t i = 0; i < round->suspects.n; i++) {
+		const struct suspect *x = &round->suspects.list[i];
 
 		if (x->finding == FINDING_UPKEEP || !x->has_name) {
-			add_upkeep(r, x->source_key, x->view.source);
-			r->n_upkeep++;
+			add_upkeep(round, x->source_key, x->view.source);
+			round->n_upkeep++;
 			continue;
 		}
-		add_finding(r, (struct round_finding){
-				   .key = x->key,
-				   .source_key = x->source_key,
-				   .finding = x->finding,
-				   .kind = finding_kind(x->finding, &x->view)});
+		add_finding(round,
+			    (struct round_finding){
+				.key = x->key,
+				.source_key = x->source_key,
+				.finding = x->finding,
+				.kind = finding_kind(x->finding, &x->view)});
 	}
-	r->handed = reread_hand_over(r->u->env, r->upkeep);
-	r->upkeep = NULL;
+	round->handed = reread_hand_over(round->u->env, round->upkeep);
+	round->upkeep = NULL;
 }
 
-static bool check_suspects(struct round *r)
+static bool check_suspects(struct round *round)
 {
-	r->suspects.peer = r->p.with_target ? r->peer : NULL;
-	if (!suspects_step(&r->suspects)) {
+	round->suspects.peer = round->p.with_target ? round->peer : NULL;
+	if (!suspects_step(&round->suspects)) {
 		return false;
 	}
-	if (r->suspects.err.status != KV_OK) {
-		fail(r, &r->suspects.err);
+	if (round->suspects.err.status != KV_OK) {
+		fail(round, &round->suspects.err);
 		return false;
 	}
-	take_suspects(r);
-	update_foreign(r);
+	take_suspects(round);
+	update_foreign(round);
 	return true;
 }
 
 /* Begins the next stage. False: it has to wait for something. */
-static bool advance(struct round *r)
+static bool advance(struct round *round)
 {
-	switch (r->stage) {
+	switch (round->stage) {
 	case ROUND_LISTS:
-		if (!r->is_complete) {
+		if (!round->is_complete) {
 			return false;
 		}
 		/* A page's own index is that of its earliest read. */
-		suspects_begin(&r->suspects, merge_source_end(r->merge));
-		if (r->is_last) {
-			close_merge(r);
+		suspects_begin(&round->suspects,
+			       merge_source_end(round->merge));
+		if (round->is_last) {
+			close_merge(round);
 		}
-		r->stage = ROUND_CHECKS;
+		round->stage = ROUND_CHECKS;
 		return true;
 	case ROUND_CHECKS:
-		return check_suspects(r);
+		return check_suspects(round);
 	case ROUND_FOREIGN:
-		if (scope_is_pending(&r->updating)) {
+		if (scope_is_pending(&round->updating)) {
 			return false;
 		}
-		r->stage = ROUND_COPIES;
+		round->stage = ROUND_COPIES;
 		return true;
 	case ROUND_COPIES:
-		if (upkeep_is_reread(r->u, r->handed) &&
-		    !(r->is_last && round_is_busy(r))) {
-			r->stage = ROUND_HAS_PART;
+		if (upkeep_is_reread(round->u, round->handed) &&
+		    !(round->is_last && round_is_busy(round))) {
+			round->stage = ROUND_HAS_PART;
 		}
 		return false;
 	case ROUND_IDLE:
@@ -283,19 +290,19 @@ static bool advance(struct round *r)
 	}
 }
 
-void round_step(struct round *r)
+void round_step(struct round *round)
 {
-	while (advance(r)) {
+	while (advance(round)) {
 	}
 }
 
-static void open_listing(struct round *r)
+static void open_listing(struct round *round)
 {
-	struct route_env *env = r->u->env;
+	struct route_env *env = round->u->env;
 	struct merge_params p = {.sched = env->sched,
 				 .source = env->source,
 				 .target =
-				     r->p.with_target ? env->target : NULL,
+				     round->p.with_target ? env->target : NULL,
 				 .conf = env->conf,
 				 .mapping = env->mapping,
 				 .worker = env->worker,
@@ -305,111 +312,112 @@ static void open_listing(struct round *r)
 				 .source_epoch = &env->history.source_epoch,
 				 .target_epoch = &env->history.target_epoch,
 				 .source_now = true,
-				 .after = r->place,
+				 .after = round->place,
 				 .reads = &env->pace.bytes_in,
-				 .skip_values = !r->p.with_values,
+				 .skip_values = !round->p.with_values,
 				 .has_witnesses = env_has_witnesses(env),
 				 .source_page = page_cb,
 				 .item = item_cb,
 				 .end = end_cb,
-				 .ctx = r};
+				 .ctx = round};
 
-	kv_err_clear(&r->err);
-	drop_part(r);
-	free_foreign(r);
-	if (r->p.with_target) {
-		r->foreign = foreign_open(&(struct foreign_params){
+	kv_err_clear(&round->err);
+	drop_part(round);
+	free_foreign(round);
+	if (round->p.with_target) {
+		round->foreign = foreign_open(&(struct foreign_params){
 		    .env = env,
-		    .after = r->place,
-		    .logs_new_keys = r->p.logs_foreign_keys,
+		    .after = round->place,
+		    .logs_new_keys = round->p.logs_foreign_keys,
 		    .revived = revived_cb,
 		    .done = foreign_cb,
-		    .ctx = r});
+		    .ctx = round});
 	}
-	if (r->place.n == 0) {
-		r->is_whole = true;
+	if (round->place.n == 0) {
+		round->is_whole = true;
 		env_listing_begins(env);
 	}
-	r->keys = r->keys_at_place;
-	r->stage = ROUND_LISTS;
-	r->merge = merge_open(&p);
-	scope_begin(r->u->run, &r->listing, close_merge, r);
-	merge_start(r->merge);
+	round->keys = round->keys_at_place;
+	round->stage = ROUND_LISTS;
+	round->merge = merge_open(&p);
+	scope_begin(round->u->run, &round->listing, close_merge, round);
+	merge_start(round->merge);
 }
 
-static void set_place(struct round *r, struct slice key, uint64_t keys)
+static void set_place(struct round *round, struct slice key, uint64_t keys)
 {
-	arena_reset(&r->place_arena);
-	r->place = slice_dup(&r->place_arena, key);
-	r->keys_at_place = keys;
+	arena_reset(&round->place_arena);
+	round->place = slice_dup(&round->place_arena, key);
+	round->keys_at_place = keys;
 }
 
-void round_begin(struct round *r, const struct round_params *p)
+void round_begin(struct round *round, const struct round_params *p)
 {
-	PRE(r->stage == ROUND_IDLE);
-	r->p = *p;
-	r->p.after = slice_of(NULL, 0); /* the caller's memory */
-	r->suspects.u = r->u;
-	set_place(r, p->after, p->keys);
-	open_listing(r);
+	PRE(round->stage == ROUND_IDLE);
+	round->p = *p;
+	round->p.after = slice_of(NULL, 0); /* the caller's memory */
+	round->suspects.u = round->u;
+	set_place(round, p->after, p->keys);
+	open_listing(round);
 }
 
-void round_next(struct round *r)
+void round_next(struct round *round)
 {
-	PRE(r->stage == ROUND_HAS_PART && !r->is_last);
-	if (r->can_continue) {
-		set_place(r, r->upto, r->keys);
+	PRE(round->stage == ROUND_HAS_PART && !round->is_last);
+	if (round->can_continue) {
+		set_place(round, round->upto, round->keys);
 	}
-	drop_part(r);
-	r->stage = ROUND_LISTS;
-	merge_resume(r->merge);
+	drop_part(round);
+	round->stage = ROUND_LISTS;
+	merge_resume(round->merge);
 }
 
-void round_interrupt(struct round *r)
+void round_interrupt(struct round *round)
 {
-	if (r->stage == ROUND_IDLE) {
+	if (round->stage == ROUND_IDLE) {
 		return;
 	}
-	if (r->stage == ROUND_HAS_PART && r->can_continue) {
-		set_place(r, r->upto, r->keys);
+	if (round->stage == ROUND_HAS_PART && round->can_continue) {
+		set_place(round, round->upto, round->keys);
 	}
-	r->stage = ROUND_INTERRUPTED;
-	close_merge(r);
-	suspects_cancel(&r->suspects);
-	if (scope_is_pending(&r->updating)) {
-		foreign_cancel(r->foreign);
+	round->stage = ROUND_INTERRUPTED;
+	close_merge(round);
+	suspects_cancel(&round->suspects);
+	if (scope_is_pending(&round->updating)) {
+		foreign_cancel(round->foreign);
 	}
 }
 
-void round_continue(struct round *r)
+void round_continue(struct round *round)
 {
-	PRE(r->stage == ROUND_INTERRUPTED && !round_is_busy(r));
-	open_listing(r);
+	PRE(round->stage == ROUND_INTERRUPTED && !round_is_busy(round));
+	open_listing(round);
 }
 
-bool round_is_busy(const struct round *r)
+bool round_is_busy(const struct round *round)
 {
-	return scope_is_pending(&r->listing) ||
-	       scope_is_pending(&r->updating) ||
-	       suspects_are_busy(&r->suspects);
+	return scope_is_pending(&round->listing) ||
+	       scope_is_pending(&round->updating) ||
+	       suspects_are_busy(&round->suspects);
 }
 
-uint64_t round_total(const struct round *r)
+uint64_t round_total(const struct round *round)
 {
-	const struct state_list_counts *lists = &r->u->env->lists;
+	const struct state_list_counts *lists = &round->u->env->lists;
 	uint64_t total = lists->keys + lists->foreign;
 
-	return total == 0 ? 0 : KV_MAX(total, r->keys);
+	return total == 0 ? 0 : KV_MAX(total, round->keys);
 }
 
-void round_clear(struct round *r)
+void round_clear(struct round *round)
 {
-	PRE(!round_is_busy(r));
-	drop_part(r);
-	free_foreign(r);
-	suspects_clear(&r->suspects);
-	arena_free(&r->arena);
-	arena_free(&r->place_arena);
-	kv_free(r->found);
-	*r = (struct round){.u = r->u, .filters = r->filters, .peer = r->peer};
+	PRE(!round_is_busy(round));
+	drop_part(round);
+	free_foreign(round);
+	suspects_clear(&round->suspects);
+	arena_free(&round->arena);
+	arena_free(&round->place_arena);
+	kv_free(round->found);
+	*round = (struct round){
+	    .u = round->u, .filters = round->filters, .peer = round->peer};
 }

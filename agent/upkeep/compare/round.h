@@ -95,20 +95,20 @@ struct round {
 };
 
 /* It must be idle. */
-void round_begin(struct round *r, const struct round_params *p);
+void round_begin(struct round *round, const struct round_params *p);
 /* Goes on as far as it can. */
-void round_step(struct round *r);
+void round_step(struct round *round);
 /* The owner has taken a part that is not the last. */
-void round_next(struct round *r);
+void round_next(struct round *round);
 /* Closes the listing, and gives up the present part. */
-void round_interrupt(struct round *r);
+void round_interrupt(struct round *round);
 /* After that, or an error. It must not be busy. */
-void round_continue(struct round *r);
+void round_continue(struct round *round);
 /* Is a request or a job under way, or the listing open? */
-bool round_is_busy(const struct round *r);
+bool round_is_busy(const struct round *round);
 /* About how many keys it has to compare in all; 0: not known. */
-uint64_t round_total(const struct round *r);
+uint64_t round_total(const struct round *round);
 /* Frees everything, also the results. It must not be busy. */
-void round_clear(struct round *r);
+void round_clear(struct round *round);
 
 #endif /* KV_UPKEEP_ROUND_H */

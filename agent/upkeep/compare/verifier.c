@@ -132,8 +132,10 @@ void verifier_hurry(struct verifier *v)
 
 bool verifier_has_as_of(struct verifier *v, uint64_t when_ms)
 {
-	if (!is_on(v) || (v->schedule.covered_ms > when_ms && !has_news(v) &&
-			  !v->doubts_target && !v->checks_revealed)) {
+	bool has_doubt = has_news(v) || v->doubts_target || v->checks_revealed;
+	bool is_covered = v->schedule.covered_ms > when_ms && !has_doubt;
+
+	if (!is_on(v) || is_covered) {
 		return true;
 	}
 	/* Listed keys may have been put right since. */

@@ -21,11 +21,11 @@ app_uri() {
 # at_old|at_new ROUTE LINE...: lines such as "put /k1 2".
 at_old() { printf '%s\n' "${@:2}" | sed 's| /| /app/|' | write "$1" || fail "write to $1"; }
 at_new() { printf '%s\n' "${@:2}" | sed "s| /| /$1/|" | write new || fail "write to /$1"; }
-# A round may put a deleted key back at any time. It then counts as overwritten.
+# Except in ZooKeeper, a round puts deleted keys back. They then count as overwritten.
 old_store_findings() {
 	agent_cli a status "$1" --json | jq -r '.routes[0].old_store |
 		.unchecked // ([.changed, (.keys | map("\(.kind) \(.key)" |
-			sub("overwritten(?= /k[46]?$)"; "deleted")) | sort[])] | join(", "))'
+			sub("overwritten(?= /k[46]$)"; "deleted")) | sort[])] | join(", "))'
 }
 is_found() { [ "$(old_store_findings "$1")" = "$2" ]; }
 finds() { await 30 is_found "$@"; }
@@ -93,7 +93,7 @@ check "compact" ectl etcd compact "$(ectl etcd get / -w json | jq .header.revisi
 start_named a
 for r in "${ROUTES[@]}"; do
 	finds "$r" "4, changed /k5, deleted /k4, deleted /k6, overwritten /k3"
-	await 30 has "$r" /app "/k6 1"
+	[ "$r" = zk ] || await 30 has "$r" /app "/k6 1"
 done
 
 note "--finish sees a write just before it"
@@ -104,7 +104,7 @@ for r in "${ROUTES[@]}"; do
 	grep -q 'changed 5 keys.*--accept-differences' check.out || fail "$(cat check.out)"
 	check "$r-back runs on" in_phase a "$r-back" FOLLOWING
 done
-equal "accepted" "finished 5 3" "$(agent_cli a cutover zk --finish --accept-differences --json |
+equal "accepted" "finished 5 1" "$(agent_cli a cutover zk --finish --accept-differences --json |
 	jq -r '"\(.result) \(.old_store.changed) \(.old_store.overwritten)"')"
 equal "it is no longer watched" null "$(agent_cli a status zk --json | jq '.routes[0].old_store')"
 

@@ -16,14 +16,11 @@ zk_start zk
 etcd_start etcd
 consul_ready consul
 
-store() { "$KVMIRROR_RELEASE" store "$@"; }
-has() { [ "$(store get "$1" "$2" 2>/dev/null)" = "$3" ]; }
-
 heals() {
 	local from=$1 to=$2 i
 
 	for i in {10..39}; do
-		check "put" store put "$from" "/k$i" 1
+		check "put" "$KVMIRROR_RELEASE" store put "$from" "/k$i" 1
 	done
 	rm -f run.state*
 	cat >run.yaml <<-END
@@ -34,16 +31,16 @@ heals() {
 	agent_start agent run -c run.yaml
 	check "wait" "$KVMIRROR" wait -c run.yaml
 
-	check "the loss" store delete "$to" /k20
-	await 60 has "$to" /k20 1
+	check "the loss" "$KVMIRROR_RELEASE" store delete "$to" /k20
+	await 60 key_is "$to" /k20 1
 	await 30 run_field_is verify.repaired.keys 1
 
-	check "the edit" store put "$to" /k21 newer
+	check "the edit" "$KVMIRROR_RELEASE" store put "$to" /k21 newer
 	await 60 run_field_is advice.reason target_is_newer
 	refuse "wait" 1 "$KVMIRROR" wait -c run.yaml
-	check "the edit stays" has "$to" /k21 newer
+	check "the edit stays" key_is "$to" /k21 newer
 	check "refill" "$KVMIRROR" refill app -c run.yaml
-	check "the source has the edit" has "$from" /k21 newer
+	check "the source has the edit" key_is "$from" /k21 newer
 	check "wait" "$KVMIRROR" wait -c run.yaml
 	proc_stop agent || fail "run ended with $?"
 }
@@ -52,22 +49,22 @@ notices_earlier_copy() {
 	local pass=("$KVMIRROR" sync "$1" "$2" --state fresh.state)
 
 	rm -f fresh.state*
-	check "the delete" store delete "$1" /k30
+	check "the delete" "$KVMIRROR_RELEASE" store delete "$1" /k30
 	refuse "the first pass" 1 "${pass[@]}"
 	said "an earlier copy"
 	refuse "the next pass" 1 "${pass[@]}"
-	check "the key waits" has "$2" /k30 1
+	check "the key waits" key_is "$2" /k30 1
 	check "the answer" "${pass[@]}" --delete all
-	refuse "the key is deleted" 1 store exists "$2" /k30
+	refuse "the key is deleted" 1 "$KVMIRROR_RELEASE" store exists "$2" /k30
 }
 
-mirror() {
+try_stores() {
 	note "$1 to $2"
 	heals "$1" "$2"
 	notices_earlier_copy "$1" "$2"
 }
 
-mirror "$(etcd_uri etcd /a)" "$(zk_uri zk /a)"
-mirror "$(zk_uri zk /b)" "$(consul_uri consul /b)"
-mirror "$(consul_uri consul /c)" "$(etcd_uri etcd /c)"
+try_stores "$(etcd_uri etcd /a)" "$(zk_uri zk /a)"
+try_stores "$(zk_uri zk /b)" "$(consul_uri consul /b)"
+try_stores "$(consul_uri consul /c)" "$(etcd_uri etcd /c)"
 echo PASS

@@ -58,7 +58,7 @@ change_setting reload 'exclude: ["/x/**"], leases: skip'
 change_setting restart 'exclude: ["/x/**"], delete: never'
 change_setting reload 'prefix_value: copy'
 await 20 file_keys_are b "/changed=newer /deleted=old /x/new=old"
-await 20 named_field_is app 'verify | [.missing, .newer]' '[0,1]'
+status_says app "0 missing, 0 extra, 1 changed"
 
 note "nor if the agent is killed before it has compared"
 check "pause" kv_here ctl pause app

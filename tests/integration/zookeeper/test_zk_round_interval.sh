@@ -10,7 +10,7 @@ zk_start z
 check "the znodes" zk_do z < <(
 	echo "fill /app/empty 500 0"
 	for i in {1..100}; do
-		printf 'put /app/p%s %02000d\nput /app/p%s/leaf 1\n' "$i" 0 "$i"
+		printf 'put /app/p%s %020000d\nput /app/p%s/leaf 1\n' "$i" 0 "$i"
 	done
 )
 
@@ -33,13 +33,16 @@ interval_with() {
 	INTERVAL=$(grep -m 1 interval_s "$name.log" | jq .interval_s)
 }
 
+# The target has fewer keys, so a round costs a little less.
+stays_long_with() {
+	interval_with "$@"
+	((3 * INTERVAL > whole)) || fail "with $1=$2, the tree is compared every $INTERVAL s"
+}
+
 interval_with data all
 whole=$INTERVAL
-((whole > 60)) || fail "the whole tree is compared every $whole s"
-for data in nonempty leaves; do
-	interval_with data "$data"
-	equal "the interval with data=$data" "$whole" "$INTERVAL"
-done
-interval_with ephemerals skip
-equal "the interval with ephemerals=skip" "$whole" "$INTERVAL"
+((whole > 200)) || fail "the whole tree is compared every $whole s"
+stays_long_with data nonempty
+stays_long_with data leaves
+stays_long_with ephemerals skip
 echo PASS

@@ -110,6 +110,17 @@ static void slow_verifies_make_way_and_continue(void **state KV_UNUSED)
 		   "\"keys\":60,\"missing\":0,\"extra\":0,\"changed\":2"));
 }
 
+static void an_interrupted_round_drops_old_findings(void **state KV_UNUSED)
+{
+	begin_five(FIVE(SLOW, ""), 60);
+	put(west, "/r0/k00027", "theirs");
+	run(host_a, "ctl verify r0 --wait", 1, "changed /k00027");
+	put(east, "/r0/k00027", "2");
+	ask_five();
+	pass_time(65 * SECONDS);
+	assert_true(prints("status r0 --json", "\"changed\":0"));
+}
+
 static void verifies_without_answers_make_way(void **state KV_UNUSED)
 {
 	begin_five(FIVE("", ""), 3);
@@ -267,6 +278,7 @@ int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
 	    STORY(slow_verifies_make_way_and_continue),
+	    STORY(an_interrupted_round_drops_old_findings),
 	    STORY(verifies_without_answers_make_way),
 	    STORY(a_paused_route_makes_way),
 	    STORY(a_turn_that_cannot_be_used_is_passed_on),

@@ -92,7 +92,7 @@ static void healthy(void **state KV_UNUSED)
 	expect_route("'verify': {'ended_ms': 1000, 'outdated': true}", "fine",
 		"app: in sync, 213 keys, 0.8 s behind\n" STORES);
 	expect_route("'verify': {'ended_ms': 1000}, 'foreign': 2", "fine",
-		"app: in sync, 213 keys, 0.8 s behind\n" STORES
+		"app: in sync, 213 keys, 0.8 s behind, verified at 00:00:01 UTC\n" STORES
 		"  2 keys exist only at the target (--list foreign)\n");
 	expect_route("'phase': 'RECONCILING'", "fine",
 		"app: copying: comparing all keys\n" STORES);

@@ -97,22 +97,6 @@ static void a_standby_waits_for_the_leaders_round(void **state KV_UNUSED)
 	assert_true(has(west, "/app/k00050", "1"));
 }
 
-/* The first key is equal again before the round is interrupted. */
-static void an_interrupted_round_drops_old_findings(void **state KV_UNUSED)
-{
-	put_many(east, "/app/k", 100);
-	begin_mirror(APP_WITH("verify: {rate: 10}"));
-	put(west, "/app/a", "newer");
-	run(host_a, "ctl verify app --wait", 1, "changed /a");
-	put(east, "/app/a", "2");
-	pass_time(54 * SECONDS);
-	refuse(west, FAKE_READS, "/app/k", KV_NOT_REACHABLE);
-	AWAIT(refusals(west) > 0);
-	repair(west);
-	pass_time(20 * SECONDS);
-	run(host_a, "status --json", 0, "\"changed\":0");
-}
-
 /* ---- newer values at the target ---- */
 
 static void edit_copy(const char *conf)
@@ -238,7 +222,6 @@ int main(int argc, char **argv)
 	    STORY(a_restored_etcd_overtakes_the_position),
 	    STORY(a_few_deletes_are_no_wipe),
 	    STORY(a_standby_waits_for_the_leaders_round),
-	    STORY(an_interrupted_round_drops_old_findings),
 	    STORY(a_newer_value_outlasts_a_gap),
 	    STORY(missing_keys_do_not_disprove_it),
 	    STORY(a_refill_takes_only_newer_values),

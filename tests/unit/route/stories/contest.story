@@ -69,6 +69,7 @@ stop; set exclude nothing; start; settle; expect /hot = 2
 
 == a restored target is compared only once
 mirror; let backup = target.index; source put /x000..299 1; source put /hot 2; settle
-target restore $backup; target contest /hot; until quarantine = 1; wait 5s
+stop; target restore $backup; target contest /hot; start
+until quarantine = 1; wait 5s
 let compared = counters.reconciles
 stop; start; wait 30s; expect counters.reconciles = $compared
