@@ -33,7 +33,7 @@ last_round() { grep '"verified"' "$T/$1.log" | tail -n 1 | jq ".$2"; }
 
 # The first key is lost, so that `wait` calls for a round that reads no values.
 rounds_of_tree() {
-	local name=rounds-$1 before interval first
+	local name=rounds-$1 before interval first rounds
 
 	measure rounds-fill rate fill "$SOURCE/k$1" --keys "$1" --fan 1000 --ops 128
 	rounds_link "$name" 0
@@ -47,7 +47,9 @@ rounds_of_tree() {
 	interval=$(last_round "$name" interval_s)
 	row "$1 keys, seconds between rounds" "$interval" '' '' '' ''
 	row "  a round at full speed, ms" "$(last_round "$name" took_ms)" '' '' '' ''
-	before=$(calc "($(rounds_bytes "$name") - $before) / $interval / 1000")
+	# A second quick check during the round calls for another one.
+	rounds=$(grep -c '"verified"' "$T/$name.log")
+	before=$(calc "($(rounds_bytes "$name") - $before) / $rounds / $interval / 1000")
 	row "  kB/s" "$before" '' '' '<= 10' "$before <= 10"
 	proc_stop "$name" || fail "kvmirror ended with $?"
 }

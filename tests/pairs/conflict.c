@@ -8,10 +8,11 @@
 #include <string.h>
 
 /* k1 differs, k2 only at the source, k3 equal at both, f1 only at the target.
- */
+ * The source has more keys, so that the target is no earlier copy. */
 static void disagreement(struct suite *s)
 {
 	suite_route(s);
+	suite_fill(s, SOURCE, 4, 9, "source");
 	suite_put(s, SOURCE, "/k1", "source");
 	suite_put(s, SOURCE, "/k2", "source");
 	suite_put(s, SOURCE, "/k3", "both");

@@ -124,8 +124,8 @@ new_address_by_reload() {
 	done
 }
 
-# Both a full comparison and a check of all keys read the whole source.
-scans_logged() { grep -hE '"msg":"(reconcile"|checking that no key)' plain.log pair.log; }
+# After a gap, a route lists its source, but need not reconcile.
+scans_logged() { grep -h '"msg":"reconcile"' plain.log pair.log; }
 
 start_cluster
 etcd_start t --max-request-bytes=$TARGET_LIMIT
