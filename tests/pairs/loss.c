@@ -45,6 +45,15 @@ static void copy_new_keys(struct suite *s, unsigned from)
 	AWAIT(s, suite_is(s, TARGET, last, value));
 }
 
+/* A restored file looks like an edited one, which needs a person. */
+static void overwrite_by_hand(struct suite *s)
+{
+	AWAIT(s, program_wait(&s->agent) == 1);
+	suite_stop(s);
+	suite_once(s, 0, NULL);
+	suite_start(s, NULL);
+}
+
 static void loses(struct suite *s, void (*lose)(struct suite *s),
 		  enum activity activity)
 {
@@ -62,6 +71,13 @@ static void loses(struct suite *s, void (*lose)(struct suite *s),
 		suite_start(s, NULL);
 	} else if (activity == BUSY) {
 		copy_new_keys(s, round * 100);
+	}
+	if (lose == restore && s->kind[TARGET] == PLACE_DIR) {
+		overwrite_by_hand(s);
+	} else if (lose == restore && activity == BUSY) {
+		/* The newest keys are intact, so it may take a regular round.
+		 */
+		AWAIT(s, suite_same(s, NULL));
 	}
 	await_repair(s);
 }
