@@ -67,8 +67,8 @@ void route_recheck_target(struct route *r)
 	} else if (sign == ENV_SIGN_DOUBT) {
 		history_note(&r->env, HISTORY_SAME, HISTORY_DOUBTED);
 		route_restart(r, "the target may have been restored");
-	} else if (sign == ENV_SIGN_LOST && !r->env.pair.active) {
-		target_watch_hurry(&r->target); /* it may have lost more */
+	} else if (sign == ENV_SIGN_LOST) {
+		verifier_doubt_target(&r->verify); /* it may have lost more */
 	}
 }
 

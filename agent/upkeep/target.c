@@ -7,7 +7,6 @@
 /* With the time that a check takes, a loss is noticed within a minute. */
 #define ASK_MS 50000
 #define RETRY_MS 5000
-#define SOON_MS 1000
 #define SOURCE_SILENT_MS 60000
 
 /* In trouble, and in other stages, the history is checked anyway. */
@@ -53,6 +52,7 @@ static void start_quick_check(struct target_watch *t)
 	t->quick = (struct quick_check){.env = env,
 					.scope = t->u->run,
 					.epoch = &env->history.target_epoch,
+					.last = &t->last,
 					.done = quick_check_done,
 					.ctx = t};
 	if (env->state == NULL) {
@@ -132,19 +132,18 @@ void target_watch_follow(struct target_watch *t)
 	tick(t);
 }
 
-void target_watch_hurry(struct target_watch *t)
-{
-	t->due_ms = KV_MIN(t->due_ms, sched_now(t->u->env->sched) + SOON_MS);
-	tick(t);
-}
-
 bool target_watch_has_checked(struct target_watch *t, uint64_t when_ms)
 {
 	if (t->answered_ms > when_ms) {
-		return t->u->env->history.target_sign < ENV_SIGN_DOUBT;
+		return t->u->env->history.target_sign == ENV_SIGN_NONE;
 	}
 	if (may_ask(t) && !is_asking(t)) {
 		ask_index(t);
 	}
 	return false;
+}
+
+void target_watch_clear(struct target_watch *t)
+{
+	arena_free(&t->last.arena);
 }

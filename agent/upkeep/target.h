@@ -31,14 +31,14 @@ struct target_watch {
 	uint64_t index; /* the latest known one when the target was asked */
 	uint64_t asked_ms;
 
+	struct quick_memory last;
 	uint64_t answered_ms; /* asked_ms of the last check with a verdict */
 };
 
 /* Call this when the route begins to follow. */
 void target_watch_follow(struct target_watch *t);
-/* Brings the next check forward. */
-void target_watch_hurry(struct target_watch *t);
 /* Has the target been checked since `when_ms`? If not, it is asked now. */
 bool target_watch_has_checked(struct target_watch *t, uint64_t when_ms);
+void target_watch_clear(struct target_watch *t);
 
 #endif /* KV_UPKEEP_TARGET_H */

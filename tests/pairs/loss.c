@@ -74,10 +74,6 @@ static void loses(struct suite *s, void (*lose)(struct suite *s),
 	}
 	if (lose == restore && s->kind[TARGET] == PLACE_DIR) {
 		overwrite_by_hand(s);
-	} else if (lose == restore && activity == BUSY) {
-		/* The newest keys are intact, so it may take a regular round.
-		 */
-		AWAIT(s, suite_same(s, NULL));
 	}
 	await_repair(s);
 }

@@ -66,6 +66,9 @@ struct key_view key_view_of(const struct route_env *env,
 	if (!has_target || !merge_is_mirrored(item)) {
 		return view;
 	}
+	view.source_has_row_value = view.source.as == SEEN_READABLE &&
+				    !item->source_is_bare &&
+				    row_has_content(item->row, item->source);
 	view.copy =
 	    row_compare(row_side_of_target(store_capabilities(env->target)),
 			item->row, item->target);
@@ -179,7 +182,8 @@ static enum key_finding judge_source(const struct key_view *view,
 				     const struct state_row *row)
 {
 	bool is_change = view->source.as == SEEN_READABLE &&
-			 view->source.index > row->source_index;
+			 view->source.index > row->source_index &&
+			 !view->source_has_row_value;
 
 	/* A yielded row has no copy to delete. */
 	if (view->source.as == SEEN_ABSENT) {

@@ -32,6 +32,8 @@ struct key_view {
 	enum row_finding copy; /* the target's version against the row's */
 	enum { VALUES_UNKNOWN, VALUES_EQUAL, VALUES_DIFFER } values;
 	bool has_row_value; /* at the target; only with `values` */
+	/* Clients may have changed the source's key, and changed it back. */
+	bool source_has_row_value;
 	/* The source's directory has a new index, but needs no copy. */
 	bool is_same_directory;
 	bool is_made_parent;   /* at the target: see store_is_made_parent() */

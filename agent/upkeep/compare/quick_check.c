@@ -4,11 +4,28 @@
 #include "agent/write/containers.h"
 #include "agent/write/history.h"
 
-#define NEWEST 8
+/* Of the keys that were copied since the last check. The state finds so many
+ * without reading the whole ledger. */
+#define RECENT_MAX 24
 #define AT_EACH_END 4
+
+static void remember_newest(const struct quick_check *p)
+{
+	struct quick_memory *last = p->last;
+
+	arena_reset(&last->arena);
+	last->n = KV_MIN(p->n_newest, (size_t)QUICK_NEWEST);
+	last->index = last->n == 0 ? 0 : p->newest[0].source_index;
+	for (size_t i = 0; i < last->n; i++) {
+		last->keys[i] = slice_dup(&last->arena, p->newest[i].key);
+	}
+}
 
 static void finish(struct quick_check *p)
 {
+	if (p->last != NULL && !p->scope->canceled && p->err.status == KV_OK) {
+		remember_newest(p);
+	}
 	sample_free(&p->read);
 	arena_free(&p->arena);
 	p->is_running = false;
@@ -178,12 +195,33 @@ static void rows_work(void *ctx)
 	const struct route_env *env = p->env;
 
 	p->err.status =
-	    state_ledger_newest(env->state, env->route, NEWEST, &p->arena,
+	    state_ledger_newest(env->state, env->route, RECENT_MAX, &p->arena,
 				&p->newest, &p->n_newest, &p->err);
 	if (p->err.status == KV_OK) {
 		p->err.status =
 		    state_ledger_ends(env->state, env->route, AT_EACH_END,
 				      &p->arena, &p->ends, &p->n_ends, &p->err);
+	}
+	if (p->err.status == KV_OK && p->last != NULL) {
+		p->err.status =
+		    state_ledger_get(env->state, env->route, p->last->keys,
+				     p->last->n, p->former, &p->err);
+	}
+}
+
+static void add_newest(struct quick_check *p)
+{
+	uint64_t checked = p->last == NULL ? 0 : p->last->index;
+
+	for (size_t i = 0; i < p->n_newest; i++) {
+		if (i < QUICK_NEWEST || p->newest[i].source_index > checked) {
+			sample_add(&p->read, &p->newest[i], 1);
+		}
+	}
+	for (size_t i = 0; p->last != NULL && i < p->last->n; i++) {
+		if (p->former[i].kind == STATE_ROW_OWNED) {
+			sample_add(&p->read, &p->former[i], 1);
+		}
 	}
 }
 
@@ -204,7 +242,7 @@ static void rows_done(void *ctx)
 	    .epoch = p->epoch,
 	    .cb = read_cb,
 	    .data = p};
-	sample_add(&p->read, p->newest, p->n_newest);
+	add_newest(p);
 	sample_add(&p->read, p->ends, p->n_ends);
 	scope_begin(p->scope, &p->reading, cancel_read, &p->read);
 	sample_read(&p->read);

@@ -1,6 +1,8 @@
 /* quick_check.h: a quick look at the target between two rounds. It reads the
  * ledger's newest keys there, and its first and last ones by name. A restore
- * undoes the newest writes, and a wipe also takes the others.
+ * undoes the newest writes, and a wipe also takes the others. Since the route
+ * may have copied more keys after a restore, it also reads the newest keys of
+ * the last check.
  *
  *   read the rows --> read the versions --> all is well
  *                            |
@@ -22,12 +24,23 @@ enum quick_check_verdict {
 	QUICK_WENT_BACK /* one has an earlier version */
 };
 
+#define QUICK_NEWEST 8
+
+/* What one check leaves for the next. It begins as zeros. */
+struct quick_memory {
+	struct arena arena;
+	struct slice keys[QUICK_NEWEST]; /* the newest ones */
+	size_t n;
+	uint64_t index; /* the source's, of the first */
+};
+
 /* Fill it with zeros before its first use. */
 struct quick_check {
 	/* [in] */
 	struct route_env *env;
 	struct scope *scope;
-	const uint64_t *epoch; /* or NULL; as in struct named */
+	const uint64_t *epoch;	   /* or NULL; as in struct named */
+	struct quick_memory *last; /* or NULL */
 	/* Or NULL. If another agent writes the target, this brings the state
 	 * file up to date, and then calls quick_check_go_on(). */
 	void (*refresh)(void *ctx);
@@ -43,7 +56,8 @@ struct quick_check {
 	struct arena arena;
 	struct state_row *newest, *ends;
 	size_t n_newest, n_ends;
-	enum quick_check_verdict *verdicts; /* of read.keys */
+	struct state_row former[QUICK_NEWEST]; /* the rows of last->keys */
+	enum quick_check_verdict *verdicts;    /* of read.keys */
 	struct scope_job job;
 	struct scope_work reading;
 	struct sample read;

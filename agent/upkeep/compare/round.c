@@ -1,6 +1,7 @@
 /* round.c: one pass over source, target and ledger while the route follows. */
 #include "agent/upkeep/compare/round.h"
 
+#include "agent/write/apply/decide.h"
 #include "agent/write/reread.h"
 
 static void fail(struct round *round, const struct kv_err *err)
@@ -58,6 +59,14 @@ static bool needs_acl(const struct round *round, const struct merge_item *item)
 	       acl_may_have_changed(item->row, item->source, item->target);
 }
 
+/* The stream has no change for such a key, and no row leads to it. */
+static bool is_left_over(const struct round *round,
+			 const struct merge_item *item)
+{
+	return item->source == NULL && item->target != NULL &&
+	       decide_is_left_over(round->u->env, item->target, item->row);
+}
+
 static void look_at(struct round *round, const struct merge_item *item)
 {
 	const struct route_env *env = round->u->env;
@@ -68,7 +77,8 @@ static void look_at(struct round *round, const struct merge_item *item)
 		state.row = *item->row;
 	}
 	if (finding_of(env->conf, &view, &state) == FINDING_NONE) {
-		if (!round->only_lists && needs_acl(round, item)) {
+		if (!round->only_lists &&
+		    (needs_acl(round, item) || is_left_over(round, item))) {
 			add_upkeep(round, item->source_key, view.source);
 		}
 	} else if (round->only_lists) {

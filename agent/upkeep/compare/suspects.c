@@ -267,8 +267,11 @@ static void look_up(struct suspects *s)
 
 static bool needs_values(const struct suspect *x)
 {
+	bool may_be_rewritten = state_row_is_ours(&x->row) &&
+				x->view.source.index > x->row.source_index;
+
 	return x->view.source.as == SEEN_READABLE &&
-	       x->view.target.as == SEEN_READABLE;
+	       (x->view.target.as == SEEN_READABLE || may_be_rewritten);
 }
 
 static void take_read(struct suspects *s, struct suspect *x)

@@ -86,6 +86,29 @@ static void heartbeats_do_not_hide_a_loss(void **state KV_UNUSED)
 	assert_true(is_mirrored(""));
 }
 
+/* They rewrite every key that the quick check reads. */
+static void nor_do_heartbeats_at_both_ends(void **state KV_UNUSED)
+{
+	put_many(east, "/app/m", 100);
+	begin_checked(APP);
+	copy_many("/app/A", 12, "1");
+	copy_many("/app/z", 12, "1");
+	run(host_a, WAIT, 0, "");
+	delete_below("/app/");
+	fake_begin(east);
+	for (unsigned i = 0; i < 24; i++) {
+		char key[32];
+
+		(void)snprintf(key, sizeof key, "/app/%c%03u",
+			       i < 12 ? 'A' : 'z', i % 12);
+		fake_put(east, slice_str(key), slice_str("2"), FAKE_OWNER);
+	}
+	fake_end(east);
+	AWAIT(has(west, "/app/z011", "2"));
+	run(host_a, WAIT, 0, "");
+	assert_true(is_mirrored(""));
+}
+
 /* Only one lost key is left for the quick check to find. */
 static void rewritten_keys_count_as_lost(void **state KV_UNUSED)
 {
@@ -160,6 +183,32 @@ static void a_busy_route_notices_a_restore(void **state KV_UNUSED)
 	copy_many("/app/n", 200, "3");
 	run(host_a, WAIT, 0, "");
 	assert_true(is_mirrored("2"));
+}
+
+/* The lost change is neither among the newest keys, nor at either end. */
+static void restore_before_new_keys(bool is_checked, unsigned new_keys)
+{
+	uint64_t backup = begin_checked(APP);
+
+	run(host_a, WAIT, 0, "");
+	copy("/app/k010", "2");
+	if (is_checked) {
+		run(host_a, WAIT, 0, "");
+	}
+	fake_rewind(west, backup);
+	copy_many("/app/n", new_keys, "3");
+	run(host_a, WAIT, 0, "");
+	assert_true(has(west, "/app/k010", "2"));
+}
+
+static void the_last_checks_keys_show_a_restore(void **state KV_UNUSED)
+{
+	restore_before_new_keys(true, 200);
+}
+
+static void so_do_the_keys_since_then(void **state KV_UNUSED)
+{
+	restore_before_new_keys(false, 20);
 }
 
 static void a_restore_that_undoes_only_a_delete(void **state KV_UNUSED)
@@ -470,12 +519,15 @@ int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	    STORY(heartbeats_do_not_hide_a_loss),
+	    STORY(nor_do_heartbeats_at_both_ends),
 	    STORY(rewritten_keys_count_as_lost),
 	    STORY(deleted_keys_count_as_lost),
 	    STORY(a_wipe_before_the_first_row_is_noticed),
 	    STORY(a_reused_version_is_not_our_copy),
 	    STORY(an_idle_route_notices_a_restore),
 	    STORY(a_busy_route_notices_a_restore),
+	    STORY(the_last_checks_keys_show_a_restore),
+	    STORY(so_do_the_keys_since_then),
 	    STORY(a_restore_that_undoes_only_a_delete),
 	    STORY(a_backup_from_before_a_wipe),
 	    STORY(an_old_export_is_imported),

@@ -212,6 +212,43 @@ static void a_few_common_names_are_no_copy(void **state KV_UNUSED)
 	run(host_a, "wait app", 0, "");
 }
 
+/* A value that ends in ^ is leased, and the character before names the lease.
+ */
+static void lose_ledger_of_leases(const char *conf)
+{
+	east->kind.caps.leases = west->kind.caps.leases = true;
+	west->kind.caps.named_leases = true;
+	put(east, "/app/lock-a", "1^");
+	put(east, "/app/lock-b", "1^");
+	put(east, "/app/lock-c", "1^");
+	put(east, "/app/token-a", "L^");
+	put(east, "/app/token-b", "L^");
+	begin_mirror(conf);
+	kill_agent(host_a);
+	lose_state(host_a);
+	erase(east, "/app/lock-a");
+	erase(east, "/app/lock-c");
+	erase(east, "/app/token-a");
+	start_agent(host_a);
+	pass_time(2 * MINUTE);
+	run(host_a, "wait app", 0, "");
+	assert_int_equal(count_keys(west, "/app/lock-", ""), 1);
+	assert_true(has(west, "/app/lock-b", "1^"));
+}
+
+static void a_renewed_lease_keeps_no_deleted_key(void **state KV_UNUSED)
+{
+	lose_ledger_of_leases(APP);
+	assert_true(has(west, "/app/token-a", NULL));
+	assert_int_equal(count_keys(disk, "/token-a", ""), 1);
+}
+
+static void delete_never_keeps_leased_data(void **state KV_UNUSED)
+{
+	lose_ledger_of_leases(APP_WITH("delete: never"));
+	assert_true(has(west, "/app/token-a", "L^"));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -231,6 +268,8 @@ int main(int argc, char **argv)
 	    STORY(delete_all_answers_beforehand),
 	    STORY(delete_owned_answers_beforehand),
 	    STORY(a_few_common_names_are_no_copy),
+	    STORY(a_renewed_lease_keeps_no_deleted_key),
+	    STORY(delete_never_keeps_leased_data),
 	};
 
 	story_take_arguments(argc, argv);
