@@ -92,7 +92,7 @@ rounds_lag() {
 # The agents run side by side. Each route has 1,000 keys.
 part_roundcost() {
 	local name names=() routes delay ours theirs
-	local -A before
+	local -A before cpu
 
 	[ -n "$BASELINE" ] || fail "roundcost needs BASELINE"
 	rounds_start_servers
@@ -105,14 +105,16 @@ part_roundcost() {
 		done
 	done
 	for name in "${names[@]}" "${names[@]/%/-old}"; do
-		before[$name]=$(rounds_bytes "$name")
+		before[$name]=$(rounds_bytes "$name") cpu[$name]=$(ticks "$name")
 	done
 	sleep "$ROUND_IDLE_SECONDS"
 	for name in "${names[@]}" "${names[@]/%/-old}"; do
 		before[$name]=$(calc "($(rounds_bytes "$name") - ${before[$name]}) / $ROUND_IDLE_SECONDS / 1000")
+		cpu[$name]=$(calc "($(ticks "$name") - ${cpu[$name]}) / $ROUND_IDLE_SECONDS")
 	done
 	for name in "${names[@]}"; do
 		row "$name, idle, kB/s" "${before[$name]}" "${before[$name-old]}" '' '' ''
+		row "  % of a CPU" "${cpu[$name]}" "${cpu[$name-old]}" '' '' ''
 		rounds_lag "$name"
 		rounds_lag "$name-old"
 		ours=$(cat "$T/$name.p50") theirs=$(cat "$T/$name-old.p50")

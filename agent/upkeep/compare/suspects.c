@@ -24,9 +24,18 @@ void suspects_reset(struct suspects *s)
 	arena_reset(&s->arena);
 	s->list = NULL;
 	s->n = s->n_sure = 0;
-	s->target_at = 0;
+	s->source_at = s->target_at = 0;
 	s->stage = SUSPECTS_NEW;
 	kv_err_clear(&s->err);
+}
+
+/* Consul reads the values after its index, so a key can be newer than that. */
+static void note_indexes(struct suspects *s, const struct key_view *view)
+{
+	if (view->source.as == SEEN_READABLE) {
+		s->source_at = KV_MAX(s->source_at, view->source.index);
+	}
+	s->target_at = KV_MAX(s->target_at, view->target.index);
 }
 
 void suspects_add(struct suspects *s, const struct merge_item *item,
@@ -50,12 +59,12 @@ void suspects_add(struct suspects *s, const struct merge_item *item,
 	    .view = *view,
 	    .has_name = mapped.refused == NULL};
 	x->row.key = x->key;
-	s->target_at = KV_MAX(s->target_at, view->target.index);
+	note_indexes(s, view);
 }
 
 void suspects_begin(struct suspects *s, uint64_t source_at)
 {
-	s->source_at = source_at;
+	s->source_at = KV_MAX(s->source_at, source_at);
 }
 
 /* ---- LOOKS_UP ---- */
@@ -301,17 +310,17 @@ static void take_read(struct suspects *s, struct suspect *x)
 	    key_view_is_calm(&x->view, &now) ? x->calm_reads + 1 : 0;
 	x->reads++;
 	x->view = now;
-	s->target_at = KV_MAX(s->target_at, now.target.index);
+	note_indexes(s, &now);
 }
 
 static void take_reads(struct suspects *s)
 {
+	s->source_at = KV_MAX(s->source_at, s->read[SOURCE].page->origin.index);
 	for (size_t i = s->n_sure; i < s->n; i++) {
 		if (s->list[i].is_being_read) {
 			take_read(s, &s->list[i]);
 		}
 	}
-	s->source_at = s->read[SOURCE].page->origin.index;
 	s->bytes += paced_page_bytes(s->read[SOURCE].page) +
 		    paced_page_bytes(s->read[TARGET].page);
 }

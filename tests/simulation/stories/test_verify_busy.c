@@ -79,6 +79,24 @@ static void changes_at_the_source(void **state KV_UNUSED)
 	expect_no_difference(ONE_WAY, east, update_status);
 }
 
+/* The key has not changed again when it is read by name. */
+static void update_next_key(struct fake_world *w)
+{
+	char key[32], value[32];
+
+	(void)snprintf(key, sizeof key, "/app/k%05u", (unsigned)w->index % 100);
+	(void)snprintf(value, sizeof value, "%u", (unsigned)w->index);
+	put(w, key, value);
+	pass_time(20);
+}
+
+static void keys_that_are_newer_than_their_page(void **state KV_UNUSED)
+{
+	put_many(east, "/app/k", 100);
+	west->kind.latency = 60;
+	expect_no_difference(ONE_WAY, east, update_next_key);
+}
+
 static void locks_at_the_source(void **state KV_UNUSED)
 {
 	expect_no_difference(ONE_WAY, east, use_locks);
@@ -149,6 +167,7 @@ int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
 	    STORY(changes_at_the_source),
+	    STORY(keys_that_are_newer_than_their_page),
 	    STORY(locks_at_the_source),
 	    STORY(locks_at_the_target_of_a_pair),
 	    STORY(copies_of_locks_are_not_foreign),
