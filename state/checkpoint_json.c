@@ -36,6 +36,7 @@ static const struct member members[] = {
     MEMBER("former_source", former[0][0]),
     MEMBER("earlier_source", former[0][1]),
     MEMBER("target_history", target.history),
+    MEMBER("target_only_lacks", target_only_lacks),
     MEMBER("target_address", target.address),
     MEMBER("target_index", target_index),
     MEMBER("former_target", former[1][0]),

@@ -356,6 +356,8 @@ struct state_checkpoint {
 	/* A single pass has not copied leased keys that a following route
 	 * would. */
 	bool lacks_leased;
+	/* Only missing keys show that the target was replaced. */
+	bool target_only_lacks;
 	/* The filters have changed since the last reconcile ended, so the
 	 * ledger was made with those in state_summary.former_filters. */
 	bool has_former_filters;

@@ -137,6 +137,11 @@ void position_set_lacks_leased(struct route_env *env, bool lacks_leased)
 	env->pos.private_cp.lacks_leased = lacks_leased;
 }
 
+void position_set_target_only_lacks(struct route_env *env, bool only_lacks)
+{
+	env->pos.private_cp.target_only_lacks = only_lacks;
+}
+
 void position_set_replaces_replay(struct route_env *env, bool replaces_replay)
 {
 	ERGO(replaces_replay, env->pos.cp.is_settings_pass);

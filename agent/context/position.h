@@ -53,6 +53,7 @@ void position_set_incomplete(struct route_env *env);
 void position_set_settings_pass(struct route_env *env, bool is_settings_pass);
 /* See state_checkpoint.lacks_leased. */
 void position_set_lacks_leased(struct route_env *env, bool lacks_leased);
+void position_set_target_only_lacks(struct route_env *env, bool only_lacks);
 void position_set_replaces_replay(struct route_env *env, bool replaces_replay);
 /* See former_filters.h. */
 void position_set_widened_at(struct route_env *env, uint64_t index);

@@ -53,14 +53,17 @@ static void keep(struct repairs *r, const struct round_finding *f)
 
 /* After a switch, ZooKeeper removes TTL znodes from the old store. A client's
  * delete looks the same, and a repair would hide it from cutover/old_store.c.
- */
-static bool is_for_person(const struct route_env *env, enum key_finding finding)
+ * That check ignores empty znodes. */
+static bool is_for_person(const struct route_env *env,
+			  const struct round_finding *f)
 {
 	if (!env_spares_edits(env) || keeps_drift(env->conf)) {
 		return false;
 	}
-	return finding == FINDING_NEWER ||
-	       (finding == FINDING_LOST && history_expects_deletes(env));
+	if (f->finding == FINDING_LOST) {
+		return history_expects_deletes(env) && !f->was_empty;
+	}
+	return f->finding == FINDING_NEWER;
 }
 
 bool repairs_take(struct repairs *r, const struct round_finding *f)
@@ -69,7 +72,7 @@ bool repairs_take(struct repairs *r, const struct round_finding *f)
 	bool is_at_target = f->finding != FINDING_MISSED;
 	unsigned tries = is_at_target ? tries_of(r, f->key) : 0;
 
-	if (is_for_person(env, f->finding)) {
+	if (is_for_person(env, f)) {
 		return r->lists_edits;
 	}
 	if (tries == TRIES_MAX) {

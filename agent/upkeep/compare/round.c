@@ -2,6 +2,7 @@
 #include "agent/upkeep/compare/round.h"
 
 #include "agent/write/apply/decide.h"
+#include "agent/write/containers.h"
 #include "agent/write/reread.h"
 
 static void fail(struct round *round, const struct kv_err *err)
@@ -63,7 +64,8 @@ static bool needs_acl(const struct round *round, const struct merge_item *item)
 static bool is_left_over(const struct round *round,
 			 const struct merge_item *item)
 {
-	return item->source == NULL && item->target != NULL &&
+	return !round->p.is_requested && item->source == NULL &&
+	       item->target != NULL &&
 	       decide_is_left_over(round->u->env, item->target, item->row);
 }
 
@@ -241,7 +243,9 @@ static void take_suspects(struct round *round)
 				.key = x->key,
 				.source_key = x->source_key,
 				.finding = x->finding,
-				.kind = finding_kind(x->finding, &x->view)});
+				.kind = finding_kind(x->finding, &x->view),
+				.was_empty = containers_was_empty(round->u->env,
+								  &x->row)});
 	}
 	round->handed = reread_hand_over(round->u->env, round->upkeep);
 	round->upkeep = NULL;
@@ -338,7 +342,7 @@ static void open_listing(struct round *round)
 		round->foreign = foreign_open(&(struct foreign_params){
 		    .env = env,
 		    .after = round->place,
-		    .logs_new_keys = round->p.logs_foreign_keys,
+		    .logs_new_keys = round->p.is_requested,
 		    .revived = revived_cb,
 		    .done = foreign_cb,
 		    .ctx = round});

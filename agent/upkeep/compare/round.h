@@ -33,12 +33,13 @@ struct round_finding {
 	struct slice key, source_key;
 	enum key_finding finding;
 	enum state_difference_kind kind;
+	bool was_empty; /* see containers_was_empty() */
 };
 
 struct round_params {
 	bool with_values; /* also where names and versions prove equality */
 	bool with_target;
-	bool logs_foreign_keys;
+	bool is_requested;  /* so it logs foreign keys, and deletes none */
 	uint64_t part_keys; /* the most */
 	/* For `has_old_copy`: the target had lost nothing at this index. */
 	uint64_t intact_at;

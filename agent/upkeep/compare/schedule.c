@@ -51,17 +51,21 @@ void schedule_note_round(struct schedule *s, const struct schedule_round *round,
 {
 	uint64_t by_budget = round->wire_bytes * 1000 / ROUTE_RATE;
 
-	s->ended_ms = now_ms;
-	s->repeats_soon = round->repeats_soon;
-	s->interval_ms =
-	    KV_MIN(KV_MAX(by_budget, INTERVAL_MIN_MS), INTERVAL_MAX_MS);
-	set_demand(s, round->wire_bytes * 1000 / s->interval_ms);
 	if (round->answers) {
 		note_answer(s, round, now_ms);
 	}
 	if (round->is_fast) {
 		s->rests_until_ms = now_ms + REST * (now_ms - round->began_ms);
 	}
+	if (round->omits_target) {
+		s->repeats_soon = s->repeats_soon || round->repeats_soon;
+		return;
+	}
+	s->ended_ms = now_ms;
+	s->repeats_soon = round->repeats_soon;
+	s->interval_ms =
+	    KV_MIN(KV_MAX(by_budget, INTERVAL_MIN_MS), INTERVAL_MAX_MS);
+	set_demand(s, round->wire_bytes * 1000 / s->interval_ms);
 	if (round->has_values) {
 		s->values_ms = now_ms;
 		s->values_affordable_ms =

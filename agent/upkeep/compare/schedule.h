@@ -39,6 +39,7 @@ struct schedule_round {
 	uint64_t calls; /* schedule.calls when it began */
 	uint64_t began_ms;
 	bool is_fast, has_values;
+	bool omits_target; /* so it does not replace a regular round */
 	bool answers; /* it has seen all keys, and has repaired what it may */
 	bool repeats_soon;
 	uint64_t bytes, wire_bytes; /* see merge_progress */

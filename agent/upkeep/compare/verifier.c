@@ -105,7 +105,7 @@ static void take_news(struct verifier *v)
 void verifier_call_for_source(struct verifier *v)
 {
 	schedule_call_for_source(&v->schedule, now_ms(v));
-	verifier_hurry(v);
+	scope_wake(v->u->run);
 }
 
 void verifier_doubt_target(struct verifier *v)

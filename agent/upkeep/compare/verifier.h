@@ -114,8 +114,7 @@ void verifier_note_hold(struct verifier *v);
 
 /* ---- asking for a round ---- */
 
-/* A switch waits for a new listing of the source. It compares the target
- * itself. */
+/* Calls for a fast round that need not list the target. */
 void verifier_call_for_source(struct verifier *v);
 /* Calls for a fast round, because the target seems to have lost data. */
 void verifier_doubt_target(struct verifier *v);

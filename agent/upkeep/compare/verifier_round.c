@@ -77,13 +77,17 @@ static void begin_new(struct verifier *v)
 	    .with_values = is_requested(v) || saved->n[STATE_CHANGED] > 0 ||
 			   schedule_wants_values(&v->schedule, now_ms(v)),
 	    .with_target = needs_target(v),
-	    .logs_foreign_keys = is_requested(v),
+	    .is_requested = is_requested(v),
 	    .part_keys = KV_MIN(schedule_rate(&v->schedule), PART_KEYS),
 	    .intact_at = v->intact_at};
+	bool omits_target;
 
 	if (v->kind == VERIFY_FAST) {
 		p.part_keys = PART_KEYS;
 	}
+	/* The reverse route of a pair lists the target. */
+	omits_target = !p.with_target && !env->pair.active;
+	p.with_values = p.with_values && !omits_target;
 	v->began_wall_ms = sched_wall(env->sched);
 	if (is_requested(v) && saved->began_ms != 0) {
 		v->began_wall_ms = saved->began_ms;
@@ -99,7 +103,8 @@ static void begin_new(struct verifier *v)
 	v->done = (struct schedule_round){.calls = v->schedule.calls,
 					  .began_ms = now_ms(v),
 					  .is_fast = v->kind == VERIFY_FAST,
-					  .has_values = p.with_values};
+					  .has_values = p.with_values,
+					  .omits_target = omits_target};
 	v->target_index = env->pos.cp.target_index;
 	v->stage = VERIFIER_LISTS;
 	repairs_begin(&v->repairs, is_requested(v), has_differences);
@@ -274,8 +279,7 @@ static void save_result(struct verifier *v)
 	struct state_verified part = part_to_save(v);
 	bool has_list = verify_state_differences(&v->state) + part.n > 0;
 
-	/* The reverse route of a pair has listed the target. */
-	if (v->round.p.with_target || v->u->env->pair.active) {
+	if (!v->done.omits_target) {
 		row.ended_ms = sched_wall(v->u->env->sched);
 		row.ended_keys = v->round.keys;
 		row.is_outdated = v->u->env->lists.held > 0;
@@ -315,7 +319,7 @@ static void log_result(const struct verifier *v)
 void verifier_round_count(struct verifier *v)
 {
 	schedule_note_round(&v->schedule, &v->done, now_ms(v));
-	if (v->done.answers) {
+	if (v->done.answers && !v->done.omits_target) {
 		v->intact_at = v->target_index;
 	}
 	if (!schedule_is_called(&v->schedule)) {

@@ -81,9 +81,10 @@ void decide_write(struct batch_item *it, const struct reconcile_out *out);
 void decide_no_write(struct batch_item *it, const struct reconcile_in *in,
 		     const struct reconcile_out *out);
 
-/* The source lacks the target's key. Is it a copy of a lost ledger, on an etcd
- * lease that the route renews for other copies? It would never run out, so it
- * has to be deleted. `row` may be NULL. */
+/* The source lacks the target's key. Is it a lost ledger's copy of a lock or a
+ * registration, on an etcd lease that the route renews for other copies? It
+ * would never run out, so it has to be deleted. Leased data stays, because a
+ * restored source may have lost it. `row` may be NULL. */
 bool decide_is_left_over(const struct route_env *env,
 			 const struct store_pair *target,
 			 const struct state_row *row);

@@ -89,6 +89,18 @@ static void values_are_read_only_after_a_gap(void **state KV_UNUSED)
 	assert_true(schedule_wants_values(&s, DAY));
 }
 
+static void a_round_of_the_source_postpones_no_other(void **state KV_UNUSED)
+{
+	struct schedule s = {.conf = &no_settings};
+	struct schedule_round round = {
+	    .calls = 1, .answers = true, .omits_target = true};
+
+	end_round(&s, 6000000);
+	schedule_call_for_source(&s, 100 * SECOND);
+	schedule_note_round(&s, &round, 101 * SECOND);
+	assert_int_equal(schedule_due_ms(&s), 600 * SECOND);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -97,6 +109,7 @@ int main(void)
 	    cmocka_unit_test(an_agent_reads_200_kb_a_second),
 	    cmocka_unit_test(gaps_take_a_tenth_of_the_time),
 	    cmocka_unit_test(values_are_read_only_after_a_gap),
+	    cmocka_unit_test(a_round_of_the_source_postpones_no_other),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -120,10 +120,11 @@ static void a_newer_value_outlasts_a_gap(void **state KV_UNUSED)
 
 /* So it looks after the source and the state file were restored together, if
  * the newest keys were in a queue. */
-static void missing_keys_do_not_disprove_it(void **state KV_UNUSED)
+static void lose_newest_keys_and_edit(void)
 {
 	char key[32];
 
+	put(east, "/app/z", "1");
 	begin_mirror(APP);
 	put_many(east, "/app/job", 20);
 	run(host_a, "wait app", 0, "");
@@ -132,11 +133,32 @@ static void missing_keys_do_not_disprove_it(void **state KV_UNUSED)
 		(void)snprintf(key, sizeof key, "/app/job%05u", i);
 		erase(west, key);
 	}
-	put(west, "/app/b", "newer");
+	put(west, "/app/z", "newer");
+}
+
+static void starts_and_spares_edit(void)
+{
 	start_agent(host_a);
 	run(host_a, "wait app", 1, "keys differ");
-	assert_true(has(west, "/app/b", "newer"));
+	assert_true(has(west, "/app/z", "newer"));
 	assert_int_equal(count_keys(west, "/app/job", ""), 20);
+}
+
+static void missing_keys_do_not_disprove_it(void **state KV_UNUSED)
+{
+	lose_newest_keys_and_edit();
+	starts_and_spares_edit();
+}
+
+static void nor_does_a_kill_during_their_repair(void **state KV_UNUSED)
+{
+	lose_newest_keys_and_edit();
+	stall(west, FAKE_WRITES, "/app/job");
+	start_agent(host_a);
+	pass_time(5 * SECONDS);
+	kill_agent(host_a);
+	repair(west);
+	starts_and_spares_edit();
 }
 
 static void a_refill_takes_only_newer_values(void **state KV_UNUSED)
@@ -214,7 +236,7 @@ static void a_few_common_names_are_no_copy(void **state KV_UNUSED)
 
 /* A value that ends in ^ is leased, and the character before names the lease.
  */
-static void lose_ledger_of_leases(const char *conf)
+static void a_renewed_lease_keeps_no_deleted_lock(void **state KV_UNUSED)
 {
 	east->kind.caps.leases = west->kind.caps.leases = true;
 	west->kind.caps.named_leases = true;
@@ -223,7 +245,7 @@ static void lose_ledger_of_leases(const char *conf)
 	put(east, "/app/lock-c", "1^");
 	put(east, "/app/token-a", "L^");
 	put(east, "/app/token-b", "L^");
-	begin_mirror(conf);
+	begin_mirror(APP);
 	kill_agent(host_a);
 	lose_state(host_a);
 	erase(east, "/app/lock-a");
@@ -234,18 +256,6 @@ static void lose_ledger_of_leases(const char *conf)
 	run(host_a, "wait app", 0, "");
 	assert_int_equal(count_keys(west, "/app/lock-", ""), 1);
 	assert_true(has(west, "/app/lock-b", "1^"));
-}
-
-static void a_renewed_lease_keeps_no_deleted_key(void **state KV_UNUSED)
-{
-	lose_ledger_of_leases(APP);
-	assert_true(has(west, "/app/token-a", NULL));
-	assert_int_equal(count_keys(disk, "/token-a", ""), 1);
-}
-
-static void delete_never_keeps_leased_data(void **state KV_UNUSED)
-{
-	lose_ledger_of_leases(APP_WITH("delete: never"));
 	assert_true(has(west, "/app/token-a", "L^"));
 }
 
@@ -261,6 +271,7 @@ int main(int argc, char **argv)
 	    STORY(a_standby_waits_for_the_leaders_round),
 	    STORY(a_newer_value_outlasts_a_gap),
 	    STORY(missing_keys_do_not_disprove_it),
+	    STORY(nor_does_a_kill_during_their_repair),
 	    STORY(a_refill_takes_only_newer_values),
 	    STORY(repair_saves_and_overwrites_it),
 	    STORY(kept_drift_calls_nobody),
@@ -268,8 +279,7 @@ int main(int argc, char **argv)
 	    STORY(delete_all_answers_beforehand),
 	    STORY(delete_owned_answers_beforehand),
 	    STORY(a_few_common_names_are_no_copy),
-	    STORY(a_renewed_lease_keeps_no_deleted_key),
-	    STORY(delete_never_keeps_leased_data),
+	    STORY(a_renewed_lease_keeps_no_deleted_lock),
 	};
 
 	story_take_arguments(argc, argv);
