@@ -74,6 +74,8 @@ static const struct member members[] = {
     MEMBER("replaced_file_values", replaced.file_values),
     MEMBER("replaced_rollback_ms", replaced.rollback_ms),
     MEMBER("replaced_rollback_from_ms", replaced.rollback_from_ms),
+    MEMBER("logged_serial", replaced.logged.serial),
+    MEMBER("logged_ms", replaced.logged.time_ms),
     MEMBER("doubt_known", doubt.known),
     MEMBER("doubt_cause", doubt.cause),
     MEMBER("doubt_hold", doubt.hold),

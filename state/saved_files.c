@@ -3,9 +3,11 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <time.h>
@@ -85,6 +87,15 @@ char *saved_file_pattern(const char *state, const char *route)
 	kv_free(directory);
 	kv_free(word);
 	return pattern;
+}
+
+char *saved_file_scratch(const char *state)
+{
+	uint64_t random = 0;
+
+	(void)!getrandom(&random, sizeof random, 0);
+	return kv_asprintf("%s" MIDDLE "scratch-%016" PRIx64 ".sqlite", state,
+			   random);
 }
 
 bool saved_file_has_name(const char *path)

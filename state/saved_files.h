@@ -3,7 +3,7 @@
  *
  *   STATE-saved-ROUTE-20261227T010203.456Z-replaced.sqlite
  *   STATE-saved-ROUTE-20261227T010203.456Z-lost-replaced.sqlite
- *   STATE-saved-ROUTE-20261227-replaced.sqlite      (routine saves)
+ *   STATE-saved-ROUTE-20261227-replaced.sqlite
  *
  * A "lost" file has values that the source had lost: it went back, or their
  * deletes were held. The name says so, because a checkpoint may be older than
@@ -19,20 +19,14 @@
 enum saved_kind {
 	SAVED_REPLACED,
 	SAVED_LOST,
-	SAVED_ROUTINE /* a route's routine saves share one file a day */
+	SAVED_ROUTINE /* a day's copies of missing keys, which 1.1 has saved */
 };
 
 /* What a file's name says, besides its route. */
 struct saved_name {
 	enum saved_kind kind;
-	uint64_t time_ms; /* when it was begun; see also saved_file_day() */
+	uint64_t time_ms; /* when it, or its day, was begun */
 };
-
-/* The time of the routine file of that day. */
-static inline uint64_t saved_file_day(uint64_t time_ms)
-{
-	return time_ms - time_ms % ((uint64_t)24 * 3600 * 1000);
-}
 
 /* Is it the file that a checkpoint names? */
 static inline bool saved_file_is_last(struct saved_name name,
@@ -51,6 +45,10 @@ char *saved_file_path(const char *state, const char *route,
 /* The absolute path of all the route's files, with a * for the time. For
  * kv_free. */
 char *saved_file_pattern(const char *state, const char *route) KV_MUSTCHECK;
+
+/* The path of a file that this process needs only for a while, for kv_free. It
+ * is named like such a file, but is never listed. */
+char *saved_file_scratch(const char *state) KV_MUSTCHECK;
 
 /* Is it named like such a file, or like that of a rejoin? */
 bool saved_file_has_name(const char *path);

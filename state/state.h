@@ -261,6 +261,11 @@ struct state_hold {
 	uint64_t lost_ledger;
 };
 
+/* A route's last append to the log of deleted values, even if it has failed. */
+struct state_logged {
+	uint64_t serial, time_ms;
+};
+
 /* The values that a route has saved before it replaced them (saved_files.h).
  */
 struct state_replaced {
@@ -271,6 +276,7 @@ struct state_replaced {
 	/* When values were last saved because the source had gone back. */
 	uint64_t rollback_ms;
 	uint64_t rollback_from_ms; /* state_hold.began_ms at that time */
+	struct state_logged logged;
 };
 
 /* Why a route is in doubt. The numbers are saved. */

@@ -299,11 +299,9 @@ struct store_change {
 	/* The key is bound to a lease or session, whoever owns it. Unlike
 	 * `leased`, this is set regardless of the flags of store_open. */
 	bool any_lease;
-	/* A restore, rather than a client, may have removed the key: no other
-	 * key proves that the store has kept its history. With a put, the key
-	 * was removed and then created again. A store that can be restored
-	 * while the watch runs (Consul) sets this. So does ZooKeeper, if a
-	 * resumed watch finds that none of the known keys is left. */
+	/* With a DELETE: a restore, rather than a client, may have removed the
+	 * key. ZooKeeper sets this if a resumed watch finds that none of the
+	 * known keys is left. */
 	bool unwitnessed;
 	/* With a put: the key was deleted and created again, and the watch has
 	 * not reported that delete. Consul sets this. ZooKeeper shows it in

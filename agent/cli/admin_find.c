@@ -176,10 +176,12 @@ int admin_choose(const struct cli *cli, struct cli_args *a, struct kv_err *err)
 	unsigned bit = a->command->bit;
 	bool names_agent =
 	    a->admin != NULL || a->conf != NULL || a->state != NULL;
-	bool names_stores = bit == STATUS && a->n_args >= 2;
+	bool names_stores = (bit == STATUS && a->n_args >= 2) ||
+			    (bit == UNDELETE && a->n_args == 3);
 
-	if ((bit & (STATUS | CONTROL)) != 0 && !names_agent && !names_stores &&
-	    service_conf_may_exist() && means_service(cli, a)) {
+	if ((bit & (STATUS | CONTROL | UNDELETE)) != 0 && !names_agent &&
+	    !names_stores && service_conf_may_exist() &&
+	    means_service(cli, a)) {
 		if (access(SERVICE_CONF, R_OK) != 0) {
 			return kv_fail(err, KV_DENIED,
 				       "cannot read " SERVICE_CONF

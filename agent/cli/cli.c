@@ -41,13 +41,13 @@ struct cli_option {
 
 /* clang-format off */
 static const struct cli_option own_options[] = {
-	{"config", 'c', "FILE", SYNC | RUN | DIFF | STATUS | CHECK | CONTROL, KIND_TEXT, AT(conf),
+	{"config", 'c', "FILE", SYNC | RUN | DIFF | STATUS | CHECK | CONTROL | UNDELETE, KIND_TEXT, AT(conf),
 	 "the configuration file (YAML)"},
-	{"state", 0, "FILE", SYNC | RUN | DIFF | STATUS | CONTROL, KIND_TEXT, AT(state),
+	{"state", 0, "FILE", SYNC | RUN | DIFF | STATUS | CONTROL | UNDELETE, KIND_TEXT, AT(state),
 	 "the state file (default: the one named in the configuration, or "
 	 "one in ~/.local/state/kvmirror)"},
-	{"route", 0, "ROUTE", SYNC | DIFF | STATUS | CTL | WAIT | CUTOVER | FAILOVER | REFILL,
-	 KIND_ARGUMENT, 0,
+	{"route", 0, "ROUTE", SYNC | DIFF | STATUS | CTL | WAIT | CUTOVER | FAILOVER | REFILL |
+	 UNDELETE, KIND_ARGUMENT, 0,
 	 "the same as the argument ROUTE, for a name that begins with '-'"},
 	{"follow", 'f', NULL, SYNC, KIND_FLAG, AT(follow),
 	 "keep running and copy each change, until Ctrl-C or SIGTERM"},
@@ -61,7 +61,7 @@ static const struct cli_option own_options[] = {
 	{"continue-sync", 0, NULL, RUN, KIND_FLAG, AT(continue_sync),
 	 "continue from an earlier `sync` between the same stores, and delete "
 	 "its copies of keys that the source no longer has; needed only once"},
-	{"dry-run", 'n', NULL, SYNC, KIND_FLAG, AT(dry_run),
+	{"dry-run", 'n', NULL, SYNC | UNDELETE, KIND_FLAG, AT(dry_run),
 	 "print what would be done, without writing anything"},
 	{"dry-run", 'n', NULL, CUTOVER | FAILOVER | REFILL, KIND_FLAG, AT(dry_run),
 	 "check for problems and show what would change, without changing anything"},
@@ -102,6 +102,13 @@ static const struct cli_option own_options[] = {
 	 "state file then protects the new primary"},
 	{"delete", 0, "all", REFILL, KIND_TEXT, AT(deletes),
 	 "also delete the keys that only the source has, after saving them"},
+	{"since", 0, "TIME", UNDELETE, KIND_TEXT, AT(since),
+	 "take the keys that were deleted since then, such as 1h or "
+	 "2027-01-05T14:02:11Z"},
+	{"overwrite", 0, NULL, UNDELETE, KIND_FLAG, AT(overwrites),
+	 "also replace keys that exist with another value, after saving them"},
+	{"save", 0, "FILE", UNDELETE, KIND_TEXT, AT(save),
+	 "write the values to this new SQLite file instead of the store"},
 	{"depth", 'd', "N", INSPECT, KIND_COUNT, AT(depth),
 	 "show subtrees down to N levels (default 2), and more of them"},
 	{"owned", 0, NULL, DIFF, KIND_FLAG, AT(owned),
@@ -118,7 +125,8 @@ static const struct cli_option own_options[] = {
 	 "awaiting approval), differences (found by verify) or replaced "
 	 "(values saved before they were overwritten or deleted)"},
 	{"key", 0, "KEY", STATUS, KIND_TEXT, AT(key),
-	 "explain the state of one key, such as /a/b"},
+	 "explain the state of one key, such as /a/b, and show the latest "
+	 "deletes below it"},
 	{"hold", 0, "ID", CTL, KIND_TEXT, AT(hold),
 	 "release: the ID of the hold, as shown by `kvmirror status`"},
 	{"max-writes", 0, "N", CTL, KIND_TEXT, AT(max_writes),
@@ -172,12 +180,12 @@ static const struct cli_option own_options[] = {
 	 "15s)"},
 	{"json", 0, NULL,
 	 SYNC | INSPECT | DIFF | STATUS | CTL | WAIT | CUTOVER | FAILOVER | REFILL |
-	 STORE | BACKENDS | VERSION,
+	 UNDELETE | STORE | BACKENDS | VERSION,
 	 KIND_FLAG,
 	 AT(json), "print results as JSON"},
 	{"quiet", 'q', NULL, SYNC, KIND_FLAG, AT(quiet),
 	 "show no progress and no summary; log only warnings and errors"},
-	{"timeout", 0, "TIME", SYNC | INSPECT | DIFF, KIND_TIME, AT(timeout_ms),
+	{"timeout", 0, "TIME", SYNC | INSPECT | DIFF | UNDELETE, KIND_TIME, AT(timeout_ms),
 	 "fail after this long without progress (default 30s)"},
 	{"timeout", 0, "TIME", STORE, KIND_TIME, AT(timeout_ms),
 	 "how long to wait for a server (default 30s)"},

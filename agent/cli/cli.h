@@ -79,6 +79,8 @@ struct cli_args {
 	bool force;
 	bool rejoin;
 	const char *save;
+	const char *since;
+	bool overwrites;
 	const char *deletes; /* `refill --delete` */
 	bool accept;
 	bool without_mark;
@@ -199,6 +201,7 @@ int cmd_health(const struct cli *cli, struct cli_args *args);
 int cmd_cutover(const struct cli *cli, struct cli_args *args);
 int cmd_failover(const struct cli *cli, struct cli_args *args);
 int cmd_refill(const struct cli *cli, struct cli_args *args);
+int cmd_undelete(const struct cli *cli, struct cli_args *args);
 int cmd_wait(const struct cli *cli, struct cli_args *args);
 int cmd_store(const struct cli *cli, struct cli_args *args);
 int cmd_lock(const struct cli *cli, struct cli_args *args); /* store lock */

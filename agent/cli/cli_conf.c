@@ -275,7 +275,8 @@ static int state_path(const struct cli *cli, const struct cli_args *args,
 	}
 	if (conf != NULL) {
 		return state_path_of_conf(
-		    args->conf, (args->command->bit & (STATUS | CONTROL)) != 0,
+		    args->conf,
+		    (args->command->bit & (STATUS | CONTROL | UNDELETE)) != 0,
 		    out, err);
 	}
 	return sync_file_choose(cli, args, out, err);

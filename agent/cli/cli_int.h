@@ -26,7 +26,8 @@ enum {
 	FAILOVER = 1 << 14,
 	INSPECT = 1 << 15,
 	REFILL = 1 << 16,
-	ALL = (1 << 17) - 1
+	UNDELETE = 1 << 17,
+	ALL = (1 << 18) - 1
 };
 
 /* The commands that talk to a running agent, `status` aside. */

@@ -256,6 +256,27 @@ static const struct cli_command commands[] = {
 	 "  1  refused or incomplete, or the route still waits\n"
 	 "  2  invalid command line, or no such route\n"
 	 "  3  no agent answered, or the result is unknown\n"},
+	{"undelete", UNDELETE, 2, 3, cmd_undelete,
+	 .synopsis = "ROUTE TREE | SOURCE TARGET TREE --since TIME [options]",
+	 .summary = "bring back keys that were deleted by mistake",
+	 .common = "config since overwrite dry-run json",
+	 .example =
+	 "  kvmirror status --key /item -c kvmirror.yaml\n"
+	 "  kvmirror undelete app /item --since 1h -c kvmirror.yaml\n",
+	 .help =
+	 "A route keeps the values of the keys that it deletes, by default for 30 days.\n"
+	 "This command creates the keys of TREE that were deleted since TIME again, in\n"
+	 "the store that is primary. Each gets the value that it had before its first\n"
+	 "delete. Keys that exist stay as they are. Repeating the command is safe.\n"
+	 "\n"
+	 "`status --key TREE` prints this command for the latest deletes. Run both on\n"
+	 "the agent's machine. Leased keys, and keys that were deleted within a minute\n"
+	 "of their creation, are usually not kept.\n",
+	 .exit_codes =
+	 "  0  all deleted keys exist again\n"
+	 "  1  no value was found, or some keys may still be missing\n"
+	 "  2  invalid command line or configuration, or no such route\n"
+	 "  3  a store or a file failed, or the command was interrupted\n"},
 	{"health", HEALTH, 0, 0, cmd_health,
 	 .synopsis = "[options]",
 	 .summary = "check that an agent is alive",
@@ -510,7 +531,7 @@ int cli_main(const struct store_registry *registry, int argc, char **argv)
 		code = args.command->bit == HEALTH ? CLI_DIFFERENT : code;
 	} else {
 		cli.warns_of_uris =
-		    (args.command->bit & (STATUS | CONTROL)) == 0;
+		    (args.command->bit & (STATUS | CONTROL | UNDELETE)) == 0;
 		code = args.command->run(&cli, &args);
 	}
 	cli_args_clear(&args);

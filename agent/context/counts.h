@@ -73,11 +73,18 @@ enum count_side { COUNT_SOURCE, COUNT_TARGET, COUNT_AGENT, COUNT_SIDES };
 	X(UINT64_MAX, "+Inf")
 #define COUNT_AGES 8
 
-/* Values of missing keys that are in no saved file, see replaced.h. */
+/* Values that the log of deleted values lacks. */
 struct not_saved {
 	uint64_t skipped; /* they could not be written */
-	uint64_t dropped; /* a newer value of their key has taken their place */
+	uint64_t dropped; /* the route's newer ones have taken their room */
 	uint64_t last_ms; /* wall clock; 0: there are none */
+};
+
+/* The latest burst of deletes that the log has got. */
+struct latest_deletes {
+	uint64_t keys;
+	uint64_t first_ms, last_ms; /* wall clock */
+	char tree[200];		    /* that has them all; "" is the root */
 };
 
 struct route_counts {
@@ -90,6 +97,7 @@ struct route_counts {
 	 * the value that they would replace. */
 	uint64_t no_room;
 	struct not_saved not_saved;
+	struct latest_deletes latest_deletes;
 	uint64_t saved_values; /* see replaced.h */
 	uint64_t batches;      /* writes that the target has answered */
 	uint64_t scanned;      /* keys that reconciles have compared */

@@ -35,6 +35,8 @@ static void worker_closed_cb(void *ctx)
 
 	PRE(a->stopping && a->worker_closing);
 	a->worker = NULL;
+	deleted_log_free(a->saves.log);
+	a->saves.log = NULL;
 	if (a->state == NULL) {
 		return; /* it could not be opened */
 	}
@@ -244,6 +246,9 @@ int agent_open(const struct agent_params *p, struct agent **out,
 		    .state =
 			p->state_path != NULL ? p->state_path : p->saves_beside,
 		    .is_in_default_folder = saves_to_default_folder(p)};
+	}
+	if (a->saves.state != NULL) {
+		a->saves.log = deleted_log_new(a->saves.state);
 	}
 	list_init(&a->routes);
 	list_init(&a->closing);

@@ -78,6 +78,7 @@ struct agent_params {
 	/* Routes are added, but neither opened nor run: the agent only carries
 	 * out a command such as `failover` while no other agent does. */
 	bool idle;
+	bool spares_files; /* `saves_beside` is another agent's state file */
 	bool reload; /* SIGHUP calls reload_asked; else it ends the process */
 	/* Each may be NULL. The first two are those of route_params. */
 	void (*changed)(struct agent_route *r, void *ctx);

@@ -1,5 +1,5 @@
-/* prune.c: removes files of replaced values once they are older than their
- * route's `keep_replaced`. */
+/* prune.c: removes saved files and deleted values once they are older than
+ * their route's `keep_replaced`. */
 #include "agent/process/agent_int.h"
 #include "state/saved_files.h"
 #include "store/base/job.h"
@@ -25,6 +25,22 @@ static void prune_file(const struct prune *p, const struct saved_file *f)
 	}
 }
 
+static void prune_log(const struct prune *p, struct deleted_log *log)
+{
+	struct kv_err err = {0};
+	int status = KV_OK;
+
+	for (size_t i = 0; i < p->n_kept && status == KV_OK; i++) {
+		status = deleted_log_set_keep(log, p->kept[i].route,
+					      p->kept[i].keep_ms, &err);
+	}
+	if (status != KV_OK ||
+	    deleted_log_prune(log, p->wall_ms, &err) != KV_OK) {
+		LOG_WARN("expired values are not removed",
+			 LOG_S("reason", err.text));
+	}
+}
+
 static void prune_work(struct worker_job *job)
 {
 	const struct agent *a = kv_container_of(job, struct agent, prune.job);
@@ -40,6 +56,7 @@ static void prune_work(struct worker_job *job)
 		}
 	}
 	arena_free(&arena);
+	prune_log(&a->prune, a->saves.log);
 }
 
 static void prune_done(struct worker_job *job)
@@ -50,6 +67,12 @@ static void prune_done(struct worker_job *job)
 	PRE(p->is_busy);
 	p->is_busy = false;
 	key_table_clear(&p->routes);
+	while (p->n_kept > 0) {
+		kv_free(p->kept[--p->n_kept].route);
+	}
+	kv_free(p->kept);
+	p->kept = NULL;
+	p->cap_kept = 0;
 	if (!a->stopping) {
 		sched_timer_start(a->p.sched, &p->timer,
 				  p->is_due ? 0 : p->shortest_ms);
@@ -58,11 +81,15 @@ static void prune_done(struct worker_job *job)
 
 static void note_route(struct agent *a, const char *name, uint64_t keep_ms)
 {
+	struct prune *p = &a->prune;
 	char *word = saved_file_route(a->saves.state, name);
-	uint64_t *longest_ms = key_table_add(&a->prune.routes, slice_str(word));
+	uint64_t *longest_ms = key_table_add(&p->routes, slice_str(word));
 
 	*longest_ms = KV_MAX(*longest_ms, keep_ms);
 	kv_free(word);
+	mem_grow((void **)&p->kept, &p->cap_kept, p->n_kept + 1,
+		 sizeof *p->kept);
+	p->kept[p->n_kept++] = (struct prune_route){kv_strdup(name), keep_ms};
 }
 
 /* A route's setting also applies to the files of its way back, which may have
@@ -109,9 +136,12 @@ void agent_prune_soon(struct agent *a)
 {
 	struct prune *p = &a->prune;
 
-	/* An idle agent only serves one command, and removes no files. */
-	if (a->saves.registry == NULL || a->saves.state == NULL || a->p.idle ||
+	if (a->saves.registry == NULL || a->saves.state == NULL ||
 	    a->stopping) {
+		return;
+	}
+	/* Such an agent only serves one command. */
+	if (a->p.idle || a->p.spares_files) {
 		return;
 	}
 	p->is_due = true;

@@ -1,6 +1,7 @@
 /* prune.h: removes files of replaced values (state/saved_files.h) once they are
  * older than their route's `keep_replaced`. The files of a route that the agent
- * does not have, or that saves nothing, stay. */
+ * does not have, or that saves nothing, stay. It also prunes the log of deleted
+ * values. */
 #ifndef KV_PRUNE_H
 #define KV_PRUNE_H
 
@@ -9,6 +10,11 @@
 
 struct agent;
 
+struct prune_route {
+	char *route;
+	uint64_t keep_ms;
+};
+
 struct prune {
 	struct sched_timer timer;
 	struct worker_job job;
@@ -16,7 +22,9 @@ struct prune {
 	bool is_due; /* again, as soon as the job has ended */
 
 	/* For the job. */
-	struct key_table routes; /* keep_ms, by saved_file_route */
+	struct key_table routes;  /* keep_ms, by saved_file_route */
+	struct prune_route *kept; /* the same by name, for the log */
+	size_t n_kept, cap_kept;
 	uint64_t wall_ms;
 	uint64_t shortest_ms;
 };

@@ -46,24 +46,11 @@ static inline uint64_t change_put_created(const struct store_change *put)
 	return put->recreated ? put->index : put->version.b;
 }
 
-/* What the change adds to batch_item.created. `gap_end`: the watch has seen the
- * deletes of keys that were created after this index. Those deletes supersede
- * the copy, unless `delete: never` keeps it. */
-static inline uint64_t change_created(const struct conf_route *conf,
-				      const struct store_change *c,
-				      uint64_t gap_end)
+/* What the change adds to batch_item.created. If a deleted key exists again, it
+ * was created later. */
+static inline uint64_t change_created(const struct store_change *c)
 {
-	bool is_delete = c->action == STORE_DELETE;
-	/* If a deleted key exists again, it was created later. */
-	uint64_t created = is_delete ? c->index + 1 : change_put_created(c);
-
-	if (conf->delete_policy == CONF_DELETE_NEVER) {
-		return created;
-	}
-	if (is_delete) {
-		return c->inferred && c->index <= gap_end ? created : 0;
-	}
-	return created <= gap_end ? created : 0;
+	return c->action == STORE_DELETE ? c->index + 1 : change_put_created(c);
 }
 
 #endif /* KV_CHANGE_H */

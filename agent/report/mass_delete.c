@@ -8,6 +8,7 @@
 #include "agent/report/copy_back.h"
 #include "agent/route/health.h"
 #include "agent/rules/filter.h"
+#include "agent/write/replaced/bring_back.h"
 #include "store/internal/nesting.h"
 
 static bool filters_out(const struct conf_route *conf,
@@ -187,10 +188,24 @@ static json_t *copy_back_json(const struct agent_route *r, bool was_rehearsed)
 	}
 	add_step(steps, "text",
 		 "Keys that were created again keep their new values. `status "
-		 "--list replaced` shows where the old ones are.");
+		 "--key TREE` shows how to get the old ones.");
 	kv_free(arguments);
 	kv_free(command);
 	kv_free(preview);
+	return way;
+}
+
+static json_t *undelete_json(const struct agent_route *r,
+			     const struct latest_deletes *d)
+{
+	char *command = bring_back_deletes(&r->conf, d);
+	json_t *way = json_pack(
+	    "{ss, sn, ss}", "name", "undelete", "overwrites", "text",
+	    "If the deletes were a mistake, bring the keys back (overwrites "
+	    "nothing)");
+
+	add_step(json_add_array(way, "steps"), "command", command);
+	kv_free(command);
 	return way;
 }
 
@@ -261,6 +276,9 @@ void mass_delete_advise(json_t *route, const struct agent_route *r,
 	}
 	if (is_downstream(r)) {
 		return;
+	}
+	if (is_warned_of(r, st) && st->deletes.keys > 0) {
+		add_way(route, undelete_json(r, &st->deletes));
 	}
 	/* A route that waits has better ways out, such as a refill. */
 	if (!json_is_object(advice) && can_copy_back(r)) {

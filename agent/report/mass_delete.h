@@ -6,7 +6,7 @@
 
 #include "agent/report/report.h"
 
-/* Adds the `store history` command to the `advice` of the route's status, if
+/* Adds `undelete` to the `advice` of the route's status, `store history` if
  * some store has that history, and under `delete: never` a copy from the
  * target. `st` is the route's status at this agent. */
 void mass_delete_advise(json_t *route, const struct agent_route *r,

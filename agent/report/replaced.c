@@ -73,10 +73,8 @@ static const struct saved_name *find_last(const struct files *f)
 static uint64_t count_values(const struct report_replaced *r,
 			     struct saved_name file, const char *path)
 {
-	/* Each agent has a routine file of that name, and a single pass may
-	 * have continued one that the checkpoint did not name. */
-	bool is_shared =
-	    file.kind == SAVED_ROUTINE && (r->has_ha || r->pass_ms != 0);
+	/* Each agent has had a daily file of that name. */
+	bool is_shared = file.kind == SAVED_ROUTINE && r->has_ha;
 
 	if (saved_file_is_last(file, r->known) && !is_shared) {
 		return r->known->file_values;
@@ -120,9 +118,6 @@ static bool is_wanted(const struct files *f, const struct saved_name *file,
 	}
 	if (since_ms == 0) {
 		return is_of_loss(f, file);
-	}
-	if (file->kind == SAVED_ROUTINE) {
-		since_ms = saved_file_day(since_ms);
 	}
 	return shown < f->r->values && file->time_ms >= since_ms;
 }

@@ -140,6 +140,8 @@ struct route_status {
 	uint64_t saved_values; /* of those, since the start */
 	uint64_t would_save;   /* the same of a dry run */
 	struct not_saved not_saved;
+	/* Those of a single pass, or of the mass delete at `lost_ms`. */
+	struct latest_deletes deletes;
 	struct copy_progress progress;
 	struct copy_result copied;
 	struct store_moment past; /* what the source shows, if it is a view */

@@ -282,6 +282,8 @@ void route_status(const struct route *r, struct route_status *out)
 	out->is_target_doubted = reverse_doubts_target(&r->env);
 	out->is_one_tree = ends_verdict(r->env.marks) == TREES_ONE;
 	out->lost_ms = r->incidents.lost_ms;
+	out->deletes =
+	    r->p.follow ? r->incidents.deletes : r->env.counts.latest_deletes;
 	out->health.level = r->shown.level;
 	out->health.since_ms = r->shown.level_since_ms;
 	out->health = route_health(out, sched_wall(r->env.sched));

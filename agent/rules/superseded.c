@@ -88,6 +88,20 @@ static bool is_recreated(struct superseded_route route,
 			 in->source.leased || in->source.other_lease);
 }
 
+bool superseded_ends_copy(struct superseded_route route,
+			  const struct reconcile_in *in,
+			  const struct reconcile_out *out)
+{
+	if (!in->target.present || out->conflict ||
+	    row_of_copy(in).kind == STATE_ROW_NONE) {
+		return false;
+	}
+	if (out->verdict == RECONCILE_DELETE) {
+		return in->obstacle != OBSTACLE_SKIPPED;
+	}
+	return out->verdict == RECONCILE_PUT && is_recreated(route, in);
+}
+
 static bool is_value_of_row(const struct reconcile_in *in)
 {
 	const struct state_row *row = in->row;

@@ -47,11 +47,18 @@ bool superseded_by_change(struct superseded_route route,
 bool superseded(struct superseded_route route, const struct reconcile_in *in,
 		const struct reconcile_out *out);
 
+/* Does the verdict delete the route's copy, or replace that of a key which was
+ * created again? */
+bool superseded_ends_copy(struct superseded_route route,
+			  const struct reconcile_in *in,
+			  const struct reconcile_out *out);
+
 enum save_need {
 	SAVE_NOT,
 	/* The source has most likely superseded the value, but a mistaken
-	 * delete, or a restore that left no trace, would look the same. The
-	 * write goes ahead even if the value cannot be saved. */
+	 * delete, or a restore that left no trace, would look the same. It
+	 * goes to the log of deleted values, and the write goes ahead even if
+	 * that fails. */
 	SAVE_ROUTINE,
 	SAVE_REQUIRED,
 	/* Required too: the source lost the key along with many others, and a

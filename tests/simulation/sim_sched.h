@@ -16,7 +16,7 @@
 #include "sim_rand.h"
 #include "store/base/sched.h"
 
-#define SIM_WORLDS 4
+#define SIM_WORLDS 5
 
 struct fake_world;
 

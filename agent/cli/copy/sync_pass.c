@@ -8,10 +8,10 @@
 #include "agent/cli/status/status_int.h"
 #include "agent/cli/summary.h"
 #include "agent/cutover/cutover_keys.h"
-#include "agent/report/replaced.h"
 #include "agent/report/report.h"
 #include "agent/route/health.h"
 #include "agent/rules/no_keys.h"
+#include "agent/write/replaced/bring_back.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
 #include "store/base/text/time_text.h"
@@ -503,26 +503,21 @@ static void add_route_json(struct sync_pass *s, int code)
 		      s->err.status != KV_OK ? s->err.text : NULL);
 }
 
-/* Cron mails any output, and every ordinary delete gets a routine save. */
-static bool is_routine_of_quiet_job(const struct sync_pass *s, int code)
+static void offer_undelete(const struct sync_pass *s)
 {
-	bool is_routine = true;
-	json_t *replaced, *files;
+	const struct latest_deletes *d = &s->shot.last.deletes;
+	char *command;
 
-	if (s->file == NULL || !s->args->quiet || code != CLI_OK) {
-		return false;
+	if (d->keys == 0 || s->args->quiet || s->args->follow) {
+		return;
 	}
-	replaced = oneshot_replaced(&s->shot);
-	files = json_object_get(replaced, "bring_back");
-	if (s->shot.last.forgotten != 0) { /* the list may omit conflicts */
-		is_routine = report_count_values(files) >=
-			     json_number_of(replaced, "values");
-	}
-	for (size_t i = 0; i < json_array_size(files); i++) {
-		is_routine &= json_flag_of(json_array_get(files, i), "routine");
-	}
-	json_decref(replaced);
-	return is_routine;
+	command = bring_back_deletes(&s->shot.conf, d);
+	(void)cli_complain(CLI_OK,
+			   "%s: If the source's deletes were a mistake, this "
+			   "brings the keys back there:",
+			   s->label);
+	(void)fprintf(stderr, "  %s\n", command);
+	kv_free(command);
 }
 
 int sync_pass_report(struct sync_pass *s)
@@ -539,8 +534,9 @@ int sync_pass_report(struct sync_pass *s)
 	}
 	out_flush(s->out);
 	advise_state_for_each_site(s);
-	if (has_run && !is_routine_of_quiet_job(s, code)) {
+	if (has_run) {
 		oneshot_report_replaced(&s->shot);
+		offer_undelete(s);
 	}
 	return code;
 }

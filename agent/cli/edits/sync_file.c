@@ -192,11 +192,11 @@ static void search_folder(struct search *s, char **path)
 int sync_file_choose(const struct cli *cli, const struct cli_args *args,
 		     char **out, struct kv_err *err)
 {
-	struct search s = {.registry = cli->registry,
-			   .conf = args->route,
-			   .has_settings = args->command->bit != STATUS,
-			   .copies =
-			       args->command->bit == SYNC || args->repair};
+	struct search s = {
+	    .registry = cli->registry,
+	    .conf = args->route,
+	    .has_settings = (args->command->bit & (STATUS | UNDELETE)) == 0,
+	    .copies = args->command->bit == SYNC || args->repair};
 	int status = state_path_of_pair(cli->registry, args->args[0],
 					args->args[1], out, err);
 

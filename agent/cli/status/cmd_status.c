@@ -10,8 +10,8 @@
 #include <curl/curl.h>
 #include <errno.h>
 #include <stdlib.h>
-#include <time.h>
 
+#include "agent/cli/clock.h"
 #include "agent/cli/state_path.h"
 #include "agent/cli/status/status_members.h"
 #include "agent/report/no_route.h"
@@ -151,22 +151,8 @@ void status_add_page(struct status *s, const json_t *page, bool named)
 	}
 }
 
-/* Shows the answer of --key. Takes over `known`. */
-static void add_key(struct status *s, json_t *known)
-{
-	if (s->args->json) {
-		show_object(s, known);
-		return;
-	}
-	status_print_key(&s->out, known);
-	if (s->file != NULL) {
-		out_text(&s->out, "  state: %s\n", s->file);
-	}
-	json_decref(known);
-}
-
 /* Does the state file have anything about the key? */
-static bool is_known(const json_t *known)
+static bool is_in_state(const json_t *known)
 {
 	const char *row = json_string_value(json_object_get(known, "ledger"));
 
@@ -174,6 +160,33 @@ static bool is_known(const json_t *known)
 	       json_is_string(json_object_get(known, "quarantine")) ||
 	       json_flag_of(known, "foreign") || json_flag_of(known, "held") ||
 	       json_object_get(known, "deleted") != NULL;
+}
+
+static bool has_deletes(const json_t *known)
+{
+	return json_array_size(json_object_get(known, "deletes")) > 0;
+}
+
+static bool is_known(const json_t *known)
+{
+	return is_in_state(known) || has_deletes(known);
+}
+
+/* Shows the answer of --key. Takes over `known`. */
+static void add_key(struct status *s, json_t *known)
+{
+	if (s->args->json) {
+		show_object(s, known);
+		return;
+	}
+	if (is_in_state(known) || !has_deletes(known)) {
+		status_print_key(&s->out, known);
+	}
+	status_print_deletes(&s->out, known);
+	if (s->file != NULL) {
+		out_text(&s->out, "  state: %s\n", s->file);
+	}
+	json_decref(known);
 }
 
 int status_show_key(struct status *s,
@@ -381,14 +394,6 @@ static int prepare(struct status *s)
 	return status;
 }
 
-static uint64_t wall_ms(void)
-{
-	struct timespec t;
-
-	(void)clock_gettime(CLOCK_REALTIME, &t);
-	return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
-}
-
 static void make_object(struct status *s)
 {
 	s->reverses = json_array();
@@ -397,7 +402,7 @@ static void make_object(struct status *s)
 	for (size_t i = 0; i < KV_COUNT(process_members); i++) {
 		json_add_text(s->object, process_members[i], NULL);
 	}
-	json_add_uint(s->object, "now_ms", wall_ms());
+	json_add_uint(s->object, "now_ms", cli_wall_ms());
 }
 
 /* Prints what needs all routes to be known. */

@@ -15,6 +15,7 @@
 #include "agent/cli/admin_client.h"
 #include "agent/cli/clock.h"
 #include "agent/cli/progress.h"
+#include "agent/cli/status/catch_up.h"
 #include "agent/cli/status/status_int.h"
 #include "agent/cli/status/status_members.h"
 #include "agent/cli/summary.h"
@@ -195,6 +196,26 @@ static int wait_for_route(struct wait *w)
 		pause = KV_MIN(2 * pause, PAUSE_MAX_MS);
 	}
 	return KV_OK;
+}
+
+int catch_up_await(const struct cli *cli, const char *state, const char *route,
+		   uint64_t timeout_ms, struct kv_err *err)
+{
+	struct cli_args args = {.state = state, .timeout_ms = timeout_ms};
+	struct wait w = {.cli = cli,
+			 .args = &args,
+			 .route = kv_strdup(route),
+			 .start_ms = cli_now_ms()};
+
+	w.end_ms = w.start_ms + timeout_ms;
+	if (wait_for_route(&w) != KV_OK &&
+	    wait_reason_named(word(w.answer, "reason")) == WAIT_KEYS_DIFFER) {
+		kv_err_clear(&w.err);
+	}
+	*err = w.err;
+	json_decref(w.answer);
+	kv_free(w.route);
+	return err->status;
 }
 
 /* Also names the keys that the command does not wait for. */

@@ -281,8 +281,12 @@ static int read_key(void *ctx, struct slice key, json_t **known)
 	    .route = w->route->route,
 	    .key = key,
 	    .filter = report_filter_key(conf_of(s, w->route->name), key)};
+	int status = report_key(w->f->saved.state, &k, known, &s->err);
 
-	return report_key(w->f->saved.state, &k, known, &s->err);
+	if (status == KV_OK) {
+		status_add_deletes(s, w->f->saved.path, k.name, key, *known);
+	}
+	return status;
 }
 
 static int show_key(struct file *f, const struct state_summary *r)

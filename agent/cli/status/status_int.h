@@ -137,4 +137,11 @@ const json_t *status_awaited_verify(const json_t *verify);
 void status_print_cutover(struct out *o, const json_t *route);
 void status_print_old_keys(struct out *o, const json_t *old);
 
+/* ---- status_deletes.c */
+
+/* Adds the member `deletes` to what report_key() has made. */
+void status_add_deletes(struct status *s, const char *state, const char *route,
+			struct slice key, json_t *known);
+void status_print_deletes(struct out *o, const json_t *known);
+
 #endif /* KV_STATUS_INT_H */

@@ -130,22 +130,18 @@ static void warn_of_not_saved(struct out *o, const json_t *route)
 		return;
 	}
 	out_text(o,
-		 "  no command brings back these values (the last at %s; "
-		 "see the log):\n",
+		 "  `undelete` lacks these values (the last at %s; see the "
+		 "log):\n",
 		 time_text(number(not_saved, "last_ms"), when));
 	if (skipped > 0) {
-		out_text(o,
-			 "    %s that could not be saved; such a key gets "
-			 "an older value back, or none\n",
+		out_text(o, "    %s that could not be saved\n",
 			 summary_count(values, sizeof values, skipped, "value",
 				       "values"));
 	}
 	if (overwritten > 0) {
-		out_text(o,
-			 "    %s overwritten by a newer one of the same key, "
-			 "because space is short\n",
+		out_text(o, "    %s that made room for newer ones\n",
 			 summary_count(values, sizeof values, overwritten,
-				       "saved value", "saved values"));
+				       "old value", "old values"));
 	}
 }
 

@@ -50,18 +50,18 @@ void backlog_put_change(struct backlog_put *put, const struct store_change *c)
 {
 	const struct route_env *env = put->env;
 	struct content content = change_content(env->conf, c);
-	struct state_backlog row = {
-	    .source_key = c->key,
-	    .value = content.value,
-	    .attrs = content.attrs,
-	    .index = c->index,
-	    .created = change_created(env->conf, c, UINT64_MAX),
-	    .is_delete = change_is_delete(env->conf, c),
-	    .unreadable = content.unreadable,
-	    .leased = c->leased,
-	    .lease = content.lease,
-	    .lacks_acl = content.lacks_acl,
-	    .inferred = c->action == STORE_DELETE && c->inferred};
+	struct state_backlog row = {.source_key = c->key,
+				    .value = content.value,
+				    .attrs = content.attrs,
+				    .index = c->index,
+				    .created = change_created(c),
+				    .is_delete = change_is_delete(env->conf, c),
+				    .unreadable = content.unreadable,
+				    .leased = c->leased,
+				    .lease = content.lease,
+				    .lacks_acl = content.lacks_acl,
+				    .inferred = c->action == STORE_DELETE &&
+						c->inferred};
 	struct env_key mapped;
 
 	if (!change_passes(env->conf, env->source, c)) {

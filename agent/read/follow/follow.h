@@ -52,9 +52,6 @@ struct follow {
 	/* The source's index when the watch was opened. What it reports up to
 	 * there has happened during a gap. */
 	uint64_t opened_at;
-	/* The source's index when the watch had caught up with that gap. A key
-	 * that was created until then may have been deleted during it. */
-	uint64_t caught_up_at;
 	uint64_t moved_to;   /* everything up to here is in a batch or done */
 	uint64_t settled_at; /* the newest index at which store_batch.settled
 				was set */

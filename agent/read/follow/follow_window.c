@@ -145,8 +145,8 @@ bool follow_may_go_beside(struct follow *f, const struct batch *b)
 		sched_timer_start(f->env->sched, &f->gap_timer, due - now);
 		return false;
 	}
-	if (!apply_has_room_behind(f->lane[f->n_busy - 1], b->n, b->bytes,
-				   has_delete(b))) {
+	if (!apply_may_start_behind(f->lane[f->n_busy - 1], b->n, b->bytes,
+				    has_delete(b))) {
 		return false;
 	}
 	f->window_is_shut = !fits_beside(f, b);

@@ -4,6 +4,7 @@
  *   LOOKUP   apply_lookup.c reads the ledger, by_row.c decides
  *   CONFIRM  apply_confirm.c
  *   ENDS     apply_ends.c
+ *   FETCH    apply_fetch.c
  *   RESCUE   apply_rescue.c
  *   WRITE    apply_write.c; apply_turn.c keeps the order of batches
  *   READ     apply_read.c reads both stores, apply_decide.c decides
@@ -361,6 +362,8 @@ static void start_step(struct apply *a)
 		apply_ends_start(a);
 	} else if (apply_rescue_needed(a)) {
 		apply_rescue_start(a);
+	} else if (apply_fetch_needed(a)) {
+		apply_fetch_start(a);
 	} else if (n[ITEM_WRITE] > 0 && apply_has_unsaved_conflicts(a)) {
 		apply_save_conflicts(a);
 	} else if (reads_first(a, n[ITEM_READ], ready)) {

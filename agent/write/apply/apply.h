@@ -23,12 +23,12 @@
  * the keys that are read. If a reported change is in no doubt, READ asks only
  * the target, because the source may have a later transaction's value by now.
  *
- * Four more steps come before WRITE, and only when they are needed:
+ * Five more steps come before WRITE, and only when they are needed:
  *
  *   CONFIRM  a listing of the source lacks the key: read it there by name
  *   ENDS     source and target may be one tree: read both to tell them apart
- *   RESCUE   the write would destroy a value that is not superseded: save that
- *            value first
+ *   FETCH    a copy is about to be deleted: read its value
+ *   RESCUE   save that value, or one that is not superseded
  *   MARKS    the primary marks were read too long ago, or somebody else has
  *            changed the key: check that the route has not been switched
  *
@@ -82,6 +82,7 @@ enum apply_request {
 	REQUEST_CONFIRM,   /* the read of CONFIRM, at the source */
 	REQUEST_ENDS,	   /* a look at both ends, or the wait after it */
 	REQUEST_MARKS,	   /* a check of the primary marks */
+	REQUEST_FETCH,	   /* the read of FETCH, at the target */
 	REQUEST_RESCUE,	   /* values are saved before they are replaced */
 	REQUEST_CONFLICTS, /* a save of conflicts, before their write */
 	REQUEST_BUDGET,	   /* a write waits for its share of the limits */
@@ -228,7 +229,8 @@ struct apply {
 	uint64_t answered_ms; /* when the answer to the last write came */
 	uint64_t sent_ms;     /* when the last write was sent */
 
-	/* ---- READ: [0] is the source, [1] the target. CONFIRM uses [0]. */
+	/* ---- READ: [0] is the source, [1] the target. CONFIRM uses [0],
+	 * and FETCH [1]. */
 	struct named read[2];
 	unsigned reads_pending;
 	uint64_t read_ms; /* when the reads started */
@@ -274,10 +276,10 @@ void apply_retry(struct apply *a);
  * that. */
 void apply_wake(struct apply *a);
 
-/* Can a write of this size be sent now, behind the batches of `last` and of the
- * applies before it? `deletes`: it has a delete. */
-bool apply_has_room_behind(struct apply *last, size_t n_ops, size_t bytes,
-			   bool deletes);
+/* May a batch of this size start behind those of `last` and of the applies
+ * before it? `deletes`: it has a delete. */
+bool apply_may_start_behind(struct apply *last, size_t n_ops, size_t bytes,
+			    bool deletes);
 
 /* Does the apply only wait for a time? Then keys may be added to its batch, and
  * taken out. */

@@ -181,6 +181,9 @@ static void gather_conflict(struct apply *a, struct batch_item *it,
 		    LOG_H("source", source->present ? &source->hash : NULL),
 		    LOG_H("target", target->present ? &target->hash : NULL));
 		it->report = CONFLICT_COUNTED;
+		if (env->logged.in_conflict != NULL) {
+			env->logged.in_conflict(env, it->key);
+		}
 	}
 	g->conflicts[c->n_conflicts++] =
 	    (struct state_conflict){.key = it->key,

@@ -50,6 +50,11 @@ void apply_lookup_start(struct apply *a);
 
 void apply_confirm_start(struct apply *a);
 
+/* ---- apply_fetch.c: the step FETCH */
+
+bool apply_fetch_needed(const struct apply *a);
+void apply_fetch_start(struct apply *a);
+
 /* ---- apply_rescue.c: the step RESCUE */
 
 /* Would a write destroy a value that has yet to be saved? */
@@ -108,13 +113,21 @@ bool apply_take_turn(struct apply *a) KV_MUSTCHECK;
 
 /* ---- apply_read.c: the step READ */
 
-/* So many keys are read at once, if values are small. */
+/* So many keys are read in one scan, if values are small. */
 #define APPLY_READ_KEYS 128
+/* So many scans of a store may be under way together. */
+#define APPLY_READ_SCANS 8
+/* Fewer keys are read if their values probably exceed this. */
+#define APPLY_READ_BYTES ((size_t)4 * 1024 * 1024)
 
 /* Indexes of apply.read. */
 enum { APPLY_SOURCE, APPLY_TARGET };
 void apply_read_start(struct apply *a);
 void apply_cancel_reads(struct apply *a);
+size_t apply_keys_in_scan(const struct route_env *env);
+/* Notes the average size of the values just read, at the store that has the
+ * larger ones. */
+void apply_learn_size(struct apply *a);
 
 /* ---- apply_decide.c */
 

@@ -11,10 +11,6 @@
 /* While the usual size of a value is not known, so many keys are read at once:
  * their values are in memory together. */
 #define FIRST_KEYS 32
-/* Fewer keys are read if their values probably exceed this. */
-#define READ_BYTES ((size_t)4 * 1024 * 1024)
-/* Where a store is far away, so many scans of it are under way together. */
-#define FAR_SCANS 8
 
 static void free_pages(struct apply *a)
 {
@@ -35,9 +31,7 @@ static void check_reads(const struct apply *a, struct kv_err *err)
 	}
 }
 
-/* Notes the average size of the values just read, at the store that has the
- * larger ones. */
-static void learn_size(struct apply *a)
+void apply_learn_size(struct apply *a)
 {
 	size_t usual = 0;
 
@@ -48,7 +42,7 @@ static void learn_size(struct apply *a)
 		for (size_t i = 0; page != NULL && i < page->n; i++) {
 			size += content_size(content_of_pair(&page->pairs[i]));
 		}
-		if (size > 0) {
+		if (page != NULL && page->n > 0) {
 			usual = KV_MAX(size / page->n + 1, usual);
 		}
 	}
@@ -83,7 +77,7 @@ static void end_reads(struct apply *a, struct kv_err *err)
 	const struct named *source = &a->read[APPLY_SOURCE];
 
 	a->request = REQUEST_NONE;
-	learn_size(a);
+	apply_learn_size(a);
 	if (a->dropped != NULL && source->page != NULL) {
 		for (size_t i = 0; i < source->n_scans; i++) {
 			dropped_note_page(a->dropped, source->scans[i].page,
@@ -120,21 +114,28 @@ static void read_cb(struct named *read)
 	}
 }
 
+size_t apply_keys_in_scan(const struct route_env *env)
+{
+	size_t n = env->pace.value_size == 0 ? FIRST_KEYS : APPLY_READ_KEYS;
+
+	n = KV_MIN(n, store_capabilities(env->source)->max_ops);
+	n = KV_MIN(n, store_capabilities(env->target)->max_ops);
+	return KV_MAX(n, 1);
+}
+
 /* Chooses the keys to read. A key that no source key maps to is read at the
  * target only. */
 static void read_prepare(struct apply *a)
 {
 	size_t usual = a->env->pace.value_size;
-	size_t each = usual == 0 ? FIRST_KEYS : APPLY_READ_KEYS;
+	size_t each = apply_keys_in_scan(a->env);
 	struct named *source = &a->read[APPLY_SOURCE];
 	struct named *target = &a->read[APPLY_TARGET];
 	size_t bytes = 0;
 	size_t most;
 
-	each = KV_MIN(each, store_capabilities(a->env->source)->max_ops);
-	each = KV_MIN(each, store_capabilities(a->env->target)->max_ops);
-	each = KV_MAX(each, 1);
-	most = usual > 0 && a->env->pace.slow_reads ? FAR_SCANS * each : each;
+	most = usual > 0 && a->env->pace.slow_reads ? APPLY_READ_SCANS * each
+						    : each;
 	arena_reset(&a->scratch);
 	*source = (struct named){.store = a->env->source,
 				 .each = each,
@@ -150,8 +151,8 @@ static void read_prepare(struct apply *a)
 				 .side = "target",
 				 .cb = read_cb,
 				 .data = a};
-	for (size_t i = 0;
-	     i < a->batch->n && target->n_keys < most && bytes < READ_BYTES;
+	for (size_t i = 0; i < a->batch->n && target->n_keys < most &&
+			   bytes < APPLY_READ_BYTES;
 	     i++) {
 		struct batch_item *it = &a->batch->items[i];
 

@@ -4,17 +4,30 @@
  *
  *   items with `rescue` ---> replaced_save() --+--> saved: WRITE
  *                                              `--> not saved: quarantine
+ *
+ * A routine save goes to the log of deleted values, and its write goes ahead
+ * even if it fails. A deleted copy that has to go to a file goes there first,
+ * and then to the log.
  */
 #include "agent/write/apply/apply_int.h"
+#include "agent/write/apply/decide.h"
+#include "agent/write/history.h"
 
 /* A file cannot hold much longer keys. Such a key gets a request of its own, so
  * that it fails alone. */
 #define LONG_KEY 60000
 
+static bool has_old_value(const struct batch_item *it)
+{
+	if (it->rescue == SAVE_NOT || batch_item_needs_fetch(it)) {
+		return false;
+	}
+	return it->step == ITEM_WRITE || it->shared.left == LEFT_SUPERSEDED;
+}
+
 static bool waits_for_rescue(const struct batch_item *it)
 {
-	return it->rescue != SAVE_NOT &&
-	       (it->step == ITEM_WRITE || it->shared.left == LEFT_SUPERSEDED);
+	return it->last_put != NULL || has_old_value(it);
 }
 
 bool apply_rescue_needed(const struct apply *a)
@@ -45,7 +58,7 @@ static bool returns_during_hold(const struct route_env *env,
 static enum replaced_occasion occasion_of(const struct route_env *env,
 					  const struct batch_item *it)
 {
-	if (it->rescue == SAVE_ROUTINE) {
+	if (it->last_put != NULL || it->rescue == SAVE_ROUTINE) {
 		return REPLACED_ROUTINE;
 	}
 	if (it->rescue == SAVE_LOST || returns_during_hold(env, it)) {
@@ -64,17 +77,27 @@ static void leave_unwritten(struct apply *a, struct batch_item *it)
 	apply_refuse(a, it, STATE_CAUSE_UNSAVED, a->rescue.err.text);
 }
 
+static void note_saved(struct apply *a, struct batch_item *it)
+{
+	bool needs_log = it->rescue != SAVE_ROUTINE && it->ends_copy &&
+			 !it->replaces_leased && decide_has_log(a->env);
+
+	if (it->last_put != NULL) {
+		it->last_put = NULL;
+	} else if (a->rescue.err.status != KV_OK) {
+		it->rescue = SAVE_NOT;
+		leave_unwritten(a, it);
+	} else {
+		it->rescue = needs_log ? SAVE_ROUTINE : SAVE_NOT;
+	}
+}
+
 static void rescued_cb(struct replaced_request *q)
 {
 	struct apply *a = kv_container_of(q, struct apply, rescue);
 
 	for (size_t i = 0; i < q->n; i++) {
-		struct batch_item *it = &a->batch->items[a->op_items[i]];
-
-		it->rescue = SAVE_NOT;
-		if (q->err.status != KV_OK) {
-			leave_unwritten(a, it);
-		}
+		note_saved(a, &a->batch->items[a->op_items[i]]);
 	}
 	if (!apply_rescue_needed(a)) {
 		arena_free(&a->batch->replaced);
@@ -83,12 +106,33 @@ static void rescued_cb(struct replaced_request *q)
 	apply_step_later(a);
 }
 
-/* How much of a request's SAVING_BYTES the item takes. */
-static size_t weight_of(const struct batch_item *it)
+/* The item's next value to save. */
+static struct saved_pair pair_of(const struct batch_item *it)
 {
-	return it->key.n > LONG_KEY
+	struct saved_pair pair = {.key = it->key, .source_key = it->source_key};
+	bool is_lock =
+	    it->replaces_leased && lease_is_short(it->replaced_lease);
+
+	if (it->last_put != NULL) {
+		pair.value = it->last_put->value;
+		pair.attrs = it->last_put->attrs;
+		pair.is_deleted = true;
+		return pair;
+	}
+	pair.value = it->replaced;
+	pair.attrs = it->replaced_attrs;
+	pair.leased = it->replaces_leased;
+	pair.lease = it->replaced_lease;
+	pair.is_deleted = it->ends_copy && !is_lock;
+	return pair;
+}
+
+/* How much of a request's SAVING_BYTES the pair takes. */
+static size_t weight_of(const struct saved_pair *pair)
+{
+	return pair->key.n > LONG_KEY
 		   ? SAVING_BYTES + 1
-		   : it->key.n + it->replaced.n + it->replaced_attrs.n;
+		   : pair->key.n + pair->value.n + pair->attrs.n;
 }
 
 void apply_rescue_start(struct apply *a)
@@ -105,28 +149,27 @@ void apply_rescue_start(struct apply *a)
 	*q = (struct replaced_request){.pairs = pairs, .done = rescued_cb};
 	for (size_t i = 0; i < b->n && q->n < most; i++) {
 		const struct batch_item *it = &b->items[i];
+		struct saved_pair pair;
 
 		if (!waits_for_rescue(it)) {
 			continue;
 		}
+		pair = pair_of(it);
 		if (q->n == 0) {
 			q->occasion = occasion_of(a->env, it);
 		} else if (q->occasion != occasion_of(a->env, it)) {
 			continue;
-		} else if (bytes + weight_of(it) > SAVING_BYTES) {
+		} else if (bytes + weight_of(&pair) > SAVING_BYTES) {
 			break;
 		}
-		bytes += weight_of(it);
+		bytes += weight_of(&pair);
 		if (it->shared.is_override && !it->conflict) {
 			q->overrides++;
 		}
 		a->op_items[q->n] = i;
-		pairs[q->n++] =
-		    (struct saved_pair){.key = it->key,
-					.value = it->replaced,
-					.attrs = it->replaced_attrs,
-					.leased = it->replaces_leased,
-					.lease = it->replaced_lease};
+		q->may_be_lost = q->may_be_lost || it->may_be_lost ||
+				 history_saves_all(a->env);
+		pairs[q->n++] = pair;
 	}
 	a->request = REQUEST_RESCUE;
 	replaced_save(a->env->disk.replaced, q);

@@ -10,6 +10,7 @@
 #include "agent/context/position.h"
 #include "agent/rules/filter.h"
 #include "agent/write/apply/apply_int.h"
+#include "agent/write/apply/decide.h"
 #include "agent/write/apply/open_writes.h"
 #include "agent/write/apply/splits.h"
 #include "agent/write/history.h"
@@ -58,11 +59,21 @@ static void note_acl(struct batch_item *it, const struct store_op *op)
 }
 
 /* The target has carried out the operation: sets the row to be saved. */
+static void note_age(struct route_env *env, const struct batch_item *it)
+{
+	if (it->is_delete) {
+		young_drop(&env->young, it->key);
+	} else if (it->is_born && decide_has_log(env)) {
+		young_add(&env->young, env->sched, it->key, it->reported_ms);
+	}
+}
+
 static void op_done(struct apply *a, struct batch_item *it,
 		    const struct store_op *op)
 {
 	count_written(a, it);
 	tries_note_done(it);
+	note_age(a->env, it);
 	/* Indexes of the target only grow. If this one is lower than one that
 	 * was seen before the write, the target was set back. One exception:
 	 * Consul writes nothing if the key has this value already. The key then

@@ -151,6 +151,7 @@ void batch_copy_item(struct batch *b, const struct batch_item *it)
 	copy.key = to->key;
 	copy.source_key = to->source_key;
 	copy.content = to->content;
+	copy.last_put = NULL;
 	copy.row.key = to->key;
 	if (it->n_theirs > 0) {
 		copy.theirs = arena_memdup(&b->arena, it->theirs,

@@ -13,6 +13,7 @@
 #include "agent/write/apply/by_row.h"
 
 #include "agent/context/lost_ledger.h"
+#include "agent/write/apply/decide.h"
 #include "agent/write/apply/decision_log.h"
 #include "agent/write/apply/open_writes.h"
 #include "agent/write/apply/unchecked.h"
@@ -389,6 +390,17 @@ static void join_contest(struct route_env *env, struct batch_item *it)
 	by_row_quarantine(env, it);
 }
 
+/* Does the log of deleted values need the copy? */
+static bool deletes_for_log(const struct route_env *env,
+			    const struct batch_item *it)
+{
+	if (!it->is_delete || it->why == DELETE_SKIPPED || it->row.leased) {
+		return false;
+	}
+	return it->last_put == NULL && !batch_item_was_young(it) &&
+	       decide_has_log(env);
+}
+
 /* The usual case. The target accepts the write only if the key still has the
  * version that we gave it, or is still absent if we have no copy. */
 static void write_guarded(struct route_env *env, struct batch_item *it)
@@ -400,6 +412,10 @@ static void write_guarded(struct route_env *env, struct batch_item *it)
 	}
 	it->step = ITEM_WRITE;
 	it->rescue = SAVE_NOT;
+	if (deletes_for_log(env, it)) {
+		it->rescue = SAVE_ROUTINE;
+		it->lacks_replaced = it->ends_copy = true;
+	}
 	if (!it->is_delete) {
 		it->acl = decide_acl(env, it);
 	}
@@ -514,11 +530,41 @@ static const struct rule *find_rule(const struct rule *rules, size_t n,
 	return NULL;
 }
 
+/* A key without a copy was created within this batch. With `delete: never`, the
+ * copy has outlived its original, and so is no longer young. */
+static bool is_young(const struct route_env *env, const struct batch_item *it)
+{
+	if (!it->is_watched || env->conf->delete_policy == CONF_DELETE_NEVER) {
+		return false;
+	}
+	return !state_row_is_ours(&it->row) ||
+	       young_has(&env->young, it->key, it->reported_ms);
+}
+
+/* Spares the log of deleted values the keys that come and go, and the changes
+ * that it has seen before. */
+static void note_age(const struct route_env *env, struct batch_item *it)
+{
+	bool is_created =
+	    !state_row_is_ours(&it->row) || it->created > it->row.source_index;
+
+	it->is_born = it->is_watched && is_created && !it->content.leased;
+	if (is_young(env, it)) {
+		it->created = 0;
+		it->last_put = NULL;
+	}
+	if (it->last_put != NULL &&
+	    (!decide_has_log(env) || is_too_old(env, it))) {
+		it->last_put = NULL;
+	}
+}
+
 void by_row_decide(struct route_env *env, struct batch_item *it)
 {
-	const struct rule *rule =
-	    find_rule(exceptions, KV_COUNT(exceptions), env, it);
+	const struct rule *rule;
 
+	note_age(env, it);
+	rule = find_rule(exceptions, KV_COUNT(exceptions), env, it);
 	if (rule == NULL && it->is_delete) {
 		rule = find_rule(delete_exceptions, KV_COUNT(delete_exceptions),
 				 env, it);

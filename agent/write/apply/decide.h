@@ -60,6 +60,9 @@ void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
  * if it has a lease: an application may write its default under a lock. */
 bool decide_has_returned(const struct reconcile_in *in);
 
+/* Does the route fill the log of deleted values? A target with a history keeps
+ * them itself. */
+bool decide_has_log(const struct route_env *env);
 /* Would the verdict destroy a value that has to be saved first? `may_be_lost`:
  * see struct batch_item. */
 enum save_need decide_save_need(const struct route_env *env,

@@ -1,11 +1,14 @@
-/* bring_back.c: the command that brings back the values of a saved file. */
+/* bring_back.c: the commands that bring back saved values. */
 #include "agent/write/replaced/bring_back.h"
 
 #include "agent/context/text/command_text.h"
 #include "agent/context/text/escape.h"
 #include "agent/context/text/scheme.h"
 #include "agent/write/replaced/replaced.h"
+#include "conf/suggest.h"
 #include "state/saved_files.h"
+#include "store/base/text/shell_word.h"
+#include "store/base/text/time_text.h"
 #include "store/internal/folder.h"
 
 /* A document cannot be written, and a folder is usually a checkout. */
@@ -88,7 +91,7 @@ static bool drops_acls(const struct bring_back *b)
 
 /* If the route does not copy ACLs, the file has only those of the copies, which
  * must not open the originals. */
-static char *uri_to_write(const struct bring_back *b, enum bring_back_way way)
+char *bring_back_uri(const struct bring_back *b, enum bring_back_way way)
 {
 	const char *store = store_to_write(b, way);
 	char *shorter, *uri;
@@ -111,7 +114,7 @@ char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 					 scheme_is_zookeeper(b->target);
 	char *escaped = escape_bytes(slice_str(file));
 	char *uris[] = {kv_asprintf("sqlite:%s", escaped),
-			uri_to_write(b, way)};
+			bring_back_uri(b, way)};
 	char *words[] = {command_word(uris[0]), command_word(uris[1])};
 	char *command = kv_asprintf("kvmirror sync %s %s%s%s", words[0],
 				    words[1], state_option(b, way),
@@ -140,6 +143,58 @@ char *bring_back_show_earlier(const char *file)
 	kv_free(uri);
 	kv_free(word);
 	return command;
+}
+
+static char *uri_word(const char *uri)
+{
+	char *absolute = command_uri(uri);
+	char *word = command_word(absolute);
+
+	kv_free(absolute);
+	return word;
+}
+
+static char *route_words(const char *route_or_source, const char *target)
+{
+	char *from, *to, *words;
+
+	if (target == NULL) {
+		return kv_strdup(LONG_ROUTE_WORD(route_or_source));
+	}
+	from = uri_word(route_or_source);
+	to = uri_word(target);
+	words = kv_asprintf("%s %s", from, to);
+	kv_free(from);
+	kv_free(to);
+	return words;
+}
+
+char *bring_back_undelete(const char *route_or_source, const char *target,
+			  const char *tree, uint64_t since_ms,
+			  const char *options)
+{
+	char *route = route_words(route_or_source, target);
+	char *word = command_word(tree[0] == '\0' ? "/" : tree);
+	char when[TIME_TEXT_MAX];
+	char *command =
+	    kv_asprintf("kvmirror undelete %s %s --since %s%s", route, word,
+			time_text(since_ms, when), options);
+
+	kv_free(route);
+	kv_free(word);
+	return command;
+}
+
+char *bring_back_deletes(const struct conf_route *conf,
+			 const struct latest_deletes *d)
+{
+	if (conf_is_from_file(conf) || conf->way_back) {
+		return bring_back_undelete(conf->name, NULL, d->tree,
+					   d->first_ms,
+					   suggest_config_options());
+	}
+	return bring_back_undelete(conf->source, conf->target, d->tree,
+				   d->first_ms, suggest_switch_options());
 }
 
 bool bring_back_reads_paths(const struct store *source,

@@ -1,4 +1,4 @@
-/* bring_back.h: the command that brings back the values of a saved file.
+/* bring_back.h: the commands that bring back saved values.
  *
  * A route makes its target equal to its source, so values stay only if they are
  * written to the source. They go to the target if nothing will replace them
@@ -6,6 +6,7 @@
 #ifndef KV_BRING_BACK_H
 #define KV_BRING_BACK_H
 
+#include "agent/context/counts.h"
 #include "conf/conf.h"
 #include "store/store.h"
 
@@ -37,12 +38,24 @@ struct bring_back bring_back_of_open(const struct store *source,
 enum bring_back_way bring_back_way(const struct bring_back *b);
 /* "source" or "target" */
 const char *bring_back_overwrites(enum bring_back_way way);
+/* The URI of the store that gets the values, for kv_free. */
+char *bring_back_uri(const struct bring_back *b,
+		     enum bring_back_way way) KV_MUSTCHECK;
 /* The `kvmirror sync` command, for kv_free. */
 char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 			 const char *file) KV_MUSTCHECK;
 /* The command that shows the file's earlier values, which `sync` leaves out.
  * For kv_free; NULL if it has none. It reads the file. */
 char *bring_back_show_earlier(const char *file) KV_MUSTCHECK;
+
+/* The `kvmirror undelete` command, for kv_free. It names a route, or with
+ * `target` two URIs. The tree "" is the root. */
+char *bring_back_undelete(const char *route_or_source, const char *target,
+			  const char *tree, uint64_t since_ms,
+			  const char *options) KV_MUSTCHECK;
+/* The same for a route's latest deletes. */
+char *bring_back_deletes(const struct conf_route *conf,
+			 const struct latest_deletes *d) KV_MUSTCHECK;
 
 /* For mapping_choose(): are the keys of `source` paths of znodes? A saved file
  * has the names of its route's target, so `--escape percent` says that they are

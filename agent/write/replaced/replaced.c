@@ -7,14 +7,14 @@
 #include "agent/context/position.h"
 #include "agent/context/text/topic.h"
 #include "agent/write/replaced/bring_back.h"
+#include "agent/write/replaced/to_log.h"
 #include "state/saved_files.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
 #include "store/base/scope.h"
 
 #define STREAM_FILE_MS (3600U * 1000)
-#define IDLE_MS 1000   /* until the file is closed */
-#define QUIET_MS 10000 /* until the log gets the rest of a tally */
+#define IDLE_MS 1000 /* until the file is closed */
 /* The free space is measured again after this many bytes, or this part of the
  * room. On disk, a pair can take five times its estimated size. */
 #define ROOM_MAX ((uint64_t)8 << 20)
@@ -29,17 +29,6 @@ struct file {
 	uint64_t values;
 };
 
-/* What may happen to routine values so often that the log only counts it. */
-enum tally_kind { TALLY_SKIPPED, TALLY_DROPPED, TALLY_AGAIN, TALLY_KINDS };
-
-struct tally {
-	enum tally_kind kind;
-	const struct route_env *env;
-	struct env_log_limit limit;
-	struct scope_timer quiet;
-	char *detail; /* of the latest values */
-};
-
 struct replaced {
 	struct route_env *env;
 	struct replaced_place place;
@@ -47,9 +36,8 @@ struct replaced {
 	struct scope scope;
 	struct list queue; /* of struct replaced_request */
 	struct file files[REPLACED_OCCASIONS];
-	uint64_t newest_ms; /* of their names, except for routine files */
-	struct kv_err err;  /* of the last group that was not routine */
-	struct tally tallies[TALLY_KINDS];
+	uint64_t newest_ms; /* of their names */
+	struct kv_err err;  /* of the last group */
 	struct env_log_limit overridden;
 
 	/* ---- the group of requests under way */
@@ -61,11 +49,8 @@ struct replaced {
 	size_t overrides;
 	uint64_t bytes; /* that they will take */
 	struct scope_job measuring;
-	uint64_t today_ms; /* for that job */
 	struct kv_err measure_err;
-	uint64_t room;	     /* the job's result, less what was saved since */
-	bool is_today_large; /* likewise; see is_today_large() */
-	bool measures_open_file;
+	uint64_t room; /* the job's result, less what was saved since */
 	struct saving saving;
 	struct scope_work saves, closes;
 
@@ -77,65 +62,6 @@ struct replaced {
 	struct env_log_limit logged;
 };
 
-/* ---- tallies ---- */
-
-static void log_tally(const struct tally *t, uint64_t values)
-{
-	const char *route = t->env->conf->name;
-
-	if (values == 0) {
-		return;
-	}
-	if (t->kind == TALLY_SKIPPED) {
-		LOG_WARN("replaced values are not saved", LOG_S("route", route),
-			 LOG_U("values", values), LOG_S("reason", t->detail));
-	} else if (t->kind == TALLY_AGAIN) {
-		LOG_INFO("replaced values are saved again",
-			 LOG_S("route", route), LOG_U("values", values),
-			 LOG_S("file", t->detail));
-	} else {
-		LOG_WARN("saved values are overwritten by newer ones",
-			 LOG_S("route", route), LOG_U("values", values),
-			 LOG_S("file", t->detail),
-			 LOG_S("reason", "space is short; exclude keys that "
-					 "are constantly recreated"));
-	}
-}
-
-static void flush_tally(void *ctx)
-{
-	struct tally *t = ctx;
-
-	log_tally(t, t->limit.unlogged);
-	t->limit.unlogged = 0;
-}
-
-static void tally(struct replaced *r, enum tally_kind kind, uint64_t values,
-		  const char *detail)
-{
-	struct tally *t = &r->tallies[kind];
-
-	kv_free(t->detail);
-	t->detail = kv_strdup(detail);
-	log_tally(t, env_log_due(r->env, &t->limit, values));
-	scope_timer_start(&r->scope, &t->quiet, QUIET_MS, flush_tally, t);
-}
-
-static void count_skipped(struct replaced *r, uint64_t values,
-			  const char *reason)
-{
-	r->env->counts.not_saved.skipped += values;
-	r->env->counts.not_saved.last_ms = sched_wall(r->env->sched);
-	tally(r, TALLY_SKIPPED, values, reason);
-}
-
-static void count_dropped(struct replaced *r, uint64_t values)
-{
-	r->env->counts.not_saved.dropped += values;
-	r->env->counts.not_saved.last_ms = sched_wall(r->env->sched);
-	tally(r, TALLY_DROPPED, values, r->path);
-}
-
 /* ---- the open file ---- */
 
 static void log_file(const struct replaced *r)
@@ -144,9 +70,6 @@ static void log_file(const struct replaced *r)
 	struct bring_back stores = bring_back_of_open(r->env->source, conf);
 	enum bring_back_way way = bring_back_way(&stores);
 	char *command;
-	enum log_level level = r->open.name.kind == SAVED_ROUTINE
-				   ? LOG_LEVEL_INFO
-				   : LOG_LEVEL_WARN;
 
 	if (saved_file_is_forgotten(r->open.name, replaced_forgotten(r->env))) {
 		LOG_OUTCOME(
@@ -155,7 +78,7 @@ static void log_file(const struct replaced *r)
 		return;
 	}
 	command = bring_back_command(&stores, way, r->path);
-	LOG_TOPIC(TOPIC_OUTCOME, level, "replaced values are saved",
+	LOG_TOPIC(TOPIC_OUTCOME, LOG_LEVEL_WARN, "replaced values are saved",
 		  LOG_S("route", conf->name), LOG_U("values", r->open.values),
 		  LOG_S("file", r->path),
 		  LOG_S("overwrites", bring_back_overwrites(way)),
@@ -215,9 +138,6 @@ static const struct file *file_at(struct replaced *r, enum saved_kind kind,
 /* Does the group have values that the source has lost? */
 static bool saves_loss(const struct replaced *r)
 {
-	if (r->occasion == REPLACED_ROUTINE) {
-		return false;
-	}
 	if (r->occasion == REPLACED_RELEASE) {
 		return r->env->pos.cp.hold.replaced != 0;
 	}
@@ -268,10 +188,6 @@ static const struct file *file_of_group(struct replaced *r)
 	uint64_t rehearsal_ms =
 	    r->env->pos.cp.doubt.forgotten + SAVED_FILE_REHEARSAL_MS;
 
-	if (r->occasion == REPLACED_ROUTINE) {
-		return file_at(r, SAVED_ROUTINE,
-			       saved_file_day(sched_wall(r->env->sched)));
-	}
 	if (wall_ms > rehearsal_ms && saves_rehearsal(r)) {
 		/* The file is dated back for saved_file_is_forgotten(). */
 		return file_at(r, SAVED_REPLACED, rehearsal_ms);
@@ -366,14 +282,10 @@ static void answer_group(struct replaced *r, const struct kv_err *err)
 	struct list *first;
 
 	r->activity = IDLE;
-	if (r->occasion != REPLACED_ROUTINE) {
-		if (err->status != KV_OK) {
-			explain_failure(r, err, &answer);
-		}
-		r->err = answer;
-	} else if (err->status != KV_OK) {
-		count_skipped(r, r->n, err->text);
+	if (err->status != KV_OK) {
+		explain_failure(r, err, &answer);
 	}
+	r->err = answer;
 	while ((first = list_pop_front(&r->group)) != NULL) {
 		request_of(first)->err = answer;
 		request_of(first)->done(request_of(first));
@@ -383,61 +295,6 @@ static void answer_group(struct replaced *r, const struct kv_err *err)
 
 /* ---- MEASURES ---- */
 
-/* Runs on the worker. Removes routine files, the oldest first, until the group
- * fits. Today's files make room only for values that must be saved. */
-static void make_room(struct replaced *r)
-{
-	uint64_t before =
-	    r->occasion == REPLACED_ROUTINE ? r->today_ms : UINT64_MAX;
-	struct kv_err *err = &r->measure_err;
-	struct arena arena = {0};
-	struct saved_file *files = NULL;
-	size_t n = 0;
-
-	err->status = saved_files_list(r->place.state, &arena, &files, &n, err);
-	for (size_t i = 0; i < n && r->room < r->bytes && err->status == KV_OK;
-	     i++) {
-		const struct saved_file *f = &files[i];
-
-		if (f->name.kind == SAVED_ROUTINE && f->name.time_ms < before &&
-		    saved_file_remove(f->path, err) == KV_OK) {
-			LOG_WARN("saved values of missing keys are removed "
-				 "to make room",
-				 LOG_S("file", f->path));
-			err->status =
-			    saved_files_room(r->place.state, &r->room, err);
-		}
-	}
-	arena_free(&arena);
-}
-
-/* Runs on the worker. Have today's routine files used half of all that the
- * files may take? The rest is then kept for keys that they lack, and for one
- * more value of each other key (saving.h). So a key which is constantly
- * recreated leaves room for a lost tree. */
-static bool is_today_large(struct replaced *r)
-{
-	struct arena arena = {0};
-	struct saved_file *files = NULL;
-	uint64_t today = 0, rest = r->room;
-	size_t n = 0;
-
-	r->measure_err.status = saved_files_list(r->place.state, &arena, &files,
-						 &n, &r->measure_err);
-	for (size_t i = 0; i < n; i++) {
-		if (files[i].name.kind != SAVED_ROUTINE) {
-			continue;
-		}
-		if (files[i].name.time_ms == r->today_ms) {
-			today += files[i].bytes;
-		} else {
-			rest += files[i].bytes; /* make_room() would free it */
-		}
-	}
-	arena_free(&arena);
-	return today > rest;
-}
-
 static void measure_work(void *ctx)
 {
 	struct replaced *r = ctx;
@@ -446,19 +303,11 @@ static void measure_work(void *ctx)
 	r->room = 0;
 	if (r->place.state == NULL) {
 		(void)kv_fail(&r->measure_err, KV_BAD_ARGUMENT,
-			      "neither XDG_STATE_HOME nor HOME is set");
+			      REPLACED_NO_HOME);
 		return;
 	}
 	r->measure_err.status =
 	    saved_files_room(r->place.state, &r->room, &r->measure_err);
-	/* Closing the file comes first, because it may free enough. */
-	if (r->measure_err.status == KV_OK && r->room < r->bytes &&
-	    !r->measures_open_file) {
-		make_room(r);
-	}
-	if (r->measure_err.status == KV_OK) {
-		r->is_today_large = is_today_large(r);
-	}
 }
 
 static void wake(void *ctx)
@@ -468,16 +317,9 @@ static void wake(void *ctx)
 	scope_wake(&r->scope);
 }
 
-static bool is_space_short(const struct replaced *r)
-{
-	return r->is_today_large || r->room < r->bytes;
-}
-
 static void begin_measure(struct replaced *r)
 {
 	r->activity = MEASURES;
-	r->measures_open_file = r->store != NULL;
-	r->today_ms = saved_file_day(sched_wall(r->env->sched));
 	scope_submit(&r->scope, &r->measuring, r->env->worker, measure_work,
 		     wake, r);
 }
@@ -519,15 +361,12 @@ static void begin_save(struct replaced *r)
 		return;
 	}
 	r->activity = SAVES;
-	r->saving = (struct saving){
-	    .file = r->store,
-	    .aside = REPLACED_EARLIER,
-	    .newest_wins = true,
-	    .saves_space = r->occasion == REPLACED_ROUTINE && is_space_short(r),
-	    .room = r->room,
-	    .pairs = r->pairs,
-	    .n = r->n,
-	    .cb = saved_cb};
+	r->saving = (struct saving){.file = r->store,
+				    .aside = REPLACED_EARLIER,
+				    .newest_wins = true,
+				    .pairs = r->pairs,
+				    .n = r->n,
+				    .cb = saved_cb};
 	r->room -= KV_MIN(r->bytes, r->room);
 	scope_begin(&r->scope, &r->saves, NULL, NULL);
 	saving_start(&r->saving);
@@ -539,33 +378,20 @@ static void conclude_measure(struct replaced *r)
 
 	if (r->measure_err.status != KV_OK) {
 		answer_group(r, &r->measure_err);
-	} else if (is_space_short(r) && r->store != NULL) {
+	} else if (r->room < r->bytes && r->store != NULL) {
 		begin_close(r);
 	} else if (r->room >= r->bytes) {
 		r->room =
 		    KV_MAX(KV_MIN(r->room / ROOM_PARTS, ROOM_MAX), r->bytes);
 		begin_save(r);
-	} else if (r->occasion == REPLACED_ROUTINE) {
-		begin_save(r); /* of the values that need little or no room */
 	} else {
 		(void)kv_fail(&err, KV_NO_SPACE, NO_ROOM);
 		answer_group(r, &err);
 	}
 }
 
-/* The status names one file. A routine one must not hide another of the same
- * day, except that a single pass has to name a file of its own. */
-static bool is_shown(const struct replaced *r)
-{
-	uint64_t other_ms =
-	    r->env->follows ? r->env->pos.cp.replaced.file_ms : r->newest_ms;
-
-	return r->occasion != REPLACED_ROUTINE ||
-	       other_ms <= r->open.name.time_ms;
-}
-
-/* The file has `n` more values, and `again` others were saved in place. */
-static void count_values(struct replaced *r, uint64_t n, uint64_t again)
+/* The file has `n` more values. */
+static void count_values(struct replaced *r, uint64_t n)
 {
 	struct route_env *env = r->env;
 	struct state_replaced *known = position_edit_replaced(env);
@@ -575,13 +401,11 @@ static void count_values(struct replaced *r, uint64_t n, uint64_t again)
 	if (has_name(f, r->open.name)) {
 		f->values = r->open.values;
 	}
-	env->counts.saved_values += n + again;
+	env->counts.saved_values += n;
 	known->values += n;
-	if (is_shown(r)) {
-		known->file_ms = r->open.name.time_ms;
-		known->file_is_routine = r->open.name.kind == SAVED_ROUTINE;
-		known->file_values = r->open.values;
-	}
+	known->file_ms = r->open.name.time_ms;
+	known->file_is_routine = false;
+	known->file_values = r->open.values;
 	if (r->open.name.kind == SAVED_LOST) {
 		position_edit_hold(env)->saved += n;
 	}
@@ -593,23 +417,15 @@ static void count_values(struct replaced *r, uint64_t n, uint64_t again)
 		known->rollback_ms = sched_wall(env->sched);
 	}
 	if (r->overrides == r->n) {
-		log_overrides(r, n + again);
-		return;
-	}
-	if (n > 0 && env_log_due(env, &r->logged, n) > 0) {
+		log_overrides(r, n);
+	} else if (env_log_due(env, &r->logged, n) > 0) {
 		log_file(r);
-	}
-	if (again > 0) {
-		tally(r, TALLY_AGAIN, again, r->path);
 	}
 }
 
 static void conclude_save(struct replaced *r)
 {
 	const struct saving *s = &r->saving;
-	/* A day's file gets an equal value at a second loss. Other files mostly
-	 * get one when a write is retried. */
-	size_t again = r->occasion == REPLACED_ROUTINE ? s->rewritten : 0;
 
 	if (s->err.status != KV_OK) {
 		close_file(r);
@@ -617,14 +433,8 @@ static void conclude_save(struct replaced *r)
 		return;
 	}
 	POINT("apply.rescued");
-	if (s->dropped > 0) {
-		count_dropped(r, s->dropped);
-	}
-	if (s->skipped > 0) {
-		count_skipped(r, s->skipped, NO_ROOM);
-	}
-	if (s->written + again > 0) {
-		count_values(r, s->written, again);
+	if (s->written > 0) {
+		count_values(r, s->written);
 	}
 	answer_group(r, &s->err);
 }
@@ -675,9 +485,6 @@ struct replaced *replaced_open(struct route_env *env,
 	scope_init(&r->scope, env->sched, &r->step);
 	list_init(&r->queue);
 	list_init(&r->group);
-	for (enum tally_kind kind = 0; kind < TALLY_KINDS; kind++) {
-		r->tallies[kind] = (struct tally){.kind = kind, .env = env};
-	}
 	return r;
 }
 
@@ -690,10 +497,6 @@ void replaced_close(struct replaced *r)
 	close_file(r);
 	scope_cancel(&r->scope);
 	sched_unpost(&r->step);
-	for (enum tally_kind kind = 0; kind < TALLY_KINDS; kind++) {
-		flush_tally(&r->tallies[kind]);
-		kv_free(r->tallies[kind].detail);
-	}
 	kv_free(r->pairs);
 	kv_free(r);
 }
@@ -706,6 +509,10 @@ bool replaced_is_on(const struct replaced *r)
 void replaced_save(struct replaced *r, struct replaced_request *q)
 {
 	PRE(IN(1, q->n, SAVING_KEYS));
+	if (q->occasion == REPLACED_ROUTINE) {
+		to_log_append(r->env, r->place.log, q);
+		return;
+	}
 	list_init(&q->link);
 	list_push_back(&r->queue, &q->link);
 	wake(r);

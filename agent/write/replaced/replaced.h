@@ -5,13 +5,15 @@
  *
  *   requests of the applies --> is there room? --> one saving for all --> done
  *
- * A file is open only while values come.
+ * A file is open only while values come. Routine saves go to the log of deleted
+ * values instead (to_log.h).
  */
 #ifndef KV_REPLACED_H
 #define KV_REPLACED_H
 
 #include "agent/write/replaced/saving.h"
 #include "conf/conf.h"
+#include "state/deleted_log/deleted_log.h"
 
 struct replaced;
 struct route_env;
@@ -20,12 +22,15 @@ struct route_env;
  * leaves them out. */
 #define REPLACED_EARLIER CONF_META_DEFAULT "/earlier"
 
+#define REPLACED_NO_HOME "neither XDG_STATE_HOME nor HOME is set"
+
 /* Where a route saves values. */
 struct replaced_place {
 	const struct store_registry *registry; /* NULL: it saves none */
 	/* The files are named after this state file, which need not exist.
 	 * NULL: there is no directory for them. */
 	const char *state;
+	struct deleted_log *log;   /* NULL without `state`; for the worker */
 	bool is_in_default_folder; /* so XDG_STATE_HOME chooses it */
 };
 
@@ -35,7 +40,7 @@ enum replaced_occasion {
 	REPLACED_RELEASE,  /* held deletes that are carried out */
 	REPLACED_RETURNED, /* keys that return to the source during one hold */
 	REPLACED_STREAM,   /* single keys, within an hour */
-	REPLACED_ROUTINE,  /* SAVE_ROUTINE, within a day; it never fails */
+	REPLACED_ROUTINE,  /* SAVE_ROUTINE: no file, and it never fails */
 	REPLACED_OCCASIONS
 };
 
@@ -47,6 +52,7 @@ struct replaced_request {
 	/* How many of them need no warning, because a later route of a shared
 	 * target has the value in its source. */
 	size_t overrides;
+	bool may_be_lost; /* so the log, too, has to wait for the disk */
 	/* Called once, later. Unless `err` is set, the values may be destroyed.
 	 */
 	void (*done)(struct replaced_request *q);

@@ -12,11 +12,10 @@
 #include "store/internal/prefix_key.h"
 
 #define SUFFIX_BYTES 17 /* "~" and a hash */
-#define LAST_SLOT 0	/* in place of a hash */
 /* A pair takes about this much more than its value and four times its key. */
 #define PAIR_OVERHEAD 64
 
-static enum store_kept kept_of(const struct store *from)
+enum store_kept saving_kept_of(const struct store *from)
 {
 	if (store_has_counters(from, from)) {
 		return STORE_KEPT_ACLS;
@@ -28,20 +27,28 @@ static enum store_kept kept_of(const struct store *from)
 	return store_kept(from);
 }
 
-int saving_open(const struct store_registry *registry, const struct store *from,
-		const char *path, struct store **file, struct kv_err *err)
+int saving_open_as(const struct store_registry *registry, struct sched *sched,
+		   enum store_kept kept, const char *path, struct store **file,
+		   struct kv_err *err)
 {
 	char *escaped = escape_bytes(slice_str(path));
 	char *uri = kv_asprintf("sqlite:%s", escaped);
 	int status =
-	    store_open(registry, store_sched(from), uri,
+	    store_open(registry, sched, uri,
 		       STORE_CREATE | STORE_LEASES | STORE_MIRRORS_LEASES |
-			   store_flags_to_keep(kept_of(from)),
+			   store_flags_to_keep(kept),
 		       file, err);
 
 	kv_free(escaped);
 	kv_free(uri);
 	return status;
+}
+
+int saving_open(const struct store_registry *registry, const struct store *from,
+		const char *path, struct store **file, struct kv_err *err)
+{
+	return saving_open_as(registry, store_sched(from), saving_kept_of(from),
+			      path, file, err);
 }
 
 uint64_t saving_bytes(const struct saved_pair *pairs, size_t n)
@@ -151,66 +158,14 @@ static struct store_op put_of(const struct saved_pair *pair,
 	    .lease = pair->lease};
 }
 
-static void put_copy(struct saving *s, struct slice key, struct saved_pair pair)
-{
-	pair.key = key;
-	s->ops[s->n_ops] = put_of(&pair, NULL);
-	s->ops[s->n_ops++].guard = STORE_GUARD_NONE;
-}
-
 static void put_aside(struct saving *s, struct saved_pair pair)
 {
 	uint64_t hash;
 
 	memcpy(&hash, kv_hash(pair.value).b, sizeof hash);
-	put_copy(s, aside_key(s, pair.key, hash), pair);
-}
-
-static bool take_room(struct saving *s, uint64_t bytes)
-{
-	if (bytes > s->room) {
-		return false;
-	}
-	s->room -= bytes;
-	return true;
-}
-
-/* How much the file grows if `value` overwrites `old`. */
-static uint64_t growth(struct slice old, struct slice value)
-{
-	return value.n > old.n ? value.n - old.n : 0;
-}
-
-/* Like plan_key(), for `saves_space` and a key that the file has. Without room
- * for the last slot, the file keeps its value: that may be the only real one,
- * and the newest an application's default. */
-static void plan_newest(struct saving *s, const struct saved_pair *pairs,
-			size_t n, const struct store_pair *has)
-{
-	const struct saved_pair *newest = &pairs[n - 1];
-	struct slice slot = aside_key(s, newest->key, LAST_SLOT);
-	bool is_equal = slice_eq(has->value, newest->value);
-	bool is_slot_taken = bsearch(&slot, s->taken_slots, s->n_taken_slots,
-				     sizeof slot, slice_order) != NULL;
-	uint64_t bytes = is_equal || is_slot_taken
-			     ? growth(has->value, newest->value)
-			     : saving_bytes(newest, 1);
-
-	if (!take_room(s, bytes)) {
-		s->skipped += n;
-		return;
-	}
-	s->dropped += n - 1;
-	if (is_equal) {
-		s->rewritten++;
-	} else if (is_slot_taken) {
-		s->rewritten++;
-		s->dropped++;
-	} else {
-		s->written++;
-		put_copy(s, slot, pair_in_file(s, has));
-	}
-	s->ops[s->n_ops++] = put_of(newest, has);
+	pair.key = aside_key(s, pair.key, hash);
+	s->ops[s->n_ops] = put_of(&pair, NULL);
+	s->ops[s->n_ops++].guard = STORE_GUARD_NONE;
 }
 
 /* Plans the writes for the `n` values of one key. `has` is the key in the file,
@@ -241,9 +196,7 @@ static void plan_key(struct saving *s, const struct saved_pair *pairs, size_t n,
 		}
 		/* An equal value is put again. With its old index, a `sync
 		 * --drift keep` that has brought it back once would skip it. */
-		if (slice_eq(has->value, put.value)) {
-			s->rewritten++;
-		} else {
+		if (!slice_eq(has->value, put.value)) {
 			put_aside(s, pair_in_file(s, has));
 		}
 	}
@@ -267,14 +220,7 @@ static void plan_writes(struct saving *s, const struct store_page *page)
 		if (at < page->n && slice_eq(page->pairs[at].key, pairs->key)) {
 			has = &page->pairs[at++];
 		}
-		if (has != NULL && s->saves_space) {
-			plan_newest(s, pairs, n, has);
-		} else if (!s->saves_space ||
-			   take_room(s, saving_bytes(pairs, n))) {
-			plan_key(s, pairs, n, has);
-		} else {
-			s->skipped += n;
-		}
+		plan_key(s, pairs, n, has);
 		first = end;
 	}
 }
@@ -336,59 +282,30 @@ static void rename_prefix_key(struct saving *s)
 	}
 }
 
-/* Reads each key in the file, or its last slot. */
-static void read_file(struct saving *s, bool reads_slots,
-		      void (*cb)(struct store_scan *scan))
+static void read_file(struct saving *s)
 {
 	struct slice *keys = arena_alloc(&s->arena, s->n * sizeof *keys);
 	size_t n = 0;
 
 	for (size_t i = 0; i < s->n; i++) {
-		struct slice key = s->pairs[i].key;
-
 		if (!repeats_key(s, i)) {
-			keys[n++] =
-			    reads_slots ? aside_key(s, key, LAST_SLOT) : key;
+			keys[n++] = s->pairs[i].key;
 		}
 	}
-	/* A suffix changes the order. */
-	qsort(keys, n, sizeof *keys, slice_order);
-	s->scan =
-	    (struct store_scan){.keys = keys, .n_keys = n, .cb = cb, .data = s};
+	s->scan = (struct store_scan){
+	    .keys = keys, .n_keys = n, .cb = read_cb, .data = s};
 	if (store_scan(s->file, &s->scan) != KV_OK) {
 		finish(s, &s->scan.err);
 	}
 }
 
-static void slots_cb(struct store_scan *scan)
-{
-	struct saving *s = scan->data;
-
-	if (scan->page == NULL) {
-		finish(s, &scan->err);
-		return;
-	}
-	s->taken_slots = arena_alloc(&s->arena, s->n * sizeof *s->taken_slots);
-	for (size_t i = 0; i < scan->page->n; i++) {
-		s->taken_slots[s->n_taken_slots++] =
-		    slice_dup(&s->arena, scan->page->pairs[i].key);
-	}
-	store_page_free(scan->page);
-	read_file(s, false, read_cb);
-}
-
 void saving_start(struct saving *s)
 {
 	PRE(IN(1, s->n, SAVING_KEYS));
-	PRE(s->newest_wins || !s->saves_space);
 	rename_prefix_key(s);
 	for (size_t i = 0; i < s->n; i++) {
 		s->pairs[i].order = i;
 	}
 	qsort(s->pairs, s->n, sizeof *s->pairs, by_key);
-	if (s->saves_space) {
-		read_file(s, true, slots_cb);
-	} else {
-		read_file(s, false, read_cb);
-	}
+	read_file(s);
 }

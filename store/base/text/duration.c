@@ -140,3 +140,13 @@ char *duration_about(char *buf, size_t cap, uint64_t ms)
 	}
 	return buf;
 }
+
+bool duration_parse_with_unit(const char *text, uint64_t min_ms, uint64_t *ms)
+{
+	struct duration_bounds bounds = {.min_ms = min_ms,
+					 .max_ms = 36500 * UINT64_C(86400000)};
+	struct kv_err ignored = {0};
+
+	return text[strspn(text, "0123456789.")] != '\0' &&
+	       duration_parse("", text, &bounds, ms, &ignored) == KV_OK;
+}

@@ -23,6 +23,10 @@ int duration_parse(const char *name, const char *text,
 		   const struct duration_bounds *bounds, uint64_t *ms,
 		   struct kv_err *err) KV_MUSTCHECK;
 
+/* The same up to a century. A plain number is refused, because `history=30` or
+ * `--since 30` would hardly mean seconds. */
+bool duration_parse_with_unit(const char *text, uint64_t min_ms, uint64_t *ms);
+
 #define DURATION_TEXT_MAX 24
 /* Writes a duration in the largest unit that has no remainder, such as "90s" or
  * "24h". Returns buf. */

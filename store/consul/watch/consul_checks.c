@@ -72,21 +72,6 @@ void delete_probe_done(struct consul_watch *cw)
 
 /* ---- checks -------------------------------------------------------------- */
 
-static uint64_t find_witness(const struct consul_watch *cw)
-{
-	uint64_t highest = 0;
-
-	for (size_t i = 0; i < cw->fresh.n; i++) {
-		uint64_t index = cw->fresh.names[i].index;
-		bool is_as_known = (cw->todo[i] & ~TODO_CHECK) == 0;
-
-		if (is_as_known && index < NAME_HIDDEN) {
-			highest = KV_MAX(highest, index);
-		}
-	}
-	return highest;
-}
-
 /* See store_batch.rewritten. */
 static bool is_rewritten(const struct consul_watch *cw)
 {
@@ -115,7 +100,6 @@ static bool is_rewritten(const struct consul_watch *cw)
 /* All keys are checked: the names of this round become the known ones. */
 static void end_checks(struct consul_watch *cw)
 {
-	cw->witness = find_witness(cw);
 	cw->announce_rewrite = is_rewritten(cw);
 	if (!cw->has_values) {
 		kv_free(cw->items);

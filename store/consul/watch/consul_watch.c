@@ -229,20 +229,6 @@ static bool is_recreated(const struct plan_row *r, const struct consul_item *it)
 	return it != NULL && r->existed_at != 0 && it->created > r->existed_at;
 }
 
-/* Did the key go missing in a way that a restore could explain? */
-static bool is_unwitnessed(const struct consul_watch *cw,
-			   const struct plan_row *r,
-			   const struct consul_item *it)
-{
-	if (r->kind == ROW_GONE) {
-		uint64_t index = cw->gone.names[r->pos].index;
-
-		/* An unknown index, 0 or NAME_HIDDEN, has no witness. */
-		return index == 0 || index > cw->witness;
-	}
-	return is_recreated(r, it) && r->existed_at > cw->witness;
-}
-
 /* Adds a row of the plan to the batch. `it`: the item with a put's value; NULL
  * for others. Returns NULL when memory is out. */
 static struct store_change *add_change(struct consul_watch *cw, size_t *cap,
@@ -264,7 +250,6 @@ static struct store_change *add_change(struct consul_watch *cw, size_t *cap,
 	ch->action = r->kind == ROW_GONE ? STORE_DELETE : STORE_SET;
 	ch->inferred = r->kind == ROW_GONE;
 	ch->recreated = is_recreated(r, it);
-	ch->unwitnessed = is_unwitnessed(cw, r, it);
 	ch->unreadable =
 	    r->kind == ROW_HIDDEN || (it != NULL && it->state == ITEM_HIDDEN);
 	ch->index = r->index;

@@ -30,10 +30,7 @@
  *
  * Deletes: a key that is missing in a list is reported as deleted only after a
  * consistent transaction has said that it does not exist. A restore looks the
- * same, but it undoes every write after its snapshot. So the key was really
- * deleted if another one, written at the same index or later, is unchanged.
- * Without such a witness, the delete is marked as `unwitnessed`. So is a put
- * whose CreateIndex shows that the key was missing between two rounds.
+ * same.
  *
  * Hidden keys: a key that the token may not read any more is reported once, as
  * a change to something unreadable. Its index is that of the check, as nobody
@@ -150,8 +147,6 @@ struct consul_watch {
 	/* Before the plan's deletes a batch says how many there are. */
 	bool announce_gone;
 	bool announce_rewrite; /* see store_batch.rewritten */
-	/* The highest index of a key that the round found unchanged; or 0. */
-	uint64_t witness;
 	uint64_t tried_want; /* the last next->want that a round was made for */
 	uint64_t gone_n;     /* keys that the round found deleted */
 	uint64_t known_n;    /* of so many known ones */

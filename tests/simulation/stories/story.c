@@ -13,7 +13,7 @@
 #define STEPS_MAX 1000000 /* ends a busy loop, in which no time passes */
 #define TEXT_MAX 64
 
-struct fake_world *east, *west, *disk;
+struct fake_world *east, *west, *disk, *deleted;
 struct machine *host_a, *host_b;
 
 static bool is_traced;
@@ -70,6 +70,7 @@ int story_open(void **state KV_UNUSED)
 	east = &s->worlds[SITE_EAST];
 	west = &s->worlds[SITE_WEST];
 	disk = &s->worlds[SITE_DISK];
+	deleted = &s->worlds[SITE_LOG];
 	host_a = &s->machines[0];
 	host_b = &s->machines[1];
 	return 0;

@@ -36,6 +36,7 @@
 
 /* The source, the target, and the files that a rejoin saves. */
 extern struct fake_world *east, *west, *disk;
+extern struct fake_world *deleted; /* see SITE_LOG */
 extern struct machine *host_a, *host_b;
 
 #define STORY(f) cmocka_unit_test_setup_teardown(f, story_open, story_close)

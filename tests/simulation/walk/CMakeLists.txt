@@ -3,8 +3,8 @@
 add_library(sim_site OBJECT site.c site_files.c site_http.c site_loop.c site_stack.c)
 target_link_libraries(sim_site PUBLIC sim_core kv_client)
 foreach(call __assert_fail access clock_gettime curl_easy_cleanup curl_easy_getinfo
-    curl_easy_init curl_easy_perform curl_easy_reset curl_easy_setopt fopen gethostname
-    getpid isatty log_set_level nanosleep point_reach saved_files_list saved_files_room
+    curl_easy_init curl_easy_perform curl_easy_reset curl_easy_setopt deleted_log_append
+    fopen gethostname getpid isatty log_set_level nanosleep point_reach saved_files_list saved_files_room
     is_interrupted sigaction sigprocmask sigtimedwait
     state_close state_is_in_use state_open suggest_set suggest_set_files)
   target_link_options(sim_site INTERFACE -Wl,--wrap=${call})

@@ -327,7 +327,8 @@ static void init_machine(struct site *s, struct machine *m, char name)
 
 static void init_world(struct site *s, enum site_world i, uint64_t seed)
 {
-	static const char *const names[] = {"east", "west", "disk", "stray"};
+	static const char *const names[] = {"east", "west", "disk", "stray",
+					    "log"};
 	struct fake_world *w = &s->worlds[i];
 
 	fake_world_init(w, names[i], &s->clock, &s->region);

@@ -24,9 +24,16 @@
 #define SITE_PATH_MAX 48
 #define SITE_FOREVER UINT64_MAX
 
-/* The worlds: fake://east:1, fake://west:1, all files of `sqlite:`, and
- * what a stray server of east or west has. */
-enum site_world { SITE_EAST, SITE_WEST, SITE_DISK, SITE_STRAY, SITE_WORLDS };
+/* The worlds: fake://east:1, fake://west:1, all files of `sqlite:`, what a
+ * stray server of east or west has, and all logs of deleted values. */
+enum site_world {
+	SITE_EAST,
+	SITE_WEST,
+	SITE_DISK,
+	SITE_STRAY,
+	SITE_LOG,
+	SITE_WORLDS
+};
 
 struct listener;
 struct loop;

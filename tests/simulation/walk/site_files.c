@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "site_int.h"
+#include "state/deleted_log/deleted_log.h"
 #include "state/saved_files.h"
 #include "state/summary.h"
 
@@ -179,6 +180,28 @@ int __wrap_saved_files_room(const char *state KV_UNUSED, uint64_t *bytes,
 			    struct kv_err *err KV_UNUSED)
 {
 	*bytes = UINT64_MAX;
+	return KV_OK;
+}
+
+/* A value becomes the key KEY~INDEX of SITE_LOG. */
+WRAPPED(int, deleted_log_append, struct deleted_log *log,
+	struct deleted_append *a, struct kv_err *err);
+int __wrap_deleted_log_append(struct deleted_log *log KV_UNUSED,
+			      struct deleted_append *a,
+			      struct kv_err *err KV_UNUSED)
+{
+	struct fake_world *w = &site_current()->machine->site->worlds[SITE_LOG];
+
+	for (size_t i = 0; i < a->n; i++) {
+		const struct deleted_value *v = &a->values[i];
+		char *name = kv_asprintf("%.*s~%" PRIu64, (int)v->key.n,
+					 (const char *)v->key.p, w->index);
+
+		fake_begin(w);
+		fake_put(w, slice_str(name), v->value, FAKE_AGENT);
+		fake_end(w);
+		kv_free(name);
+	}
 	return KV_OK;
 }
 

@@ -53,16 +53,20 @@ size_t value_number(const struct fake_rev *r)
 	return strtoul((const char *)r->value.p + 1, NULL, 10);
 }
 
-bool value_is_saved(const struct walk *w, size_t number)
+static bool has_number(const struct fake_world *world, size_t number)
 {
-	const struct fake_world *disk = &w->site.worlds[SITE_DISK];
-
-	for (size_t i = 0; i < disk->n_keys; i++) {
-		if (value_number(fake_now(disk->keys[i])) == number) {
+	for (size_t i = 0; i < world->n_keys; i++) {
+		if (value_number(fake_now(world->keys[i])) == number) {
 			return true;
 		}
 	}
 	return false;
+}
+
+bool value_is_saved(const struct walk *w, size_t number)
+{
+	return has_number(&w->site.worlds[SITE_DISK], number) ||
+	       has_number(&w->site.worlds[SITE_LOG], number);
 }
 
 static bool is_at(const struct walk *w, size_t number, enum site_world side)

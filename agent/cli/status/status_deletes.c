@@ -1,0 +1,88 @@
+/* status_deletes.c: the latest deletes of a tree for `status --key`, from the
+ * log of deleted values. */
+#include "agent/cli/clock.h"
+#include "agent/cli/status/status_members.h"
+#include "agent/cli/summary.h"
+#include "agent/write/replaced/bring_back.h"
+#include "conf/suggest.h"
+#include "state/deleted_log/deleted_log.h"
+#include "store/base/text/shown.h"
+
+#define BURSTS 3
+#define DATE_CHARS (sizeof "2027-01-05" - 1)
+
+static json_t *burst_json(const struct status *s, const char *route,
+			  const char *tree, const struct deleted_burst *burst)
+{
+	const char *const *words = s->args->args;
+	bool has_uris = s->args->n_args == 2;
+	char *command = bring_back_undelete(
+	    has_uris ? words[0] : route, has_uris ? words[1] : NULL, tree,
+	    burst->first_ms, suggest_switch_options());
+	json_t *object = json_object();
+
+	json_add_uint(object, "time_ms", burst->first_ms);
+	json_add_uint(object, "keys", burst->keys);
+	json_add_text(object, "command", command);
+	kv_free(command);
+	return object;
+}
+
+void status_add_deletes(struct status *s, const char *state, const char *route,
+			struct slice key, json_t *known)
+{
+	char *tree = kv_asprintf("%.*s", (int)key.n, (const char *)key.p);
+	struct deleted_query q = {.route = route, .tree = key};
+	struct deleted_log *log = deleted_log_new(state);
+	json_t *list = json_add_array(known, "deletes");
+	struct deleted_burst bursts[BURSTS];
+	struct kv_err err = {0};
+	size_t n = 0;
+
+	if (key.n > 0 && key.p[key.n - 1] == '/') {
+		q.tree.n--;
+	}
+	if (deleted_log_bursts(log, &q, bursts, BURSTS, &n, &err) != KV_OK) {
+		s->code = cli_error(&err);
+		n = 0;
+	}
+	for (size_t i = 0; i < n; i++) {
+		(void)json_array_append_new(
+		    list, burst_json(s, route, tree, &bursts[i]));
+	}
+	deleted_log_free(log);
+	kv_free(tree);
+}
+
+/* The date is left out if it is today's. */
+static void print_time(struct out *o, uint64_t ms)
+{
+	char when[TIME_TEXT_MAX], now[TIME_TEXT_MAX];
+
+	(void)time_text(ms, when);
+	if (strncmp(when, time_text(cli_wall_ms(), now), DATE_CHARS) != 0) {
+		out_text(o, "on %.*s ", (int)DATE_CHARS, when);
+	}
+	out_text(o, "at %.8s UTC", when + DATE_CHARS + 1);
+}
+
+void status_print_deletes(struct out *o, const json_t *known)
+{
+	const json_t *list = json_object_get(known, "deletes");
+	char keys[SUMMARY_MAX];
+
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const json_t *burst = json_array_get(list, i);
+		uint64_t n = number(burst, "keys");
+
+		out_text(o, "%s: %s below ", word(known, "route"),
+			 summary_count(keys, sizeof keys, n, "key", "keys"));
+		print_key_of(o, known);
+		out_text(o, " %s deleted ", plural(n, "was", "were"));
+		print_time(o, number(burst, "time_ms"));
+		out_text(o, ". To bring %s back%s:\n    %s\n",
+			 plural(n, "it", "them"),
+			 i > 0 ? ", along with the later ones" : "",
+			 word(burst, "command"));
+	}
+}

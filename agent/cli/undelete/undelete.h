@@ -1,0 +1,54 @@
+/* undelete.h: what the files of `kvmirror undelete` share.
+ *
+ *   undelete_place.c   finds the route, lets it catch up, and finds the primary
+ *   undelete_file.c    the log --> a file with the first value of each key
+ *   undelete_copy.c    that file --> the primary, as `sync` brings a saved file
+ *                      back, so the same rules apply to ACLs and leases
+ *   cmd_undelete.c     the order of these, and the result */
+#ifndef KV_CLI_UNDELETE_H
+#define KV_CLI_UNDELETE_H
+
+#include "agent/cli/cli.h"
+#include "agent/cli/out.h"
+#include "agent/rules/mapping.h"
+#include "state/deleted_log/deleted_log.h"
+
+struct undelete {
+	const struct cli *cli;
+	struct cli_args *args;
+	char *tree; /* "" is the root */
+	uint64_t since_ms;
+
+	/* ---- the place */
+	char *state_path;
+	char *route, *reverse; /* its names in the log */
+	char *source, *target;
+	char *primary; /* the URI to write to */
+	bool is_target_primary;
+	/* From the other store's names to the primary's. */
+	enum mapping_mode mapping;
+	struct deleted_log *log;
+	uint64_t lacks_until_ms; /* see deleted_log_lacks_until() */
+	/* Why the route has yet to log some deletes, or NULL. */
+	char *pending;
+
+	/* ---- the file */
+	char *file;
+	uint64_t found;	   /* keys in it */
+	uint64_t nameless; /* keys that have no name at the primary */
+
+	/* ---- the copy */
+	bool has_copied; /* or has planned that */
+	uint64_t created, equal;
+	json_t *differing;  /* objects with `key` */
+	json_t *not_copied; /* likewise, with `reason`; or NULL */
+	json_t *replaced;   /* see report_replaced(); or NULL */
+};
+
+int undelete_find_place(struct undelete *u, struct kv_err *err) KV_MUSTCHECK;
+/* Creates u->file only if the log has a value for it. */
+int undelete_write_file(struct undelete *u, struct kv_err *err) KV_MUSTCHECK;
+/* Prints its own errors and warnings, and returns the exit code. */
+int undelete_copy(struct undelete *u);
+
+#endif /* KV_CLI_UNDELETE_H */
