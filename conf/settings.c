@@ -77,8 +77,8 @@ const struct conf_setting conf_settings[] = {
 		 "strict (also hold a first copy over other data)"},
 	{"keep_replaced", "keep-replaced", CONF_KEEP_TIME, AT(keep_replaced),
 	 .flags = CONF_LIVE, .arg = "TIME",
-	 .help = "how long to keep values that were saved before they were "
-		 "overwritten or deleted (default 30d); off saves none"},
+	 .help = "how long to keep deleted values, and those saved before they "
+		 "were overwritten (default 30d); off keeps none"},
 	{"leases", "leases", CONF_CHOICE, AT(leases), .words = leases,
 	 .flags = CONF_RECONCILES, .arg = "HOW",
 	 .help = "how to copy keys that have a lease or session: keep (the "

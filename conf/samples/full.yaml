@@ -127,8 +127,9 @@ routes:
     #   strict  like hold, and also before a first copy over other data
     # rollback: strict
 
-    # How long to keep values that were saved before they were overwritten or
-    # deleted, in files beside the state file. With "off", none are saved.
+    # How long to keep deleted values for `undelete`, and values that were saved
+    # before they were overwritten. They are in files beside the state file.
+    # With "off", none are kept.
     keep_replaced: 30d
 
     # How to copy source keys that have a lease or session:

@@ -109,6 +109,12 @@ state: $T/run.db
 routes:
   - {name: app, source: "sqlite:$T/a.db", target: "sqlite:$T/c.db"}
 YAML
+check "put" "$KVMIRROR" store put "sqlite:$T/a.db" /lost value
+fits_schema sync sync -c "$T/run.yaml"
+check "delete" "$KVMIRROR" store delete "sqlite:$T/a.db" /lost
+fits_schema sync sync -c "$T/run.yaml"
+fits_schema key status -c "$T/run.yaml" --key /lost
+fits_schema undelete undelete app /lost --since 1h -c "$T/run.yaml"
 fits_schema sync sync -c "$T/run.yaml"
 proc_start agent "$KVMIRROR" run -c "$T/run.yaml"
 fits_schema wait wait -c "$T/run.yaml" --timeout 60

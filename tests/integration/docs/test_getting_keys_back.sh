@@ -17,7 +17,7 @@ etcd_start dst
 HERE=$(client_port src)
 THERE=$(client_port dst)
 PLAIN="s/127.0.0.1:($HERE|2379)\b/SOURCE/g; s/127.0.0.1:($THERE|22379)\b/TARGET/g
-	s/\.[0-9]{3}Z/Z/; s/^[0-9-]{10} /DAY/; s/\t\/\S*-replaced.sqlite/\tFILE/"
+	s/\.[0-9]{3}Z/Z/; s/deleted on [0-9-]{10} at/deleted at/"
 
 put_item_tree() { check "$1 items" ectl src txn < <(echo && seq "$1" | sed 's|.*|put /app/item/& &|' && printf '\n\n'); }
 wait_for_route() { check "wait for $1" "$KVMIRROR" wait "$1" -c kvmirror.yaml; }
@@ -50,13 +50,23 @@ expect_restored() {
 note "from etcd's past"
 put_item_tree 20
 check "a setting" ectl src put /app/db first
-save_block kvmirror.yaml deploy/docs/first-mirror.md "Describe the route" 1 yaml
-serve run -c kvmirror.yaml
-wait_for_route app
 make_mistake second
 play "$PAGE" "From etcd's past" 1 console
 play "$PAGE" "From etcd's past" 2 console
+# The agent starts only now, because it would not keep keys that it saw being created.
+save_block kvmirror.yaml deploy/docs/first-mirror.md "Describe the route" 1 yaml
+serve run -c kvmirror.yaml
 expect_restored 20 second
+
+note "with undelete"
+make_mistake undeleted
+# shellcheck disable=SC2016 # the backquotes are the heading's
+steps=$(block "$PAGE" 'With `undelete`' 1 console)
+type_in "$(sed -n '1s/^\$ //p' <<<"$steps")" "$(sed -n 2,3p <<<"$steps")"
+equal "the page types the command that it shows" \
+	"$(sed -n '3s/^ *//p' <<<"$steps")" "$(sed -n '4s/^\$ //p' <<<"$steps")"
+type_in "$(grep -o 'kvmirror undelete .*yaml' said)" "$(sed 1,4d <<<"$steps")"
+expect_restored 20 undeleted
 
 note "from a history"
 save_block backup.yaml "$PAGE" "Keep a history" 1 yaml
@@ -79,21 +89,12 @@ wait_for_route backup
 play "$PAGE" "Roll back a bad change" 1 console
 expect_restored 20 later
 
-note "from saved values"
-make_mistake_during_outage fourth
-wait_for_route app
-play "$PAGE" "If the copies are gone" 1 console
-saved=$(awk -F '\t' '$2 == "/item/1" { print $3 }' said)
-undo=$(block "$PAGE" "If the copies are gone" 2 console | sed "s|app.db-saved-[^ ]*|${saved##*/}|; s/:2379/:$HERE/")
-type_in "$(sed -n 's/^\$ //p' <<<"$undo")" "$(sed 1d <<<"$undo")"
-expect_restored 20 fourth
-
 note "from held deletes"
 put_item_tree 60
 wait_for_route app
 make_mistake_during_outage fifth
 refuse "wait with held deletes" 1 "$KVMIRROR" wait app -c kvmirror.yaml
-play "$PAGE" "If the deletes are held" 1 console
+play "$PAGE" "From held deletes" 1 console
 expect_restored 60 fifth
 interrupt_follower
 
@@ -122,8 +123,8 @@ check "a source that lacks the tree" "$KVMIRROR" store put sqlite:other.db /db h
 check "the mistake" "$KVMIRROR" sync sqlite:other.db "$uri" --delete all --max-delete 100% --state other.state
 equal "a deleted value" "" "$(zk_do z <<<"get /app/item/7")"
 saved=$(echo other.state-saved-*.sqlite)
-undo=$(block "$PAGE" "If the copies are gone" 2 console | sed -n "s/app.db-saved-[^ ]*/$saved/; s/^\$ //p")
-FREE=. type_in "${undo/etcd:\/\/127.0.0.1:2379\/app/\"\$uri\"}" ''
+check "the restore" "$KVMIRROR" sync "sqlite:$saved" "$uri" --include '/item/**' --include /item \
+	--stateless --conflict target-wins
 equal "the ACLs" "$protected" "$(zk_do z <<<"acls /app" | sort)"
 equal "a value" 7 "$(zk_do z <<<"get /app/item/7")"
 
