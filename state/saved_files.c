@@ -3,6 +3,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -19,6 +20,7 @@
 
 #define MIDDLE "-saved-"
 #define ENDING "-replaced.sqlite"
+#define SCRATCH MIDDLE "scratch."
 #define LOST "-lost"
 #define SECONDS_FORMAT "%Y%m%dT%H%M%S"
 #define TIME_CHARS (sizeof "20261227T010203.456Z" - 1)
@@ -94,8 +96,7 @@ char *saved_file_scratch(const char *state)
 	uint64_t random = 0;
 
 	(void)!getrandom(&random, sizeof random, 0);
-	return kv_asprintf("%s" MIDDLE "scratch-%016" PRIx64 ".sqlite", state,
-			   random);
+	return kv_asprintf("%s" SCRATCH "%016" PRIx64 ".sqlite", state, random);
 }
 
 bool saved_file_has_name(const char *path)
@@ -360,6 +361,33 @@ int saved_file_remove(const char *path, struct kv_err *err)
 		kv_free(part);
 	}
 	return status;
+}
+
+void saved_files_remove_scratch(const char *state, uint64_t before_ms)
+{
+	char *directory = directory_of(state);
+	char *head = file_beside(path_name(state), SCRATCH);
+	DIR *dir = opendir(directory);
+	const struct dirent *entry;
+	struct stat s;
+
+	while (dir != NULL && (entry = readdir(dir)) != NULL) {
+		const char *name = entry->d_name;
+
+		if (strncmp(name, head, strlen(head)) != 0 ||
+		    strstr(name, ENDING) != NULL) {
+			continue;
+		}
+		if (fstatat(dirfd(dir), name, &s, AT_SYMLINK_NOFOLLOW) == 0 &&
+		    (uint64_t)s.st_mtime * 1000 < before_ms) {
+			(void)unlinkat(dirfd(dir), name, 0);
+		}
+	}
+	if (dir != NULL) {
+		(void)closedir(dir);
+	}
+	kv_free(head);
+	kv_free(directory);
 }
 
 /* ---- the keys of a file ---- */

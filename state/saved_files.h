@@ -50,6 +50,10 @@ char *saved_file_pattern(const char *state, const char *route) KV_MUSTCHECK;
  * is named like such a file, but is never listed. */
 char *saved_file_scratch(const char *state) KV_MUSTCHECK;
 
+/* Removes those that a killed process has left, and that are older than that.
+ */
+void saved_files_remove_scratch(const char *state, uint64_t before_ms);
+
 /* Is it named like such a file, or like that of a rejoin? */
 bool saved_file_has_name(const char *path);
 

@@ -273,7 +273,7 @@ static const struct cli_command commands[] = {
 	 "the agent's machine. Leased keys, and keys that were deleted within a minute\n"
 	 "of their creation, are usually not kept.\n",
 	 .exit_codes =
-	 "  0  all deleted keys exist again\n"
+	 "  0  the keys that the log has kept exist again\n"
 	 "  1  no value was found, or some keys may still be missing\n"
 	 "  2  invalid command line or configuration, or no such route\n"
 	 "  3  a store or a file failed, or the command was interrupted\n"},

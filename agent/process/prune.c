@@ -6,6 +6,7 @@
 #include "store/base/log.h"
 
 #define INTERVAL_MAX_MS ((uint64_t)3600 * 1000)
+#define SCRATCH_MS (24 * INTERVAL_MAX_MS)
 
 static void prune_file(const struct prune *p, const struct saved_file *f)
 {
@@ -56,6 +57,8 @@ static void prune_work(struct worker_job *job)
 		}
 	}
 	arena_free(&arena);
+	saved_files_remove_scratch(a->saves.state,
+				   a->prune.wall_ms - SCRATCH_MS);
 	prune_log(&a->prune, a->saves.log);
 }
 

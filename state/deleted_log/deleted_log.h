@@ -42,8 +42,7 @@ const char *deleted_log_path(const struct deleted_log *log);
 struct deleted_append {
 	const char *route;
 	uint64_t keep_ms;
-	struct state_logged before; /* the route's previous append */
-	uint64_t time_ms;
+	struct state_logged before, now; /* its previous append, and this one */
 	bool syncs; /* it waits until the values are on the disk */
 	const struct deleted_value *values;
 	size_t n;

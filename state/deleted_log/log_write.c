@@ -151,8 +151,8 @@ static int note_append(struct deleted_log *log, const struct deleted_append *a,
 	int rc = log_sql_prepare(
 	    log,
 	    "INSERT INTO route(name, keep_ms, serial, lacks_until_ms)"
-	    " VALUES(?1, ?2, ?3 + 1, ?4) ON CONFLICT(name) DO UPDATE"
-	    " SET keep_ms = ?2, serial = ?3 + 1,"
+	    " VALUES(?1, ?2, ?5, ?4) ON CONFLICT(name) DO UPDATE"
+	    " SET keep_ms = ?2, serial = ?5,"
 	    " lacks_until_ms = max(lacks_until_ms, iif(serial < ?3, ?4, 0))"
 	    " RETURNING id",
 	    &s);
@@ -164,6 +164,7 @@ static int note_append(struct deleted_log *log, const struct deleted_append *a,
 	log_sql_uint(s, 2, a->keep_ms);
 	log_sql_uint(s, 3, a->before.serial);
 	log_sql_uint(s, 4, a->before.time_ms);
+	log_sql_uint(s, 5, a->now.serial);
 	return log_sql_finish(s, route);
 }
 
@@ -207,7 +208,7 @@ static int insert_values(struct deleted_log *log,
 	}
 	if (rc == SQLITE_OK) {
 		log_sql_uint(s, 1, route);
-		log_sql_uint(s, 2, a->time_ms);
+		log_sql_uint(s, 2, a->now.time_ms);
 	}
 	for (size_t i = 0; rc == SQLITE_OK && i < a->n; i++) {
 		rc = insert_value(s, &a->values[i]);

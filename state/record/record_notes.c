@@ -163,6 +163,7 @@ static int play_note(struct note_player *p, const struct state_found *note)
 	struct coder c = {.arena = &p->arena,
 			  .in = {.p = note->bytes.p, .n = note->bytes.n}};
 	struct record_note x = {0};
+	bool has_delete = false;
 
 	if (note->format == STATE_RECORD_FORMAT) {
 		code_note(&c, &x);
@@ -177,6 +178,11 @@ static int play_note(struct note_player *p, const struct state_found *note)
 		/* A source that is behind this index has been restored. */
 		p->cp.source_index =
 		    KV_MAX(p->cp.source_index, x.intents[i].source_index);
+		has_delete = has_delete || x.intents[i].is_delete;
+	}
+	if (has_delete) { /* the leader has probably logged its value */
+		p->cp.replaced.logged.serial++;
+		p->cp.replaced.logged.time_ms = p->in->wall_ms;
 	}
 	if (p->in->settles && x.n > 0 && x.is_conclusive) {
 		return settle(p, x.intents, x.n, note);

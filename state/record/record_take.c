@@ -193,6 +193,7 @@ static uint64_t sum_of_news(const struct now *now)
 	cp->counters.puts = cp->counters.deletes = 0;
 	cp->counters.splits = cp->counters.torn = 0;
 	cp->fuse = (struct state_fuse){0};
+	cp->replaced.logged = (struct state_logged){};
 	cp->hold.began_ms = 0; /* any listing that lacks a key sets it */
 	cp->dropped = (struct state_dropped){.n = cp->dropped.n > 0};
 	return sum_of_entry(&e) ^

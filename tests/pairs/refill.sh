@@ -144,7 +144,7 @@ note "the way out of a sync replaces the defaults, and revives no earlier delete
 write_source numbered job/k 61 real
 check "first copy" sync_tree job
 write_source echo "del /app/job/k61"
-check "a routine save" sync_tree job
+check "an ordinary delete" sync_tree job
 NEWEST=$(tree_of job)
 lose_keys job 60
 refuse "after the loss" 1 sync_tree job

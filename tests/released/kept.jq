@@ -12,6 +12,12 @@ def is_free:
     "updated_ms", "now_ms", "lag_ms", "scanned", "text", "last_write", "file_ms",
     "summary", "warnings");
 
+# upgrading.md explains these: the copy of a missing key goes to the log of deleted
+# values, and does not count as a saved value.
+def has_changed:
+  IN("plan.would_save", "sync.replaced.values", "sync.replaced.files",
+    "sync.replaced.bring_back");
+
 def is_written: IN("put", "put-there", "sync", "sync-text", "watch", "watch-text");
 def without_index:
   if type == "string" then sub("^(?<a>index )?[0-9]+"; "\(.a // "")0")
@@ -31,7 +37,7 @@ def lost($old; $new; $at):
   elif ($old | type) == "object" then
     ($old | keys[]) as $k
     | if ($new | has($k) | not) then "\($at).\($k): is gone"
-      elif (($k | is_free) or ("\($at).\($k)" | endswith(".health.since_ms")))
+      elif (($k | is_free) or ("\($at).\($k)" | has_changed or endswith(".health.since_ms")))
         and ($old[$k] | type) == ($new[$k] | type) then empty
       else lost($old[$k]; $new[$k]; "\($at).\($k)")
       end

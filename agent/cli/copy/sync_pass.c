@@ -7,6 +7,7 @@
 #include "agent/cli/state_path.h"
 #include "agent/cli/status/status_int.h"
 #include "agent/cli/summary.h"
+#include "agent/context/text/scheme.h"
 #include "agent/cutover/cutover_keys.h"
 #include "agent/report/report.h"
 #include "agent/route/health.h"
@@ -510,6 +511,9 @@ static void offer_undelete(const struct sync_pass *s)
 
 	if (d->keys == 0 || s->args->quiet || s->args->follow) {
 		return;
+	}
+	if (scheme_is(s->shot.conf.source, "file")) {
+		return; /* it cannot be written */
 	}
 	command = bring_back_deletes(&s->shot.conf, d);
 	(void)cli_complain(CLI_OK,

@@ -112,6 +112,7 @@ static void print_json(const struct undelete *u, struct out *o)
 	(void)json_object_set_new(object, "replaced",
 				  u->replaced != NULL ? json_incref(u->replaced)
 						      : json_null());
+	(void)json_object_set(object, "not_kept", u->not_kept);
 	json_add_bool(object, "complete",
 		      !has_lost_values(u) && u->pending == NULL);
 	json_add_uint(object, "lacks_until_ms",
@@ -201,11 +202,28 @@ static int say_nothing_found(const struct undelete *u)
 			   tree, time_text(u->since_ms, when), tree,
 			   suggest_options());
 	kv_free(tree);
-	return cli_complain(
-	    CLI_DIFFERENT,
-	    "undelete: the log lacks deletes that no running route has copied, "
-	    "leased keys, and keys that were younger than a minute; for a "
-	    "target with a history, use kvmirror store history");
+	return CLI_DIFFERENT;
+}
+
+static void name_unkept_keys(const struct undelete *u)
+{
+	size_t n = json_array_size(u->not_kept);
+	char keys[SUMMARY_MAX], key[SLICE_PRINT_MAX];
+	struct arena arena = {0};
+
+	if (n == 0) {
+		return;
+	}
+	(void)cli_complain(
+	    CLI_OK,
+	    "undelete: the log has not kept %s, such as %s. It keeps no leased "
+	    "keys, no keys that are younger than a minute, and nothing for a "
+	    "target with a history, which `kvmirror store history` shows",
+	    summary_count(keys, sizeof keys, n, "deleted key", "deleted keys"),
+	    slice_print(
+		json_get_key(json_array_get(u->not_kept, 0), "key", &arena),
+		key, sizeof key));
+	arena_free(&arena);
 }
 
 /* Says which deleted keys may still be missing. Returns the exit code, which
@@ -215,13 +233,14 @@ static int warn_of_missing(const struct undelete *u, int code)
 	char when[TIME_TEXT_MAX], keys[SUMMARY_MAX];
 	int worse = KV_MAX(code, CLI_DIFFERENT);
 
+	name_unkept_keys(u);
 	if (has_lost_values(u)) {
 		code = cli_complain(
 		    worse,
 		    "undelete: the log lacks values that were deleted up to "
 		    "%s, "
-		    "so keys may still be missing. They have expired, found no "
-		    "room, or went to a lost file; with `ha`, also run this "
+		    "so keys may still be missing. They have expired, were not "
+		    "saved, or went to a lost file; with `ha`, also run this "
 		    "command at the other agents",
 		    time_text(u->lacks_until_ms, when));
 	}
@@ -303,7 +322,8 @@ static int run(struct undelete *u, struct out *o)
 	}
 	u->file = u->args->save != NULL ? kv_strdup(u->args->save)
 					: saved_file_scratch(u->state_path);
-	if (undelete_write_file(u, &err) != KV_OK) {
+	if (undelete_write_file(u, &err) != KV_OK ||
+	    undelete_find_lack(u, &err) != KV_OK) {
 		return fail(&err);
 	}
 	code = bring_back(u);
@@ -331,6 +351,8 @@ static void clear(struct undelete *u)
 		kv_free(texts[i]);
 	}
 	deleted_log_free(u->log);
+	key_table_clear(&u->keys);
+	json_decref(u->not_kept);
 	json_decref(u->differing);
 	json_decref(u->not_copied);
 	json_decref(u->replaced);
@@ -338,8 +360,10 @@ static void clear(struct undelete *u)
 
 int cmd_undelete(const struct cli *cli, struct cli_args *args)
 {
-	struct undelete u = {
-	    .cli = cli, .args = args, .differing = json_array()};
+	struct undelete u = {.cli = cli,
+			     .args = args,
+			     .differing = json_array(),
+			     .not_kept = json_array()};
 	struct kv_err err = {0};
 	struct out o;
 	int code;

@@ -10,6 +10,7 @@
 
 #include "agent/cli/cli.h"
 #include "agent/cli/out.h"
+#include "agent/context/key_table.h"
 #include "agent/rules/mapping.h"
 #include "state/deleted_log/deleted_log.h"
 
@@ -28,14 +29,18 @@ struct undelete {
 	/* From the other store's names to the primary's. */
 	enum mapping_mode mapping;
 	struct deleted_log *log;
-	uint64_t lacks_until_ms; /* see deleted_log_lacks_until() */
 	/* Why the route has yet to log some deletes, or NULL. */
 	char *pending;
 
 	/* ---- the file */
 	char *file;
-	uint64_t found;	   /* keys in it */
-	uint64_t nameless; /* keys that have no name at the primary */
+	uint64_t found;	       /* keys in it */
+	struct key_table keys; /* the same */
+	uint64_t nameless;     /* keys that have no name at the primary */
+
+	/* ---- what the log lacks */
+	uint64_t lacks_until_ms; /* see deleted_log_lacks_until() */
+	json_t *not_kept; /* objects with `key`, from the list of deletes */
 
 	/* ---- the copy */
 	bool has_copied; /* or has planned that */
@@ -48,6 +53,8 @@ struct undelete {
 int undelete_find_place(struct undelete *u, struct kv_err *err) KV_MUSTCHECK;
 /* Creates u->file only if the log has a value for it. */
 int undelete_write_file(struct undelete *u, struct kv_err *err) KV_MUSTCHECK;
+/* Call this afterwards. */
+int undelete_find_lack(struct undelete *u, struct kv_err *err) KV_MUSTCHECK;
 /* Prints its own errors and warnings, and returns the exit code. */
 int undelete_copy(struct undelete *u);
 

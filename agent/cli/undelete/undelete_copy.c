@@ -135,7 +135,6 @@ static void take_counts(struct copy_back *c)
 	u->created = written - KV_MIN(written, overwritten);
 	u->equal = st->copied.equal;
 	u->not_copied = json_incref(c->shot.not_copied);
-	u->replaced = oneshot_replaced(&c->shot);
 }
 
 static int report(struct copy_back *c)
@@ -163,6 +162,26 @@ static int report(struct copy_back *c)
 	return code;
 }
 
+/* The pass's target is the route's primary. */
+static void report_replaced_values(struct copy_back *c)
+{
+	json_t *replaced = c->u->replaced = oneshot_replaced(&c->shot);
+	const json_t *files = json_object_get(replaced, "bring_back");
+
+	if (json_array_size(files) == 0) {
+		return;
+	}
+	json_add_text(replaced, "overwrites",
+		      c->u->is_target_primary ? "target" : "source");
+	(void)cli_complain(CLI_OK, "undelete: the values that it overwrites "
+				   "are saved. To put them back:");
+	for (size_t i = 0; i < json_array_size(files); i++) {
+		(void)fprintf(
+		    stderr, "  %s\n",
+		    json_text_of(json_array_get(files, i), "restore"));
+	}
+}
+
 int undelete_copy(struct undelete *u)
 {
 	struct copy_back c = {.u = u};
@@ -181,7 +200,7 @@ int undelete_copy(struct undelete *u)
 		code = cli_error(&err);
 	}
 	if (c.shot.conf.name != NULL) {
-		oneshot_report_replaced(&c.shot);
+		report_replaced_values(&c);
 	}
 	host_close(&c.host);
 	oneshot_free(&c.shot);

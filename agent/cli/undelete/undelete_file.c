@@ -1,7 +1,6 @@
 /* undelete_file.c: writes the first value that the log has of each key to a
  * saved file, under the name that the key has at the primary. */
 #include "agent/cli/undelete/undelete.h"
-#include "agent/context/key_table.h"
 #include "agent/process/loop.h"
 #include "agent/write/replaced/saving.h"
 
@@ -10,7 +9,6 @@ struct export {
 	struct loop loop;
 	struct store *file;
 	enum store_kept kept;
-	struct key_table seen;
 
 	/* The next write. */
 	struct arena arena;
@@ -80,8 +78,8 @@ static int take_value(void *ctx, const struct deleted_value *v,
 	if (mapping_to_target(has_primary_name ? MAPPING_NONE : e->u->mapping,
 			      v->key, &e->arena, &key, &ignored) != KV_OK) {
 		e->u->nameless++;
-	} else if (!key_table_has(&e->seen, key)) {
-		(void)key_table_add(&e->seen, key);
+	} else if (!key_table_has(&e->u->keys, key)) {
+		(void)key_table_add(&e->u->keys, key);
 		add_pair(e, key, v);
 	}
 	return KV_OK;
@@ -105,7 +103,6 @@ static int fill_file(struct export *e, const struct deleted_query *q,
 	store_close(e->file, NULL, NULL);
 	kv_free(e->pairs);
 	arena_free(&e->arena);
-	key_table_clear(&e->seen);
 	return status;
 }
 

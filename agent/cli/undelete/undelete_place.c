@@ -8,6 +8,7 @@
 #include "agent/route/identity/fingerprint.h"
 #include "agent/write/replaced/bring_back.h"
 #include "conf/suggest.h"
+#include "state/lists.h"
 
 #define BACK "-back"
 
@@ -176,7 +177,41 @@ static void await_deletes(struct undelete *u, const struct report_file *f)
 	}
 }
 
-static int note_lack(struct undelete *u, const struct report_file *f,
+static bool is_in_tree(const struct undelete *u, struct slice key)
+{
+	struct slice tree = slice_str(u->tree);
+
+	return slice_starts(key, tree) &&
+	       (key.n == tree.n || key.p[tree.n] == '/');
+}
+
+/* The state file lists the latest deletes, also those of young and leased keys.
+ * It has the target's names, so only keys without an escape are looked up. */
+static int note_unkept_keys(struct undelete *u, struct report_file *f,
+			    int64_t route, struct kv_err *err)
+{
+	struct state_deleted *deletes = NULL;
+	size_t n = 0;
+	int status =
+	    state_deleted_all(f->state, route, &f->arena, &deletes, &n, err);
+
+	for (size_t i = 0; status == KV_OK && i < n; i++) {
+		struct slice key = deletes[i].key;
+		json_t *entry;
+
+		if (deletes[i].wall_ms < u->since_ms || !is_in_tree(u, key) ||
+		    !mapping_keeps(key) || key_table_has(&u->keys, key)) {
+			continue;
+		}
+		(void)key_table_add(&u->keys, key);
+		entry = json_object();
+		json_add_key(entry, "key", key);
+		(void)json_array_append_new(u->not_kept, entry);
+	}
+	return status;
+}
+
+static int note_lack(struct undelete *u, struct report_file *f,
 		     const char *name, struct kv_err *err)
 {
 	const struct state_summary *saved = find_saved(f, name);
@@ -189,11 +224,14 @@ static int note_lack(struct undelete *u, const struct report_file *f,
 	}
 	status = deleted_log_lacks_until(u->log, name, last, &ms, err);
 	u->lacks_until_ms = KV_MAX(u->lacks_until_ms, ms);
+	if (status == KV_OK && saved != NULL) {
+		status = note_unkept_keys(u, f, saved->route, err);
+	}
 	return status;
 }
 
 /* Reads the state file again, because the route has moved on. */
-static int find_lack(struct undelete *u, struct kv_err *err)
+int undelete_find_lack(struct undelete *u, struct kv_err *err)
 {
 	struct report_file f;
 	int status = report_file_open(&f, u->cli->registry, u->state_path, err);
@@ -243,7 +281,6 @@ int undelete_find_place(struct undelete *u, struct kv_err *err)
 	}
 	if (status == KV_OK) {
 		u->log = deleted_log_new(u->state_path);
-		status = find_lack(u, err);
 	}
 	conf_free(conf);
 	return status;

@@ -4,8 +4,7 @@
  *   LOOKUP   apply_lookup.c reads the ledger, by_row.c decides
  *   CONFIRM  apply_confirm.c
  *   ENDS     apply_ends.c
- *   FETCH    apply_fetch.c
- *   RESCUE   apply_rescue.c
+ *   RESCUE   apply_rescue.c, and so is FETCH
  *   WRITE    apply_write.c; apply_turn.c keeps the order of batches
  *   READ     apply_read.c reads both stores, apply_decide.c decides
  *   MARKS    here: after a READ or a scan that met another writer, and before

@@ -50,16 +50,13 @@ void apply_lookup_start(struct apply *a);
 
 void apply_confirm_start(struct apply *a);
 
-/* ---- apply_fetch.c: the step FETCH */
-
-bool apply_fetch_needed(const struct apply *a);
-void apply_fetch_start(struct apply *a);
-
-/* ---- apply_rescue.c: the step RESCUE */
+/* ---- apply_rescue.c: the steps RESCUE and FETCH */
 
 /* Would a write destroy a value that has yet to be saved? */
 bool apply_rescue_needed(const struct apply *a);
 void apply_rescue_start(struct apply *a);
+bool apply_fetch_needed(const struct apply *a);
+void apply_fetch_start(struct apply *a);
 
 /* ---- apply_write.c: the step WRITE */
 

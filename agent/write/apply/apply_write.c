@@ -15,6 +15,7 @@
 #include "agent/write/apply/splits.h"
 #include "agent/write/history.h"
 #include "agent/write/note.h"
+#include "agent/write/replaced/to_log.h"
 #include "agent/write/shared.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
@@ -59,9 +60,11 @@ static void note_acl(struct batch_item *it, const struct store_op *op)
 }
 
 /* The target has carried out the operation: sets the row to be saved. */
-static void note_age(struct route_env *env, const struct batch_item *it)
+static void note_for_log(struct route_env *env, const struct batch_item *it)
 {
-	if (it->is_delete) {
+	if (it->is_delete && conf_keep_ms(env->conf) == 0) {
+		to_log_omit(env);
+	} else if (it->is_delete) {
 		young_drop(&env->young, it->key);
 	} else if (it->is_born && decide_has_log(env)) {
 		young_add(&env->young, env->sched, it->key, it->reported_ms);
@@ -73,7 +76,7 @@ static void op_done(struct apply *a, struct batch_item *it,
 {
 	count_written(a, it);
 	tries_note_done(it);
-	note_age(a->env, it);
+	note_for_log(a->env, it);
 	/* Indexes of the target only grow. If this one is lower than one that
 	 * was seen before the write, the target was set back. One exception:
 	 * Consul writes nothing if the key has this value already. The key then

@@ -553,8 +553,7 @@ static void note_age(const struct route_env *env, struct batch_item *it)
 		it->created = 0;
 		it->last_put = NULL;
 	}
-	if (it->last_put != NULL &&
-	    (!decide_has_log(env) || is_too_old(env, it))) {
+	if (it->last_put != NULL && is_too_old(env, it)) {
 		it->last_put = NULL;
 	}
 }

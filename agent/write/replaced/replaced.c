@@ -295,6 +295,30 @@ static void answer_group(struct replaced *r, const struct kv_err *err)
 
 /* ---- MEASURES ---- */
 
+/* Runs on the worker. Removes daily files, the oldest first, until the group
+ * fits. Their values were only saved as a precaution. */
+static void make_room(struct replaced *r)
+{
+	struct kv_err *err = &r->measure_err;
+	struct arena arena = {0};
+	struct saved_file *files = NULL;
+	size_t n = 0;
+
+	err->status = saved_files_list(r->place.state, &arena, &files, &n, err);
+	for (size_t i = 0; i < n && r->room < r->bytes && err->status == KV_OK;
+	     i++) {
+		if (files[i].name.kind == SAVED_ROUTINE &&
+		    saved_file_remove(files[i].path, err) == KV_OK) {
+			LOG_WARN("saved values of missing keys are removed "
+				 "to make room",
+				 LOG_S("file", files[i].path));
+			err->status =
+			    saved_files_room(r->place.state, &r->room, err);
+		}
+	}
+	arena_free(&arena);
+}
+
 static void measure_work(void *ctx)
 {
 	struct replaced *r = ctx;
@@ -308,6 +332,9 @@ static void measure_work(void *ctx)
 	}
 	r->measure_err.status =
 	    saved_files_room(r->place.state, &r->room, &r->measure_err);
+	if (r->measure_err.status == KV_OK && r->room < r->bytes) {
+		make_room(r);
+	}
 }
 
 static void wake(void *ctx)

@@ -19,14 +19,15 @@ struct append_job {
 	struct deleted_value values[];
 };
 
-/* Returns the route's previous append. */
-static struct state_logged count_append(struct route_env *env, uint64_t now_ms)
+/* The serial follows the clock, because a new leader may not know of its
+ * predecessor's last appends. */
+static struct state_logged count_append(struct route_env *env)
 {
 	struct state_logged *last = &position_edit_replaced(env)->logged;
-	struct state_logged before = *last;
 
-	*last = (struct state_logged){before.serial + 1, now_ms};
-	return before;
+	last->time_ms = sched_wall(env->sched);
+	last->serial = KV_MAX(last->serial + 1, last->time_ms);
+	return *last;
 }
 
 static void count_skipped(struct route_env *env, uint64_t values,
@@ -43,9 +44,14 @@ static void count_skipped(struct route_env *env, uint64_t values,
 	}
 }
 
+void to_log_omit(struct route_env *env)
+{
+	(void)count_append(env);
+}
+
 void to_log_skip(struct route_env *env, uint64_t values, const char *reason)
 {
-	(void)count_append(env, sched_wall(env->sched));
+	(void)count_append(env);
 	count_skipped(env, values, reason);
 }
 
@@ -103,16 +109,17 @@ static void note_burst(struct route_env *env, const struct deleted_append *a)
 
 	for (size_t i = 0; i < a->n; i++) {
 		bool has_paused =
-		    env->follows && a->time_ms >= d->last_ms + DELETED_QUIET_MS;
+		    env->follows &&
+		    a->now.time_ms >= d->last_ms + DELETED_QUIET_MS;
 
 		if (!a->values[i].is_deleted) {
 			continue;
 		}
 		if (d->keys == 0 || has_paused) {
-			begin_burst(d, a->values[i].key, a->time_ms);
+			begin_burst(d, a->values[i].key, a->now.time_ms);
 		}
 		widen_tree(d->tree, a->values[i].key);
-		d->last_ms = a->time_ms;
+		d->last_ms = a->now.time_ms;
 		d->keys++;
 	}
 }
@@ -155,7 +162,7 @@ void to_log_append(struct route_env *env, struct deleted_log *log,
 	struct append_job *j =
 	    kv_calloc(1, sizeof *j + q->n * sizeof *j->values);
 	enum store_kept kept = saving_kept_of(env->target);
-	uint64_t now_ms = sched_wall(env->sched);
+	struct state_logged before = env->pos.cp.replaced.logged;
 
 	for (size_t i = 0; i < q->n; i++) {
 		const struct saved_pair *p = &q->pairs[i];
@@ -175,8 +182,8 @@ void to_log_append(struct route_env *env, struct deleted_log *log,
 	j->route = kv_strdup(env->conf->name);
 	j->append = (struct deleted_append){.route = j->route,
 					    .keep_ms = conf_keep_ms(env->conf),
-					    .before = count_append(env, now_ms),
-					    .time_ms = now_ms,
+					    .before = before,
+					    .now = count_append(env),
 					    .syncs = q->may_be_lost,
 					    .values = j->values,
 					    .n = q->n};

@@ -9,6 +9,8 @@
 /* `log` NULL: there is no directory for it. */
 void to_log_append(struct route_env *env, struct deleted_log *log,
 		   struct replaced_request *q);
+/* A copy was deleted with `keep_replaced: off`. */
+void to_log_omit(struct route_env *env);
 /* So many values could not even be read. */
 void to_log_skip(struct route_env *env, uint64_t values, const char *reason);
 

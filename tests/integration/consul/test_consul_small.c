@@ -191,11 +191,11 @@ static void expect_changes(struct story *x, size_t n)
 	store_batch_free(b);
 }
 
-/* Makes a change and awaits it. Returns whether it is `unwitnessed`. */
+/* Makes a change and awaits it. Returns whether it is `recreated`. */
 static bool change(struct story *x, const char *key, const char *value)
 {
 	struct store_batch *b;
-	bool unwitnessed;
+	bool recreated;
 
 	set(x, key, value);
 	begin_pull(x);
@@ -207,9 +207,9 @@ static bool change(struct story *x, const char *key, const char *value)
 			 value == NULL ? STORE_DELETE : STORE_SET);
 	assert_true(value == NULL ||
 		    slice_eq(b->changes[0].value, slice_str(value)));
-	unwitnessed = b->changes[0].unwitnessed;
+	recreated = b->changes[0].recreated;
 	store_batch_free(b);
-	return unwitnessed;
+	return recreated;
 }
 
 static bool waits_for_pairs(struct story *x)
@@ -379,7 +379,7 @@ static void a_tree_is_sampled_before_each_new_try(void **state)
 
 /* ---- what it notices ----------------------------------------------------- */
 
-static void deletes_and_recreated_keys_need_a_witness(void **state)
+static void a_recreated_key_is_noticed(void **state)
 {
 	struct story *x = *state;
 
@@ -388,7 +388,7 @@ static void deletes_and_recreated_keys_need_a_witness(void **state)
 	assert_false(change(x, KEY, NULL));
 	set(x, "/newest", NULL);
 	assert_true(change(x, "/newest", "2"));
-	assert_true(change(x, "/newest", NULL));
+	assert_false(change(x, "/newest", "3"));
 	assert_int_equal(x->pair_waits, 1);
 }
 
@@ -495,7 +495,7 @@ int main(void)
 	    STORY(a_sample_is_given_up_at_the_allowance),
 	    STORY(a_large_value_is_forgotten),
 	    STORY(a_tree_is_sampled_before_each_new_try),
-	    STORY(deletes_and_recreated_keys_need_a_witness),
+	    STORY(a_recreated_key_is_noticed),
 	    STORY(a_garbled_name_is_unreadable),
 	    STORY(a_revoked_token_gets_no_value),
 	    STORY(a_denied_change_brings_no_value),

@@ -71,6 +71,10 @@ class Case:
     def check_saved(self, saved):
         return f"values were saved needlessly: {some_of(dict(saved))}" if saved else None
 
+    def check_kept(self, _):
+        """It gets the values of the saved files and of the log together."""
+        return None
+
     def allowed_alarms(self):
         """How often the agents of a route with `delete: never` may report a mass delete."""
         return [0]
@@ -103,7 +107,10 @@ class Loss(Case):
             return [0]
         return [0, 1] if (self.row.defaults, self.row.timing) == ("all", "at_once") else [1]
 
-    def check_saved(self, saved):
+    def check_saved(self, _):
+        return None
+
+    def check_kept(self, saved):
         gone = dict(self.lost.items() - TARGET.read(self.name).items() - saved)
         gone = {key for key in gone if not self.row.may_destroy(gets_default=key in self.defaults)}
         faults = {"real values were overwritten unsaved": gone & self.defaults.keys(),
@@ -123,6 +130,9 @@ class Control(Case):
 
     def second_change(self):
         self.write(dict.fromkeys([*self.parts[1], *self.parts[2], "new"], "edited-again"))
+
+    def check_kept(self, saved):
+        return self.check_saved(saved)
 
 
 class Queue(Case):
@@ -156,7 +166,10 @@ class NewName(Case):
     def check_hold(self, _):
         return None  # it may be taken for a queue
 
-    def check_saved(self, saved):
+    def check_saved(self, _):
+        return None
+
+    def check_kept(self, saved):
         gone = dict(self.parts[0].items() - TARGET.read(self.name).items() - saved)
         return f"real values were deleted unsaved: {some_of(gone)}" if gone else None
 
@@ -281,6 +294,14 @@ class Agent:
                                         " WHERE CAST(key AS TEXT) = ?", [entry["key"]]))
         return pairs
 
+    def logged(self, route):
+        path = self.conf.with_suffix(".state-deleted.sqlite")
+        if not path.exists():
+            return set()
+        with contextlib.closing(sqlite3.connect(path, timeout=PATIENCE_S)) as db:
+            return set(db.execute("SELECT substr(CAST(key AS TEXT), 2), CAST(value AS TEXT) FROM value"
+                                  " WHERE route = (SELECT id FROM route WHERE name = ?)", [route]))
+
 
 # ---- the ways to meet a change ----
 
@@ -362,6 +383,11 @@ class Group:
             return f"a mass delete was reported {count} times"
         return None
 
+    def check_values(self, case):
+        saved = {pair for agent in self.agents for pair in agent.saved(case.name)}
+        logged = {pair for agent in self.agents for pair in agent.logged(case.name)}
+        return case.check_saved(saved) or case.check_kept(saved | logged)
+
     def play(self):
         for case in self.cases:
             case.fill()
@@ -373,7 +399,7 @@ class Group:
         self.settle()
         held = self.held_routes()
         self.fail_each(lambda case: case.check_hold(case.name in held))
-        self.fail_each(lambda case: case.check_saved({pair for agent in self.agents for pair in agent.saved(case.name)}))
+        self.fail_each(self.check_values)
         self.stop()
         self.fail_each(self.check_alarms)
 

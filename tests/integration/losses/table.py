@@ -43,25 +43,13 @@ class Row(typing.NamedTuple):
         return self.way == "job" or self.source in ("compacted", "consul")
 
     def may_destroy(self, gets_default):
-        """May the value of a lost key be neither at the target nor saved?"""
+        """May the value of a lost key be neither at the target, nor saved, nor logged?"""
         is_seen_missing = self.timing == "later" or not gets_default
         if self.source == "sqlite" and not is_seen_missing:
             # The file has no creation index, and logs only the last change of a key. So nothing but a hold of the
             # other keys tells a default from an edit.
             return (self.way, self.delete, self.loss, self.defaults) != ("job", "owned", "80_of_80", "some")
-        if self.delete == "never" or self.way == "job":
-            return False
-        return self.is_delete_proven(is_seen_missing)
-
-    def is_delete_proven(self, is_seen_missing):
-        """Does the source report the delete to an agent, or has it a witness in Consul?"""
-        older, _, newer = LOSSES[self.loss]
-        if self.source == "consul":
-            return self.way == "running" and newer > 0
-        if self.source.startswith("zk"):
-            # A delete during a gap counts as reported, unless all keys are lost.
-            return self.way == "running" or (is_seen_missing and older + newer > 0)
-        return self.source != "compacted"
+        return False
 
 
 def arrangements():

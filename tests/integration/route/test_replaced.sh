@@ -249,89 +249,36 @@ await 60 same
 equal "the value" '/k1 theirs' "$(saved_in_file "$(saved_paths)")"
 follow_stop
 
-note "keys that go missing between two runs share a file a day"
+note "the daily files of 1.1 are listed, and expire"
 store_fill z /nightly 1 5 only
 route z /nightly e /nightly
 check "first copy" sync_route
-first_day=$(date -u +%Y%m%d)
-for key in k1 k2; do
-	source_del "/$key"
-	equal "the plan" 1 "$(sync_route --dry-run --json | tail -n 1 | jq .would_save)"
-	check "sync" sync_route --json
-	said "Deleted 1 key. To undo (overwrites the target):"
-done
-equal "the values" $'/k1 only-1\n/k2 only-2' "$(for file in $(saved_paths); do saved_in_file "$file"; done)"
-if [ "$first_day" = "$(date -u +%Y%m%d)" ]; then
-	equal "the file" "$STATE-saved-sync-$first_day-replaced.sqlite" "$(saved_paths)"
-fi
-equal "the list" 2 "$(kvmirror status --state "$STATE" --list replaced | grep -c '/k[12]\b')"
-check "status" kvmirror status --state "$STATE"
-said_like " of [0-9-]* back"
-
-note "a repair that saves to two files prints both commands"
-source_del /k5
-target_put /k3 drifted
-before=$(target_dump)
-check "repair" kvmirror diff "$SOURCE" "$TARGET" --state "$STATE" --repair --json
-paste_command "$(grep '^  kvmirror sync' "$T/check.out")"
-equal "the values" "$before" "$(target_dump | grep -v '^/k[12] ')"
-check "clean up" sync_route --delete all
-
-note "without room, routine saves are removed first, and then skipped"
-huge=$STATE-saved-sync-20260101-replaced.sqlite
-truncate -s $(($(stat -f -c '%a * %S' "$T") * 2)) "$huge"
+daily=$STATE-saved-sync-20260101-replaced.sqlite
+check "a daily file" kvmirror store put "sqlite:$daily" /k9 gone
+equal "the list" 1 "$(kvmirror status --state "$STATE" --list replaced | grep -cF "$daily")"
+touch -d '31 days ago' "$daily"
+source_del /k1
+equal "the plan" 0 "$(sync_route --dry-run --json | tail -n 1 | jq .would_save)"
+check "sync" sync_route
+said "kvmirror undelete"
+equal "files" 0 "$(n_files)"
+truncate -s $(($(stat -f -c '%a * %S' "$T") * 2)) "$daily"
 target_put /k3 theirs
 check "a conflict" sync_route
-check "the old routine file is gone" test ! -e "$huge"
-huge=$STATE-saved-sync-20260101T000000.000Z-replaced.sqlite
-truncate -s $(($(stat -f -c '%a * %S' "$T") * 2)) "$huge"
-source_del /k4
-check "a delete" sync_route
-grep -q 'values are not saved' "$T/check.out" || fail "no warning: $(cat "$T/check.out")"
-check "both sides" same
-check "the other file has stayed" rm "$huge"
+check "a daily file makes room" test ! -e "$daily"
 
-note "the same values are lost twice"
-store_fill e /twice 1 5 real
-route e /twice f /twice
-printf 'state: %s\nroutes: [{name: r, source: "%s", target: "%s"}]\n' "$STATE" "$SOURCE" "$TARGET" >twice.yaml
-check "first copy" kvmirror sync -c twice.yaml
-before=$(target_dump)
-for round in 1 2; do
-	source_del /k1
-	source_del /k2
-	source_put /k2 default
-	check "the loss" kvmirror sync -c twice.yaml
-	said "kvmirror sync sqlite:"
-	command=$(printed_for source)
-	paste_command "$command"
-	check "the next pass" kvmirror sync -c twice.yaml
-	equal "the values after loss $round" "$before" "$(target_dump)"
-done
-equal "the file has not grown" $'/k1 real-1\n/k2 real-2' "$(saved_in_file "$(saved_paths | tail -n 1)")"
-source_put /k2 edited
-paste_command "$command"
-equal "a later edit" edited "$(store_get e /twice/k2)"
-
-note "a clean-up runs twice before anybody notices"
-store_fill e /unnoticed 1 2 real
+note "a key is saved twice in one file"
+store_fill e /unnoticed 1 2 ours
 route e /unnoticed f /unnoticed
-follow --delete never
-# lose_key KEY DEFAULT
-lose_key() {
-	source_del "$1"
-	check "the delete is seen" kvmirror wait --state "$STATE"
-	source_put "$1" "$2"
-	await 30 target_is "$1" "$2"
-}
-lose_key /k1 first-default
-lose_key /k2 first-default
-check "status" kvmirror status --state "$STATE"
-not_said "earlier values"
-lose_key /k1 second-default
-lose_key /k2 second-default
-follow_stop
-follow --delete never
+follow
+for value in real default; do
+	for key in 1 2; do
+		target_put /k$key $value-$key
+		source_put /k$key after-$value
+		await 30 target_is /k$key after-$value
+	done
+done
+await 10 field_is replaced.values 4
 check "status" kvmirror status --state "$STATE"
 said "brings back only their newest value"
 paste_command "$(sed -n 's/^  to see the earlier values.*): //p' "$T/check.out")"
@@ -342,23 +289,6 @@ paste_command "$(sed -n "/^while read/,/^done/{s#FILE#$(saved_paths)#; s#STORE#'
 await 30 same
 equal "what the manual's loop brings back" $'/k1 real-1\n/k2 real-2' "$(target_dump)"
 follow_stop
-
-note "a following route reports repeated losses of one value, but not each in a line"
-store_put e /repeated/k real
-route e /repeated f /repeated
-follow --delete never
-began=$SECONDS
-for round in 1 2 3 4 5 6; do
-	lose_key /k default
-	source_put /k real
-	await 30 target_is /k real
-done
-equal "the count" 6 "$(socket_metric kvmirror_route_saved_values_total)"
-follow_stop
-grep 'replaced values are saved again' "$T/$AGENT.log" >again.log
-equal "the values in the log" 5 "$(jq -s 'map(.values) | add' again.log)"
-check "a line in ten seconds" test "$(wc -l <again.log)" -le $((2 + (SECONDS - began) / 10))
-equal "a warning of other files" "" "$(grep 'several files' "$T/$AGENT.log")"
 
 note "after --forget, the route's own copies are saved too"
 store_fill f /forgot 1 3 copied
@@ -392,7 +322,9 @@ echo -n two >folder/a
 rm folder/b
 check "second run" sync_route
 equal "the target" $'/a two\n/c one\n/d one' "$(store_dump e /folder)"
-equal "only the missing file is saved" '/b one' "$(saved_in_file "$(saved_paths)")"
+equal "files" 0 "$(n_files)"
+paste_command "$(last_line)"
+equal "the missing file comes back" one "$(cat folder/b)"
 
 note "a restore has no state file"
 check "history" kvmirror store put 'sqlite:history.db?history=1d' /k past

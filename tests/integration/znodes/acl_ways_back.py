@@ -14,7 +14,7 @@ from znodes import OPEN, Tree
 
 
 def commands_in(screen):
-    return [shlex.split(command) for command in re.findall(r"kvmirror (sync .*)", screen) if "--dry-run" not in command]
+    return [shlex.split(command) for command in re.findall(r"kvmirror (sync .*|undelete .* --since .*)", screen) if "--dry-run" not in command]
 
 
 def lose_secrets(case, lose):
@@ -114,8 +114,8 @@ def conflict_and_cutover(case):
 
 
 @way()
-def routine_save(case):
-    """An application creates the lost secrets again with defaults, so the route saves their copies."""
+def recreated(case):
+    """An application creates the lost secrets again with defaults, so the route logs their copies."""
     case.settings["delete"] = "never"
     case.start()
     delete_secrets(case.old)
@@ -123,7 +123,25 @@ def routine_save(case):
     plant_secrets(case.old, private(), b"default")
     case.wait()
     delete_secrets(case.old)
-    return status(case), case.old
+    return case.command("status", "app", "--key", "/"), case.old
+
+
+@way(root)
+def undelete(case):
+    case.start()
+    delete_secrets(case.old)
+    case.wait()
+    return case.command("status", "app", "--key", "/"), case.old
+
+
+@way()
+def undelete_after_cutover(case):
+    case.start()
+    case.cutover()
+    case.wait("app-back")
+    delete_secrets(case.new)
+    case.wait("app-back")
+    return case.command("status", "app-back", "--key", "/"), case.new
 
 
 @way(login_replaced)

@@ -51,8 +51,7 @@ release_held_copies() {
 expect_team_saved() {
 	local file
 
-	# The name of a routine save has only a date.
-	for file in "$1"*.db-saved-"$2"-*T*.sqlite; do
+	for file in "$1"*.db-saved-"$2"-*.sqlite; do
 		"$KVMIRROR_RELEASE" store tree "sqlite:$file"
 	done >saved
 	equal "$1, $2: saved copies" $LOST "$(grep -ac '^/team/k' saved)"

@@ -18,7 +18,7 @@ target_link_options(stories-plant-recovery PRIVATE -Wl,--wrap=apply_start)
 kv_test(simulation/stories-plant-recovery simulation
   stories-plant-recovery a_kill_before_the_save_does_not_skip_it)
 set_property(TEST simulation/stories-plant-recovery PROPERTY
-  PASS_REGULAR_EXPRESSION "ERROR +\\] --- is_saved")
+  PASS_REGULAR_EXPRESSION "ERROR +\\] --- is_logged")
 
 # These stories repeat one change for hours, so they run from the optimised build.
 if(KVMIRROR_RELEASE_SIM)

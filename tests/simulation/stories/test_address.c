@@ -334,15 +334,15 @@ static void a_possible_backup_has_its_values_saved(void **state KV_UNUSED)
 {
 	move_to_backup(APP, SOURCE_MOVED);
 	assert_true(has(west, "/app/new", NULL));
-	assert_int_equal(count_keys(disk, "/a", "newer"), 1);
+	assert_int_equal(count_keys(deleted, "/a", "newer"), 1);
 }
 
 static void a_possible_backup_causes_no_doubt(void **state KV_UNUSED)
 {
 	move_to_backup(APP, BETWEEN("east:2", "west:1", ", rollback: hold"));
 	mirrors_from(host_a, "app", east);
-	assert_int_equal(count_keys(disk, "/a", "newer"), 1);
-	assert_int_equal(count_keys(disk, "/new", "only"), 1);
+	assert_int_equal(count_keys(deleted, "/a", "newer"), 1);
+	assert_int_equal(count_keys(deleted, "/new", "only"), 1);
 }
 
 /* No key of the sample shows the restore. */

@@ -331,7 +331,7 @@ static void lose_key_during_rejoin(bool has_agent)
 	put_many(west, "/app/beat", 20);
 	ends(rejoin, 0, "saved 1 key");
 	assert_true(has(east, "/app/new", NULL));
-	assert_int_equal(count_keys(disk, "/new", "only copy"), 1);
+	assert_int_equal(count_keys(deleted, "/new", "only copy"), 1);
 	assert_int_equal(count_keys(disk, "/late", "uncopied"), 1);
 }
 

@@ -64,8 +64,9 @@ static void lose_one_and_edit_one(void)
 static void expect_only_the_lost_value(void)
 {
 	AWAIT(has(west, "/app/a", "default") && has(west, "/app/b", "edited"));
-	assert_int_equal(count_keys(disk, ".sqlite/a", "1"), 1);
-	assert_int_equal(count_keys(disk, "", ""), 1);
+	assert_int_equal(count_keys(deleted, "/a~", "1"), 1);
+	assert_int_equal(count_keys(deleted, "", ""), 1);
+	assert_int_equal(count_keys(disk, "", ""), 0);
 }
 
 /* ---- delete: never ---- */
@@ -104,7 +105,7 @@ static void a_full_disk_stops_nothing(void **state KV_UNUSED)
 	begin_mirror(NEVER);
 	fake_restore(east, east->index - 1, true);
 	mirrors_from(host_a, "app", east);
-	refuse(disk, FAKE_WRITES, "", KV_NO_SPACE);
+	refuse(deleted, FAKE_WRITES, "", KV_NO_SPACE);
 	for (int i = 0; i < 10; i++) {
 		(void)snprintf(value, sizeof value, "v%d", i);
 		erase(east, "/app/a");
@@ -112,7 +113,7 @@ static void a_full_disk_stops_nothing(void **state KV_UNUSED)
 		put(east, "/app/a", value);
 		AWAIT(has(west, "/app/a", value));
 	}
-	assert_true(refusals(disk) >= 10);
+	assert_true(refusals(deleted) >= 10);
 	run(host_a, "status app --json", 0, "\"level\":\"fine\"");
 }
 
@@ -127,19 +128,18 @@ static void edits_locks_and_equal_values_cost_no_read(void **state KV_UNUSED)
 	put(east, "/app/b", "edited");
 	AWAIT(has(west, "/app/b", "edited"));
 	assert_int_equal(count_keys(west, "/app/lock", "second"), 1);
-	assert_int_equal(count_keys(disk, "", ""), 0);
+	assert_int_equal(count_keys(deleted, "", ""), 0);
 	repair(west);
 }
 
 /* ---- gaps ---- */
 
-static void a_delete_that_is_watched_saves_nothing(void **state KV_UNUSED)
+static void the_route_watches_it(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
 	pass_time(10 * SECONDS);
 	lose_one_and_edit_one();
-	AWAIT(has(west, "/app/a", "default") && has(west, "/app/b", "edited"));
-	assert_int_equal(count_keys(disk, "", ""), 0);
+	expect_only_the_lost_value();
 }
 
 static void the_route_is_paused(void **state KV_UNUSED)
@@ -170,7 +170,7 @@ static void it_returns_while_the_route_resumes(void **state KV_UNUSED)
 		put(east, "/app/a", "default");
 		ends(resume, 0, "");
 		AWAIT(has(west, "/app/a", "default"));
-		assert_int_equal(count_keys(disk, "", real), 1);
+		assert_int_equal(count_keys(deleted, "", real), 1);
 	}
 }
 
@@ -253,7 +253,7 @@ static void a_job_saves_it_after_a_loss(void **state KV_UNUSED)
 	recreate("/app/a", "default");
 	run_job(1, "");
 	assert_true(has(west, "/app/a", "default"));
-	assert_int_equal(count_keys(disk, ".sqlite/a", "1"), 1);
+	assert_int_equal(count_keys(deleted, "/a~", "1"), 1);
 }
 
 /* The scan comes to /app/a before it knows how many keys are missing. */
@@ -343,7 +343,7 @@ int main(int argc, char **argv)
 	    FROM_SERVERS(a_kill_comes_before_the_save),
 	    FROM_SERVERS(a_full_disk_stops_nothing),
 	    FROM_SERVERS(edits_locks_and_equal_values_cost_no_read),
-	    FROM_SERVERS(a_delete_that_is_watched_saves_nothing),
+	    FROM_SERVERS(the_route_watches_it),
 	    FROM_SERVERS(the_route_is_paused),
 	    FROM(consul, it_returns_while_the_route_resumes),
 	    FROM(zookeeper, it_returns_while_the_route_resumes),

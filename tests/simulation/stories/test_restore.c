@@ -257,7 +257,7 @@ static void a_change_that_no_watch_reports_is_copied(void **state KV_UNUSED)
 	put(east, "/app/b", "default");
 	beat(40);
 	AWAIT(has(west, "/app/b", "default") && has(west, "/app/new", NULL));
-	assert_int_equal(count_keys(disk, "", "newer"), 2);
+	assert_int_equal(count_keys(deleted, "", "newer"), 2);
 }
 
 /* Their rows have the index of the listing that lacked them. */
@@ -294,7 +294,7 @@ static void a_revived_job_makes_the_route_save(void **state KV_UNUSED)
 	restore(backup);
 	put(east, "/app/job1", "next");
 	AWAIT(has(west, "/app/job1", "next"));
-	assert_int_equal(count_keys(disk, "/job1", "lost"), 1);
+	assert_int_equal(count_keys(deleted, "/job1", "lost"), 1);
 }
 
 /* The backup's indexes are higher than those of the wiped store. */
@@ -312,27 +312,7 @@ static void a_write_between_wipe_and_restore_is_saved(void **state KV_UNUSED)
 	pass_time(10 * SECONDS);
 	fake_restore_moment(east, backup, false);
 	AWAIT(has(west, "/app/a", "1"));
-	assert_int_equal(count_keys(disk, "/a", "between"), 1);
-}
-
-static void only_a_delete_in_a_gap_is_saved(void **state KV_UNUSED)
-{
-	infer_deletes(east);
-	begin_mirror(APP);
-	kill_agent(host_a);
-	erase(east, "/app/a");
-	start_agent(host_a);
-	AWAIT(has(west, "/app/a", NULL));
-	assert_int_equal(count_keys(disk, "/a", "1"), 1);
-
-	settle();
-	kill_agent(host_a);
-	put(east, "/cfg/a", "2");
-	start_agent(host_a);
-	pass_time(SECONDS);
-	erase(east, "/app/b");
-	AWAIT(has(west, "/app/b", NULL));
-	assert_int_equal(count_keys(disk, "", ""), 1);
+	assert_int_equal(count_keys(deleted, "/a", "between"), 1);
 }
 
 static void a_gap_may_end_at_the_checkpoint(void **state KV_UNUSED)
@@ -347,7 +327,7 @@ static void a_gap_may_end_at_the_checkpoint(void **state KV_UNUSED)
 	fake_restore(east, backup, false);
 	put(east, "/cfg/a", "2");
 	AWAIT(has(west, "/app/new", NULL));
-	assert_int_equal(count_keys(disk, "/new", "newer"), 1);
+	assert_int_equal(count_keys(deleted, "/new", "newer"), 1);
 }
 
 static void a_routine_save_stops_nothing(void **state KV_UNUSED)
@@ -356,10 +336,10 @@ static void a_routine_save_stops_nothing(void **state KV_UNUSED)
 	begin_mirror(APP);
 	kill_agent(host_a);
 	erase(east, "/app/a");
-	refuse(disk, FAKE_WRITES, "", KV_BROKEN);
+	refuse(deleted, FAKE_WRITES, "", KV_BROKEN);
 	start_agent(host_a);
 	AWAIT(has(west, "/app/a", NULL));
-	assert_true(refusals(disk) > 0);
+	assert_true(refusals(deleted) > 0);
 	settle();
 	run(host_a, "status --json", 0, "\"fine\"");
 }
@@ -377,10 +357,10 @@ static void quarantined_keys_hold_no_delete(void **state KV_UNUSED)
 	erase(east, "/app/big1");
 	erase(east, "/app/big2");
 	erase(east, "/app/a");
-	refuse(disk, FAKE_WRITES, "", KV_BROKEN);
+	refuse(deleted, FAKE_WRITES, "", KV_BROKEN);
 	start_agent(host_a);
 	AWAIT(has(west, "/app/a", NULL));
-	assert_true(refusals(disk) > 0);
+	assert_true(refusals(deleted) > 0);
 	settle();
 	run(host_a, "status --json", 0, "\"fine\"");
 }
@@ -536,7 +516,6 @@ int main(int argc, char **argv)
 	    STORY(held_keys_return_with_their_old_indexes),
 	    STORY(a_revived_job_makes_the_route_save),
 	    STORY(a_write_between_wipe_and_restore_is_saved),
-	    STORY(only_a_delete_in_a_gap_is_saved),
 	    STORY(a_gap_may_end_at_the_checkpoint),
 	    STORY(a_routine_save_stops_nothing),
 	    STORY(quarantined_keys_hold_no_delete),

@@ -2,6 +2,7 @@
  * processes. A state file is a database in memory while it is open, and its
  * bytes otherwise. */
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -187,11 +188,14 @@ int __wrap_saved_files_room(const char *state KV_UNUSED, uint64_t *bytes,
 WRAPPED(int, deleted_log_append, struct deleted_log *log,
 	struct deleted_append *a, struct kv_err *err);
 int __wrap_deleted_log_append(struct deleted_log *log KV_UNUSED,
-			      struct deleted_append *a,
-			      struct kv_err *err KV_UNUSED)
+			      struct deleted_append *a, struct kv_err *err)
 {
 	struct fake_world *w = &site_current()->machine->site->worlds[SITE_LOG];
 
+	if (w->screen != NULL &&
+	    w->screen(w, FAKE_WRITES, a->values[0].key) != KV_OK) {
+		return kv_fail(err, KV_BROKEN, "the log cannot be written");
+	}
 	for (size_t i = 0; i < a->n; i++) {
 		const struct deleted_value *v = &a->values[i];
 		char *name = kv_asprintf("%.*s~%" PRIu64, (int)v->key.n,

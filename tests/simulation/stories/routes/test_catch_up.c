@@ -84,9 +84,8 @@ static void expect_hold(void)
 /* The name of a routine file has a date, but no time. */
 static void expect_routine_saves(void)
 {
-	assert_true(count_keys(disk, "-replaced.sqlite/old", "1") >
-		    OLD_KEYS / 2);
-	assert_int_equal(count_keys(disk, "Z-replaced", ""), 0);
+	assert_true(count_keys(deleted, "/old", "1") > OLD_KEYS / 2);
+	assert_int_equal(count_keys(disk, "", ""), 0);
 }
 
 /* ---- it recovers without a person ---- */

@@ -73,7 +73,7 @@ static void an_equal_open_put_does_not_supersede_a_value(void **state KV_UNUSED)
 	put(east, "/cfg/k", "newer");
 	run(host_a, "ctl resume cfg", 0, "");
 	AWAIT(has(west, "/app/k", "newer"));
-	assert_int_equal(count_keys(disk, "/k", "same"), 1);
+	assert_int_equal(count_keys(deleted, "/k", "same"), 1);
 	run(host_a, "ctl resume app", 0, "");
 	AWAIT(has(west, "/app/k", "same"));
 }
@@ -92,7 +92,7 @@ static void a_repeated_delete_saves_an_equal_value(void **state KV_UNUSED)
 
 	run(host_a, "ctl resume cfg", 0, "");
 	AWAIT(has(west, "/app/k", NULL));
-	assert_int_equal(count_keys(disk, "/k", "same"), 1);
+	assert_int_equal(count_keys(deleted, "/k", "same"), 1);
 	run(host_a, "ctl resume app", 0, "");
 	AWAIT(has(west, "/app/k", "same"));
 }
