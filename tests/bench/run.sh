@@ -84,6 +84,8 @@
 #   rounds   the time between rounds, and their cost, for ROUND_KEYS
 #            (1000 100000 1000000) keys (rounds.sh)
 #   roundcost  idle traffic and lag beside BASELINE, with 1 and 200 routes
+#   deletes  following the delete of DELETED_KEYS (100000) keys of DELETED_SIZE (256)
+#            bytes beside BASELINE, near and at 100 ms; and `undelete` (deletes.sh)
 #   servers  processor time and memory of the servers in SERVERS_KINDS (etcd zk
 #            consul), and another client's latency, with SERVERS_KEYS (100000) keys
 #            and phases of SERVERS_SECONDS (10); prints the manual's table (servers.sh)
@@ -760,6 +762,8 @@ part_consulstream() {
 . "$ROOT/tests/bench/traffic.sh"
 # shellcheck source=tests/bench/rounds.sh
 . "$ROOT/tests/bench/rounds.sh"
+# shellcheck source=tests/bench/deletes.sh
+. "$ROOT/tests/bench/deletes.sh"
 # shellcheck source=tests/bench/servers.sh
 . "$ROOT/tests/bench/servers.sh"
 # shellcheck source=tests/bench/others.sh
