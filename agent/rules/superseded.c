@@ -34,10 +34,9 @@ static bool is_plain_copy(struct superseded_route route,
 
 /* Does a put create the key of this row again? */
 static bool recreates(struct superseded_route route,
-		      const struct state_row *row, uint64_t created,
-		      bool has_lease)
+		      const struct state_row *row, uint64_t created)
 {
-	if (route.has_no_history || has_lease || row->leased) {
+	if (route.has_no_history || row->leased) {
 		return false;
 	}
 	return is_kept(route, row) || created > row->source_index;
@@ -51,7 +50,7 @@ bool superseded_by_change(struct superseded_route route,
 		return false;
 	}
 	return change.is_delete || change.repeats_value ||
-	       !recreates(route, row, change.created, change.has_lease);
+	       !recreates(route, row, change.created);
 }
 
 /* The row that describes the target's value. An open put that has arrived there
@@ -84,8 +83,7 @@ static bool is_recreated(struct superseded_route route,
 	struct state_row row = row_of_copy(in);
 
 	return in->source.present && row.kind != STATE_ROW_NONE &&
-	       recreates(route, &row, in->source_created,
-			 in->source.leased || in->source.other_lease);
+	       recreates(route, &row, in->source_created);
 }
 
 bool superseded_ends_copy(struct superseded_route route,
@@ -97,7 +95,8 @@ bool superseded_ends_copy(struct superseded_route route,
 		return false;
 	}
 	if (out->verdict == RECONCILE_DELETE) {
-		return in->obstacle != OBSTACLE_SKIPPED;
+		return in->obstacle != OBSTACLE_SKIPPED ||
+		       in->source_created > row_of_copy(in).source_index;
 	}
 	return out->verdict == RECONCILE_PUT && is_recreated(route, in);
 }

@@ -6,7 +6,8 @@
  *
  * A key that was created again does not supersede its old copy either: it may
  * have been deleted by mistake, and the new value may be an application's
- * default. Leased keys and files come and go all the time, and are exempt.
+ * default. Copies of leased keys and of files come and go all the time, and
+ * are exempt.
  *
  * These functions are pure.
  */
@@ -32,8 +33,7 @@ struct superseded_route {
 struct superseded_change {
 	bool is_delete;
 	/* The rest is for a put. */
-	uint64_t created; /* as reconcile_in.source_created */
-	bool has_lease;
+	uint64_t created;   /* as reconcile_in.source_created */
 	bool repeats_value; /* it has the row's hash */
 };
 

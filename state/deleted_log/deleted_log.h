@@ -98,9 +98,10 @@ int deleted_log_common_kept(struct deleted_log *log,
 /* The value is valid during the call. Any result but KV_OK ends the read. */
 typedef int deleted_visit(void *ctx, const struct deleted_value *v,
 			  bool is_of_reverse, struct kv_err *err);
-/* Visits the values of the query in the order in which they were appended. */
+/* Visits the query's values that have this `is_deleted`, in the order in which
+ * they were appended. */
 int deleted_log_read(struct deleted_log *log, const struct deleted_query *q,
-		     deleted_visit *visit, void *ctx,
+		     bool is_deleted, deleted_visit *visit, void *ctx,
 		     struct kv_err *err) KV_MUSTCHECK;
 
 #endif /* KV_STATE_DELETED_LOG_H */

@@ -17,33 +17,29 @@
 
 /* With auto_vacuum, the pages of dropped values are overwritten or cut off, so
  * the file shrinks, and keeps no secret beyond its time. */
-static const char schema[] = "PRAGMA page_size = " DIGITS_OF(
-    LOG_PAGE_BYTES) ";"
-		    "PRAGMA auto_vacuum = FULL;"
-		    "PRAGMA journal_mode = WAL;"
-		    "BEGIN IMMEDIATE;"
-		    "CREATE TABLE IF NOT EXISTS route("
-		    " id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE,"
-		    " keep_ms INTEGER NOT NULL, serial INTEGER NOT NULL,"
-		    " lacks_until_ms INTEGER NOT NULL);"
-		    "CREATE TABLE IF NOT EXISTS value("
-		    " id INTEGER PRIMARY KEY, route INTEGER NOT NULL,"
-		    " time_ms INTEGER NOT NULL, is_deleted INTEGER NOT NULL,"
-		    " kept INTEGER NOT NULL, lease INTEGER, ttl_s INTEGER,"
-		    " key BLOB NOT NULL, attrs BLOB NOT NULL, value BLOB NOT "
-		    "NULL);"
-		    "CREATE INDEX IF NOT EXISTS value_by_time ON value(route, "
-		    "time_ms);"
-		    "CREATE TRIGGER IF NOT EXISTS value_dropped AFTER DELETE "
-		    "ON value BEGIN"
-		    " UPDATE route SET lacks_until_ms = old.time_ms"
-		    " WHERE id = old.route AND lacks_until_ms < old.time_ms; "
-		    "END;"
-		    "PRAGMA application_id = " DIGITS_OF(
-			APPLICATION_ID) ";"
-					"PRAGMA user_version = " DIGITS_OF(
-					    VERSION) ";"
-						     "COMMIT";
+/* clang-format off */
+static const char schema[] =
+    "PRAGMA page_size = " DIGITS_OF(LOG_PAGE_BYTES) ";"
+    "PRAGMA auto_vacuum = FULL;"
+    "PRAGMA journal_mode = WAL;"
+    "BEGIN IMMEDIATE;"
+    "CREATE TABLE IF NOT EXISTS route("
+    " id INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE,"
+    " keep_ms INTEGER NOT NULL, serial INTEGER NOT NULL,"
+    " lacks_until_ms INTEGER NOT NULL);"
+    "CREATE TABLE IF NOT EXISTS value("
+    " id INTEGER PRIMARY KEY, route INTEGER NOT NULL,"
+    " time_ms INTEGER NOT NULL, is_deleted INTEGER NOT NULL,"
+    " kept INTEGER NOT NULL, lease INTEGER, ttl_s INTEGER,"
+    " key BLOB NOT NULL, attrs BLOB NOT NULL, value BLOB NOT NULL);"
+    "CREATE INDEX IF NOT EXISTS value_by_time ON value(route, time_ms);"
+    "CREATE TRIGGER IF NOT EXISTS value_dropped AFTER DELETE ON value BEGIN"
+    " UPDATE route SET lacks_until_ms = old.time_ms"
+    " WHERE id = old.route AND lacks_until_ms < old.time_ms; END;"
+    "PRAGMA application_id = " DIGITS_OF(APPLICATION_ID) ";"
+    "PRAGMA user_version = " DIGITS_OF(VERSION) ";"
+    "COMMIT";
+/* clang-format on */
 
 /* ---- statements ---- */
 

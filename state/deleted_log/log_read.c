@@ -177,7 +177,8 @@ static struct deleted_value value_at(sqlite3_stmt *s)
 
 /* Only the IDs are sorted, so that no temporary file gets the values. */
 int deleted_log_read(struct deleted_log *log, const struct deleted_query *q,
-		     deleted_visit *visit, void *ctx, struct kv_err *err)
+		     bool is_deleted, deleted_visit *visit, void *ctx,
+		     struct kv_err *err)
 {
 	sqlite3_stmt *s = NULL;
 	int status = log_file_open(log, false, err);
@@ -191,11 +192,13 @@ int deleted_log_read(struct deleted_log *log, const struct deleted_query *q,
 	    "SELECT route IS (SELECT id FROM route WHERE name = ?2),"
 	    " key, value, attrs, kept, is_deleted, lease, ttl_s"
 	    " FROM value WHERE id IN (SELECT id FROM value"
-	    " WHERE" OF_ROUTES ") AND" IN_TREE " ORDER BY id",
+	    " WHERE" OF_ROUTES ") AND is_deleted = ?7 AND" IN_TREE
+	    " ORDER BY id",
 	    q, &s);
 	if (rc != SQLITE_OK) {
 		return log_file_check(log, rc, err);
 	}
+	log_sql_uint(s, 7, is_deleted ? 1 : 0);
 	while (status == KV_OK && sqlite3_step(s) == SQLITE_ROW) {
 		struct deleted_value v = value_at(s);
 

@@ -85,42 +85,44 @@ rounds_start_agent() {
 }
 
 rounds_lag() {
-	measure rounds-lag n lag "$SOURCE" "$TARGET" "/$1-0" "/$1-0" --keys 200
-	field p50 "$LINE" >"$T/$1.p50"
+	local ours theirs
+
+	measure rounds-lag n lag "$SOURCE" "$TARGET" "/$1-0" "/${1}b-0" --keys 200
+	ours=$(field a_p50 "$LINE") theirs=$(field b_p50 "$LINE")
+	row "  lag, us, p50" "$ours" "$theirs" "$(calc "$ours / $theirs")" '<= 1.5' "$ours <= 1.5 * $theirs"
 }
 
-# The agents run side by side. Each route has 1,000 keys.
+# The agents run side by side. Each route has 1,000 keys. Their names are short,
+# because kvbench takes directories of up to 8 bytes.
 part_roundcost() {
-	local name names=() routes delay ours theirs
-	local -A before cpu
+	local name names=() titles=() routes delay i
+	local -A bytes cpu
 
 	[ -n "$BASELINE" ] || fail "roundcost needs BASELINE"
 	rounds_start_servers
 	for routes in 1 200; do
 		for delay in 0 50; do
-			name=$routes-routes-$((2 * delay))ms
+			name=a${#titles[@]}
 			rounds_start_agent "$name" "$KVMIRROR" "$routes" "$delay"
-			rounds_start_agent "$name-old" "$BASELINE" "$routes" "$delay"
-			names+=("$name")
+			rounds_start_agent "${name}b" "$BASELINE" "$routes" "$delay"
+			names+=("$name" "${name}b")
+			titles+=("routes: $routes, at $((2 * delay)) ms")
 		done
 	done
-	for name in "${names[@]}" "${names[@]/%/-old}"; do
-		before[$name]=$(rounds_bytes "$name") cpu[$name]=$(ticks "$name")
+	for name in "${names[@]}"; do
+		bytes[$name]=$(rounds_bytes "$name") cpu[$name]=$(ticks "$name")
 	done
 	sleep "$ROUND_IDLE_SECONDS"
-	for name in "${names[@]}" "${names[@]/%/-old}"; do
-		before[$name]=$(calc "($(rounds_bytes "$name") - ${before[$name]}) / $ROUND_IDLE_SECONDS / 1000")
+	for name in "${names[@]}"; do
+		bytes[$name]=$(calc "($(rounds_bytes "$name") - ${bytes[$name]}) / $ROUND_IDLE_SECONDS / 1000")
 		cpu[$name]=$(calc "($(ticks "$name") - ${cpu[$name]}) / $ROUND_IDLE_SECONDS")
 	done
-	for name in "${names[@]}"; do
-		row "$name, idle, kB/s" "${before[$name]}" "${before[$name-old]}" '' '' ''
-		row "  % of a CPU" "${cpu[$name]}" "${cpu[$name-old]}" '' '' ''
-		rounds_lag "$name"
-		rounds_lag "$name-old"
-		ours=$(cat "$T/$name.p50") theirs=$(cat "$T/$name-old.p50")
-		row "  lag, us, p50" "$ours" "$theirs" "$(calc "$ours / $theirs")" '<= 1.5' "$ours <= 1.5 * $theirs"
+	for i in "${!titles[@]}"; do
+		row "${titles[i]}, idle, kB/s" "${bytes[a$i]}" "${bytes[a${i}b]}" '' '' ''
+		row "  % of a CPU" "${cpu[a$i]}" "${cpu[a${i}b]}" '' '' ''
+		rounds_lag "a$i"
 	done
-	for name in "${names[@]}" "${names[@]/%/-old}"; do
+	for name in "${names[@]}"; do
 		proc_stop "$name" || fail "kvmirror ended with $?"
 	done
 	rounds_stop_servers

@@ -9,6 +9,7 @@
 #include "agent/context/text/command_text.h"
 #include "agent/context/text/escape.h"
 #include "agent/rules/advice/store_label.h"
+#include "agent/rules/filter.h"
 #include "conf/suggest.h"
 #include "state/saved_files.h"
 #include "store/base/text/shell_word.h"
@@ -113,8 +114,10 @@ static void print_json(const struct undelete *u, struct out *o)
 				  u->replaced != NULL ? json_incref(u->replaced)
 						      : json_null());
 	(void)json_object_set(object, "not_kept", u->not_kept);
+	(void)json_object_set(object, "only_copied", u->only_copied);
 	json_add_bool(object, "complete",
-		      !has_lost_values(u) && u->pending == NULL);
+		      !has_lost_values(u) && u->pending == NULL &&
+			  json_array_size(u->only_copied) == 0);
 	json_add_uint(object, "lacks_until_ms",
 		      has_lost_values(u) ? u->lacks_until_ms : 0);
 	out_json(o, object);
@@ -226,6 +229,56 @@ static void name_unkept_keys(const struct undelete *u)
 	arena_free(&arena);
 }
 
+static void print_copy_back(const struct undelete *u)
+{
+	char *other = command_uri(u->is_target_primary ? u->source : u->target);
+	char *top = glob_of_bytes(slice_str(u->tree));
+	char *below = kv_asprintf("%s/**", top);
+	char *words[] = {command_word(other), command_word(u->primary),
+			 command_word(below), command_word(top)};
+	bool is_root = u->tree[0] == '\0';
+
+	(void)fprintf(stderr,
+		      "    kvmirror sync %s %s --stateless --delete never "
+		      "--conflict target-wins%s --include %s%s%s\n",
+		      words[0], words[1], u->escapes ? " --escape percent" : "",
+		      words[2], is_root ? "" : " --include ",
+		      is_root ? "" : words[3]);
+	for (size_t i = 0; i < KV_COUNT(words); i++) {
+		kv_free(words[i]);
+	}
+	kv_free(other);
+	kv_free(top);
+	kv_free(below);
+}
+
+static int name_only_copied_keys(const struct undelete *u, int code)
+{
+	size_t n = json_array_size(u->only_copied);
+	char keys[SUMMARY_MAX], key[SLICE_PRINT_MAX];
+	struct arena arena = {0};
+
+	code = cli_complain(
+	    code,
+	    "undelete: the primary still lacks %s, such as %s. The log does "
+	    "not "
+	    "have %s, because the other store still does. %s",
+	    summary_count(keys, sizeof keys, n, "key", "keys"),
+	    slice_print(
+		json_get_key(json_array_get(u->only_copied, 0), "key", &arena),
+		key, sizeof key),
+	    plural(n, "it", "them"),
+	    u->never_deletes
+		? "This copies back all that the tree lacks, whenever it was "
+		  "deleted:"
+		: "Let the route run, and then repeat this command");
+	if (u->never_deletes) {
+		print_copy_back(u);
+	}
+	arena_free(&arena);
+	return code;
+}
+
 /* Says which deleted keys may still be missing. Returns the exit code, which
  * was `code` so far. */
 static int warn_of_missing(const struct undelete *u, int code)
@@ -251,6 +304,9 @@ static int warn_of_missing(const struct undelete *u, int code)
 		    "keys may still be missing: %s. The other store still has "
 		    "those keys; see kvmirror status%s",
 		    u->pending, suggest_options());
+	}
+	if (json_array_size(u->only_copied) > 0) {
+		code = name_only_copied_keys(u, worse);
 	}
 	if (u->nameless > 0) {
 		code = cli_complain(
@@ -353,6 +409,7 @@ static void clear(struct undelete *u)
 	deleted_log_free(u->log);
 	key_table_clear(&u->keys);
 	json_decref(u->not_kept);
+	json_decref(u->only_copied);
 	json_decref(u->differing);
 	json_decref(u->not_copied);
 	json_decref(u->replaced);
@@ -363,7 +420,8 @@ int cmd_undelete(const struct cli *cli, struct cli_args *args)
 	struct undelete u = {.cli = cli,
 			     .args = args,
 			     .differing = json_array(),
-			     .not_kept = json_array()};
+			     .not_kept = json_array(),
+			     .only_copied = json_array()};
 	struct kv_err err = {0};
 	struct out o;
 	int code;

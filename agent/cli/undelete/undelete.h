@@ -1,7 +1,8 @@
 /* undelete.h: what the files of `kvmirror undelete` share.
  *
  *   undelete_place.c   finds the route, lets it catch up, and finds the primary
- *   undelete_file.c    the log --> a file with the first value of each key
+ *   undelete_file.c    the log --> a file with one value of each key
+ *   undelete_lack.c    which deleted keys the log may lack
  *   undelete_copy.c    that file --> the primary, as `sync` brings a saved file
  *                      back, so the same rules apply to ACLs and leases
  *   cmd_undelete.c     the order of these, and the result */
@@ -11,6 +12,7 @@
 #include "agent/cli/cli.h"
 #include "agent/cli/out.h"
 #include "agent/context/key_table.h"
+#include "agent/report/report.h"
 #include "agent/rules/mapping.h"
 #include "state/deleted_log/deleted_log.h"
 
@@ -23,7 +25,9 @@ struct undelete {
 	/* ---- the place */
 	char *state_path;
 	char *route, *reverse; /* its names in the log */
+	const char *copying;   /* the one that runs now, or NULL */
 	char *source, *target;
+	bool escapes;
 	char *primary; /* the URI to write to */
 	bool is_target_primary;
 	/* From the other store's names to the primary's. */
@@ -41,6 +45,10 @@ struct undelete {
 	/* ---- what the log lacks */
 	uint64_t lacks_until_ms; /* see deleted_log_lacks_until() */
 	json_t *not_kept; /* objects with `key`, from the list of deletes */
+	/* Likewise: keys that the primary lacks, and whose copies still exist.
+	 */
+	json_t *only_copied;
+	bool never_deletes;
 
 	/* ---- the copy */
 	bool has_copied; /* or has planned that */
@@ -50,6 +58,9 @@ struct undelete {
 	json_t *replaced;   /* see report_replaced(); or NULL */
 };
 
+/* NULL: the state file has no such route. */
+const struct state_summary *undelete_saved_route(const struct report_file *f,
+						 const char *name);
 int undelete_find_place(struct undelete *u, struct kv_err *err) KV_MUSTCHECK;
 /* Creates u->file only if the log has a value for it. */
 int undelete_write_file(struct undelete *u, struct kv_err *err) KV_MUSTCHECK;

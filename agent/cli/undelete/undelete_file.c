@@ -1,5 +1,6 @@
-/* undelete_file.c: writes the first value that the log has of each key to a
- * saved file, under the name that the key has at the primary. */
+/* undelete_file.c: writes one value of each key from the log to a saved file,
+ * under the name that the key has at the primary. That is the first value that
+ * was deleted or, if none was, the first that was replaced. */
 #include "agent/cli/undelete/undelete.h"
 #include "agent/process/loop.h"
 #include "agent/write/replaced/saving.h"
@@ -96,7 +97,10 @@ static int fill_file(struct export *e, const struct deleted_query *q,
 		return status;
 	}
 	e->pairs = kv_calloc(SAVING_KEYS, sizeof *e->pairs);
-	status = deleted_log_read(u->log, q, take_value, e, err);
+	status = deleted_log_read(u->log, q, true, take_value, e, err);
+	if (status == KV_OK) {
+		status = deleted_log_read(u->log, q, false, take_value, e, err);
+	}
 	if (status == KV_OK) {
 		status = flush(e, err);
 	}

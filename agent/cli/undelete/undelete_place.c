@@ -1,5 +1,6 @@
 /* undelete_place.c: finds the route of `undelete`, its log and its primary. */
 #include "agent/cli/admin_client.h"
+#include "agent/cli/edits/route_ends.h"
 #include "agent/cli/status/catch_up.h"
 #include "agent/cli/undelete/undelete.h"
 #include "agent/context/text/scheme.h"
@@ -8,7 +9,7 @@
 #include "agent/route/identity/fingerprint.h"
 #include "agent/write/replaced/bring_back.h"
 #include "conf/suggest.h"
-#include "state/lists.h"
+#include "store/internal/nesting.h"
 
 #define BACK "-back"
 
@@ -37,9 +38,8 @@ static int find_state(struct undelete *u, const struct conf *conf,
 
 /* ---- the route ---- */
 
-/* These two may return NULL. */
-static const struct state_summary *find_saved(const struct report_file *f,
-					      const char *name)
+const struct state_summary *undelete_saved_route(const struct report_file *f,
+						 const char *name)
 {
 	for (size_t i = 0; i < f->n; i++) {
 		if (strcmp(f->routes[i].name, name) == 0) {
@@ -49,6 +49,7 @@ static const struct state_summary *find_saved(const struct report_file *f,
 	return NULL;
 }
 
+/* NULL: the route has never switched. */
 static const struct state_cut *find_cut(const struct report_file *f,
 					const char *name)
 {
@@ -79,43 +80,99 @@ static void name_route(struct undelete *u, const struct report_file *f)
 	}
 }
 
-/* The state file has the URIs without their logins. */
-static int take_saved_stores(struct undelete *u, const struct report_file *f,
-			     struct kv_err *err)
+/* The `stores` text of the route's fingerprint, or NULL. */
+static const char *saved_stores(const struct undelete *u,
+				const struct report_file *f)
 {
-	const struct state_summary *saved = find_saved(f, u->route);
+	const struct state_summary *saved = undelete_saved_route(f, u->route);
 	const struct state_cut *cut = find_cut(f, u->route);
-	const char *stores = cut != NULL ? cut->stores : NULL;
-	struct no_route known = {.wanted = u->route};
 
 	if (saved != NULL) {
-		stores = saved->stores;
+		return saved->stores;
 	}
-	if (stores != NULL) {
-		u->source = fingerprint_uri(stores, "source");
-		u->target = fingerprint_uri(stores, "target");
-	}
-	if (u->source != NULL && u->target != NULL) {
-		return KV_OK;
-	}
+	return cut != NULL ? cut->stores : NULL;
+}
+
+static int fail_without_route(const struct undelete *u,
+			      const struct report_file *f, struct kv_err *err)
+{
+	struct no_route known = {.wanted = u->route};
+
 	for (size_t i = 0; i < f->n; i++) {
 		no_route_add(&known, f->routes[i].name);
 	}
 	return no_route_fail(&known, err);
 }
 
-static void choose_primary(struct undelete *u, const struct conf_route *route,
-			   const struct state_cut *cut)
+/* The state file has the URIs without their logins. */
+static int take_saved_stores(struct undelete *u, const struct report_file *f,
+			     struct kv_err *err)
+{
+	const char *stores = saved_stores(u, f);
+
+	if (stores != NULL) {
+		u->source = fingerprint_uri(stores, "source");
+		u->target = fingerprint_uri(stores, "target");
+		u->escapes = fingerprint_escapes(stores);
+	}
+	return u->source != NULL && u->target != NULL
+		   ? KV_OK
+		   : fail_without_route(u, f, err);
+}
+
+static bool is_same_tree(const struct undelete *u, const struct store *saved,
+			 const char *uri)
+{
+	struct store *named = NULL;
+	bool is_same =
+	    saved != NULL &&
+	    store_name(u->cli->registry, uri, &named, NULL) == KV_OK &&
+	    store_same_tree(saved, named);
+
+	store_forget(named);
+	return is_same;
+}
+
+/* Otherwise the values would go to a store that never had them. */
+static int check_stores(const struct undelete *u, const struct report_file *f,
+			struct kv_err *err)
+{
+	const char *stores = saved_stores(u, f);
+	struct route_ends saved = {};
+	char *source, *target;
+	int status = KV_OK;
+
+	if (stores == NULL || stores[0] == '\0') {
+		return KV_OK;
+	}
+	route_ends_of_ledger(&saved, u->cli->registry, stores, "");
+	if (!is_same_tree(u, saved.source, u->source) ||
+	    !is_same_tree(u, saved.target, u->target)) {
+		source = fingerprint_uri(stores, "source");
+		target = fingerprint_uri(stores, "target");
+		status =
+		    kv_fail(err, KV_BAD_ARGUMENT,
+			    "%s is the state of a route from %s to %s; name "
+			    "those stores, in that order. If one has a new "
+			    "address, run the route with it first",
+			    u->state_path, source, target);
+		kv_free(source);
+		kv_free(target);
+	}
+	route_ends_free(&saved);
+	return status;
+}
+
+static void choose_primary(struct undelete *u, const struct state_cut *cut)
 {
 	struct bring_back stores = {.source = u->source, .target = u->target};
-	bool escapes = route != NULL && route->escape == CONF_ESCAPE_PERCENT;
 
 	u->is_target_primary = cut != NULL && cut->cut_ms != 0 && !cut->back;
 	u->primary = bring_back_uri(&stores, u->is_target_primary
 						 ? BRING_BACK_TO_TARGET
 						 : BRING_BACK_TO_SOURCE);
 	u->mapping = mapping_choose(
-	    escapes,
+	    u->escapes,
 	    scheme_is_zookeeper(u->is_target_primary ? u->source : u->target),
 	    scheme_is_zookeeper(u->primary));
 }
@@ -130,21 +187,83 @@ static int find_stores(struct undelete *u, const struct conf *conf,
 	if (has_uris(u)) {
 		u->source = kv_strdup(u->args->args[0]);
 		u->target = kv_strdup(u->args->args[1]);
+		u->escapes = saved_stores(u, f) != NULL &&
+			     fingerprint_escapes(saved_stores(u, f));
 	} else if (route != NULL) {
 		u->source = kv_strdup(route->source);
 		u->target = kv_strdup(route->target);
+		u->escapes = route->escape == CONF_ESCAPE_PERCENT;
 	} else if (conf != NULL) {
 		status = no_route_in_conf(conf, u->route, err);
 	} else {
 		status = take_saved_stores(u, f, err);
 	}
 	if (status == KV_OK) {
-		choose_primary(u, route, find_cut(f, u->route));
+		choose_primary(u, find_cut(f, u->route));
+		status = check_stores(u, f, err);
 	}
 	return status;
 }
 
-/* ---- what the log may lack ---- */
+/* ---- the switches of other routes ---- */
+
+/* Do applications no longer use a part of the tree at this store? */
+static bool has_left_tree(const struct undelete *u, const struct store *ours,
+			  const struct store *old)
+{
+	size_t n = 0;
+	char *inner, *tree;
+	bool has_left;
+
+	if (old == NULL || !store_overlap(ours, old)) {
+		return false;
+	}
+	if (store_contains(old, ours)) {
+		return true;
+	}
+	inner = store_inner_tree(ours, old, &n);
+	tree = kv_asprintf("%s/", u->tree);
+	has_left =
+	    inner != NULL && slice_starts(slice_str(tree), slice_of(inner, n));
+	kv_free(inner);
+	kv_free(tree);
+	return has_left;
+}
+
+/* A backup or a nested route may still read the old store of a switch. */
+static int check_switches(const struct undelete *u, const struct report_file *f,
+			  struct kv_err *err)
+{
+	struct store *ours = NULL;
+	int status = store_name(u->cli->registry, u->primary, &ours, err);
+
+	for (size_t i = 0; status == KV_OK && i < f->n_cuts; i++) {
+		const struct state_cut *cut = &f->cuts[i];
+		struct route_ends ends = {};
+
+		if (cut->cut_ms == 0 || cut->stores == NULL ||
+		    state_cut_is_former(cut) ||
+		    strcmp(cut->name, u->route) == 0) {
+			continue;
+		}
+		route_ends_of_ledger(&ends, u->cli->registry, cut->stores, "");
+		if (has_left_tree(u, ours,
+				  cut->back ? ends.target : ends.source)) {
+			status = kv_fail(err, KV_BAD_ARGUMENT,
+					 "route '%s' has switched this tree to "
+					 "another store, "
+					 "so the keys would not reach your "
+					 "applications; run "
+					 "the command for '%s' instead of '%s'",
+					 cut->name, cut->name, u->route);
+		}
+		route_ends_free(&ends);
+	}
+	store_forget(ours);
+	return status;
+}
+
+/* ---- deletes that are under way ---- */
 
 /* The route that copies the primary's deletes now, or NULL. */
 static const char *copying_route(const struct undelete *u,
@@ -161,90 +280,20 @@ static const char *copying_route(const struct undelete *u,
 /* A delete reaches the log only when the route copies it. */
 static void await_deletes(struct undelete *u, const struct report_file *f)
 {
-	const char *name = copying_route(u, f);
+	const char *name = u->copying = copying_route(u, f);
 	const struct state_summary *saved;
 	struct kv_err err = {0};
 
 	if (name == NULL) {
 		return;
 	}
-	saved = find_saved(f, name);
+	saved = undelete_saved_route(f, name);
 	if (f->in_use && catch_up_await(u->cli, u->state_path, name,
 					u->args->timeout_ms, &err) != KV_OK) {
 		u->pending = kv_strdup(err.text);
 	} else if (!f->in_use && saved != NULL && saved->held > 0) {
 		u->pending = kv_strdup("deletes are held");
 	}
-}
-
-static bool is_in_tree(const struct undelete *u, struct slice key)
-{
-	struct slice tree = slice_str(u->tree);
-
-	return slice_starts(key, tree) &&
-	       (key.n == tree.n || key.p[tree.n] == '/');
-}
-
-/* The state file lists the latest deletes, also those of young and leased keys.
- * It has the target's names, so only keys without an escape are looked up. */
-static int note_unkept_keys(struct undelete *u, struct report_file *f,
-			    int64_t route, struct kv_err *err)
-{
-	struct state_deleted *deletes = NULL;
-	size_t n = 0;
-	int status =
-	    state_deleted_all(f->state, route, &f->arena, &deletes, &n, err);
-
-	for (size_t i = 0; status == KV_OK && i < n; i++) {
-		struct slice key = deletes[i].key;
-		json_t *entry;
-
-		if (deletes[i].wall_ms < u->since_ms || !is_in_tree(u, key) ||
-		    !mapping_keeps(key) || key_table_has(&u->keys, key)) {
-			continue;
-		}
-		(void)key_table_add(&u->keys, key);
-		entry = json_object();
-		json_add_key(entry, "key", key);
-		(void)json_array_append_new(u->not_kept, entry);
-	}
-	return status;
-}
-
-static int note_lack(struct undelete *u, struct report_file *f,
-		     const char *name, struct kv_err *err)
-{
-	const struct state_summary *saved = find_saved(f, name);
-	struct state_logged last = {};
-	uint64_t ms = 0;
-	int status;
-
-	if (saved != NULL) {
-		last = saved->checkpoint.replaced.logged;
-	}
-	status = deleted_log_lacks_until(u->log, name, last, &ms, err);
-	u->lacks_until_ms = KV_MAX(u->lacks_until_ms, ms);
-	if (status == KV_OK && saved != NULL) {
-		status = note_unkept_keys(u, f, saved->route, err);
-	}
-	return status;
-}
-
-/* Reads the state file again, because the route has moved on. */
-int undelete_find_lack(struct undelete *u, struct kv_err *err)
-{
-	struct report_file f;
-	int status = report_file_open(&f, u->cli->registry, u->state_path, err);
-
-	if (status != KV_OK) {
-		return status;
-	}
-	status = note_lack(u, &f, u->route, err);
-	if (status == KV_OK && u->reverse != NULL) {
-		status = note_lack(u, &f, u->reverse, err);
-	}
-	report_file_close(&f);
-	return status;
 }
 
 static int find_route(struct undelete *u, const struct conf *conf,
@@ -258,6 +307,9 @@ static int find_route(struct undelete *u, const struct conf *conf,
 	}
 	name_route(u, &f);
 	status = find_stores(u, conf, &f, err);
+	if (status == KV_OK && u->args->save == NULL) {
+		status = check_switches(u, &f, err);
+	}
 	if (status == KV_OK) {
 		await_deletes(u, &f);
 	}

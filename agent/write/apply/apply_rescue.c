@@ -142,6 +142,15 @@ static size_t weight_of(const struct saved_pair *pair)
 		   : pair->key.n + pair->value.n + pair->attrs.n;
 }
 
+/* Otherwise the source may have lost the key, and nobody expects its delete. */
+static bool is_plainly_reported(const struct route_env *env,
+				const struct batch_item *it)
+{
+	return store_capabilities(env->source)->told_deletes &&
+	       it->reported_ms != 0 && !delete_is_inferred(it->why) &&
+	       !it->may_be_lost && !history_saves_all(env);
+}
+
 void apply_rescue_start(struct apply *a)
 {
 	const struct batch *b = a->batch;
@@ -174,8 +183,7 @@ void apply_rescue_start(struct apply *a)
 			q->overrides++;
 		}
 		a->op_items[q->n] = i;
-		q->may_be_lost = q->may_be_lost || it->may_be_lost ||
-				 history_saves_all(a->env);
+		q->syncs = q->syncs || !is_plainly_reported(a->env, it);
 		pairs[q->n++] = pair;
 	}
 	a->request = REQUEST_RESCUE;

@@ -191,7 +191,6 @@ static bool needs_old_value(const struct route_env *env,
 	struct superseded_change change = {
 	    .is_delete = it->is_delete,
 	    .created = it->created,
-	    .has_lease = it->has_lease || it->content.leased,
 	    .repeats_value = kv_hash_eq(&it->hash, &it->row.hash)};
 
 	if (!state_row_is_ours(&it->row) ||
@@ -394,7 +393,10 @@ static void join_contest(struct route_env *env, struct batch_item *it)
 static bool deletes_for_log(const struct route_env *env,
 			    const struct batch_item *it)
 {
-	if (!it->is_delete || it->why == DELETE_SKIPPED || it->row.leased) {
+	bool has_only_got_lease =
+	    it->why == DELETE_SKIPPED && it->created <= it->row.source_index;
+
+	if (!it->is_delete || has_only_got_lease || it->row.leased) {
 		return false;
 	}
 	return it->last_put == NULL && !batch_item_was_young(it) &&
@@ -547,13 +549,16 @@ static void note_age(const struct route_env *env, struct batch_item *it)
 {
 	bool is_created =
 	    !state_row_is_ours(&it->row) || it->created > it->row.source_index;
+	/* Then the copy's value matters more than that put. */
+	bool follows_delete = state_row_is_ours(&it->row) &&
+			      it->last_put_created > it->row.source_index;
 
 	it->is_born = it->is_watched && is_created && !it->content.leased;
 	if (is_young(env, it)) {
 		it->created = 0;
 		it->last_put = NULL;
 	}
-	if (it->last_put != NULL && is_too_old(env, it)) {
+	if (it->last_put != NULL && (follows_delete || is_too_old(env, it))) {
 		it->last_put = NULL;
 	}
 }

@@ -52,7 +52,7 @@ struct replaced_request {
 	/* How many of them need no warning, because a later route of a shared
 	 * target has the value in its source. */
 	size_t overrides;
-	bool may_be_lost; /* so the log, too, has to wait for the disk */
+	bool syncs; /* the log, too, has to wait for the disk */
 	/* Called once, later. Unless `err` is set, the values may be destroyed.
 	 */
 	void (*done)(struct replaced_request *q);

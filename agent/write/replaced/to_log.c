@@ -184,7 +184,7 @@ void to_log_append(struct route_env *env, struct deleted_log *log,
 					    .keep_ms = conf_keep_ms(env->conf),
 					    .before = before,
 					    .now = count_append(env),
-					    .syncs = q->may_be_lost,
+					    .syncs = q->syncs,
 					    .values = j->values,
 					    .n = q->n};
 	job_submit(env->worker, &j->job, append_work, append_done);

@@ -77,10 +77,13 @@ done
 note "after a cutover, deletes at both stores come back to the primary"
 old=$(store_uri z /old) new=$(store_uri e /new)
 fill_items "$old"
-start_app moved "$old" "$new"
+start_app moved "$old" "$new" "- {name: backup, source: \"$old\", target: \"sqlite:$T/backup.db\"}"
+await_route backup
 in_store delete "$old" /item/a
 check "cutover" kvmirror cutover app -c "$CONF" --quiet 100ms
 in_store delete "$new" /item/b
+refuse "for a route that reads the old store" 2 kvmirror undelete backup /item --since 1h -c "$CONF"
+said "run the command for 'app' instead"
 check "undelete" undelete_item
 equal "the primary" $'/item/a\treal-a\n/item/b\treal-b' "$(tree_in "$new" | grep ^/item/)"
 await_route app-back
@@ -97,7 +100,9 @@ await_route app-back
 check "status" kvmirror status -c "$CONF"
 run_printed "undelete" "$(first_command)"
 equal "the primary" "$before" "$(tree_in "$new")"
+await_route app-back
 stop_cleanly moved
+check "without the agent" kvmirror undelete app / --since 1h -c "$CONF"
 
 note "a pair keeps the deletes of both stores"
 one=$(store_uri e /one) two=$(store_uri e /two)
@@ -139,6 +144,35 @@ refuse "undelete" 1 kvmirror undelete app /keep --since 1h -c "$CONF" --timeout 
 said "Brought back 1 key"
 said "may not have copied all deletes"
 stop_cleanly shared
+refuse "without the agent" 1 kvmirror undelete app /keep --since 1h -c "$CONF"
+said "still lacks 1 key, such as /keep/2"
+
+note "with delete: never, the target has the keys"
+route e /never e /never-copy
+fill_items "$SOURCE"
+check "first copy" sync_route --delete never
+source_del /item/a
+source_del /items
+check "the deletes" sync_route --delete never
+refuse "undelete" 1 kvmirror undelete "$SOURCE" "$TARGET" /item --since 1h --state "$STATE"
+run_printed "the copy" "$(grep -o 'kvmirror sync .*' "$T/check.out")"
+equal "the tree" $'/item/a\treal-a\n/item/b\treal-b' "$(tree_in "$SOURCE" | grep ^/item)"
+refuse "the URIs in the wrong order" 2 kvmirror undelete "$TARGET" "$SOURCE" /item --since 1h --state "$STATE"
+said "in that order"
+
+note "a value that was only replaced does not come back instead of the deleted one"
+route e /unused e /moved-copy
+fill_items "sqlite:$T/before.db"
+SOURCE=sqlite:$T/before.db check "first copy" sync_route
+mv before.db after.db
+SOURCE=sqlite:$T/after.db
+in_store put "$SOURCE" /item/a newer
+check "a change" sync_route
+in_store delete "$SOURCE" /item/a
+check "a delete" sync_route
+equal "the log" $'real-a\nnewer' "$(sqlite3 "$STATE-deleted.sqlite" 'SELECT value FROM value')"
+check "undelete" kvmirror undelete "$SOURCE" "$TARGET" /item --since 1h --state "$STATE"
+equal "the value" newer "$(in_store get "$SOURCE" /item/a)"
 
 note "a log that cannot be written holds up no delete, and is missed later"
 route e /broken e /broken-copy

@@ -184,7 +184,7 @@ int __wrap_saved_files_room(const char *state KV_UNUSED, uint64_t *bytes,
 	return KV_OK;
 }
 
-/* A value becomes the key KEY~INDEX of SITE_LOG. */
+/* A value becomes the key KEY~INDEX of SITE_LOG, or KEY~syncedINDEX. */
 WRAPPED(int, deleted_log_append, struct deleted_log *log,
 	struct deleted_append *a, struct kv_err *err);
 int __wrap_deleted_log_append(struct deleted_log *log KV_UNUSED,
@@ -198,8 +198,9 @@ int __wrap_deleted_log_append(struct deleted_log *log KV_UNUSED,
 	}
 	for (size_t i = 0; i < a->n; i++) {
 		const struct deleted_value *v = &a->values[i];
-		char *name = kv_asprintf("%.*s~%" PRIu64, (int)v->key.n,
-					 (const char *)v->key.p, w->index);
+		char *name = kv_asprintf("%.*s~%s%" PRIu64, (int)v->key.n,
+					 (const char *)v->key.p,
+					 a->syncs ? "synced" : "", w->index);
 
 		fake_begin(w);
 		fake_put(w, slice_str(name), v->value, FAKE_AGENT);

@@ -219,6 +219,8 @@ static void a_recreated_key_supersedes_nothing(void **state KV_UNUSED)
 	assert_int_equal(need_of(&k, false), SAVE_NOT);
 	set_up_put(&k, 6);
 	assert_int_equal(need_of(&k, false), SAVE_ROUTINE);
+	k.in.source.leased = true; /* a default, written under a lock */
+	assert_int_equal(need_of(&k, false), SAVE_ROUTINE);
 
 	set_up_put(&k, 0);
 	k.row.kind = STATE_ROW_STALE;
@@ -234,8 +236,7 @@ static void a_recreated_key_supersedes_nothing(void **state KV_UNUSED)
 static void leased_keys_and_files_are_exempt(void **state KV_UNUSED)
 {
 	struct key k;
-	bool *reasons[] = {&k.row.leased, &k.in.source.leased,
-			   &k.in.source.other_lease, &k.route.has_no_history};
+	bool *reasons[] = {&k.row.leased, &k.route.has_no_history};
 
 	for (size_t i = 0; i < KV_COUNT(reasons); i++) {
 		set_up_put(&k, 6);

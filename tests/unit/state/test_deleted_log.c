@@ -109,7 +109,7 @@ static void expect_values(const char *tree, uint64_t since_ms, const char *want)
 	    .route = "app", .tree = slice_str(tree), .since_ms = since_ms};
 	char text[100] = "";
 
-	OK(&w, deleted_log_read(the_log, &q, add_value, text, &w.err));
+	OK(&w, deleted_log_read(the_log, &q, true, add_value, text, &w.err));
 	assert_string_equal(text, want);
 }
 

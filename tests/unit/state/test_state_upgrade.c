@@ -35,7 +35,7 @@ static const struct route {
      "hold_needs_percent=21 hold_began_ms=22 hold_saved=23 replaced_values=24 "
      "replaced_file_ms=86400000 replaced_file_is_routine "
      "replaced_file_values=25 replaced_rollback_ms=26 "
-     "replaced_rollback_from_ms=27 doubt_known=1 doubt_cause=2 doubt_hold=28 "
+     "replaced_rollback_from_ms=27 logged_serial=1 logged_ms=1 " "doubt_known=1 doubt_cause=2 doubt_hold=28 "
      "doubt_overwrites=29 doubt_deletes=30 doubt_released=2 doubt_mark=31 "
      "doubt_mark_ms=32 doubt_mark_is_record=1 doubt_accepted_mark=33 "
      "doubt_accepted_mark_ms=34 doubt_forgotten=35 doubt_source=36 "

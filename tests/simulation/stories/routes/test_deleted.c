@@ -35,6 +35,44 @@ static void a_delete_and_a_put_meet_in_one_batch(void **state KV_UNUSED)
 	assert_int_equal(logged(), 1);
 }
 
+static void recreate_with_lease(void)
+{
+	erase(east, "/app/a");
+	put(east, "/app/a", "L^");
+	catch_up();
+	assert_int_equal(count_keys(deleted, "/a~", "1"), 1);
+}
+
+static void the_new_key_may_have_a_lease(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	recreate_with_lease();
+}
+
+static void even_if_the_route_skips_leases(void **state KV_UNUSED)
+{
+	begin_mirror(APP_WITH("leases: skip"));
+	recreate_with_lease();
+	put(east, "/app/b", "L^"); /* which nobody has deleted */
+	AWAIT(has(west, "/app/b", NULL));
+	assert_int_equal(logged(), 1);
+}
+
+static void only_an_inferred_delete_awaits_the_disk(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	erase(east, "/app/a");
+	catch_up();
+	assert_int_equal(count_keys(deleted, "/a~synced", ""), 0);
+	kill_agent(host_a);
+	erase(east, "/app/b");
+	put(east, "/cfg/a", "2");
+	fake_compact(east, east->index);
+	start_agent(host_a);
+	catch_up();
+	assert_int_equal(count_keys(deleted, "/b~synced", ""), 1);
+}
+
 /* The target never gets these values. */
 static void the_last_values_of_a_gap_are_logged(void **state KV_UNUSED)
 {
@@ -190,6 +228,9 @@ int main(int argc, char **argv)
 	const struct CMUnitTest stories[] = {
 	    STORY(a_reported_delete_is_logged),
 	    STORY(a_delete_and_a_put_meet_in_one_batch),
+	    STORY(the_new_key_may_have_a_lease),
+	    STORY(even_if_the_route_skips_leases),
+	    STORY(only_an_inferred_delete_awaits_the_disk),
 	    STORY(the_last_values_of_a_gap_are_logged),
 	    STORY(a_young_key_is_not_logged),
 	    STORY(an_update_does_not_keep_it_young),
