@@ -81,6 +81,10 @@ int report_file_open(struct report_file *f,
 		     const struct store_registry *registry, const char *path,
 		     struct kv_err *err) KV_MUSTCHECK;
 void report_file_close(struct report_file *f);
+/* The cut row of the route or, for a reverse route, of its original; or NULL.
+ */
+const struct state_cut *report_file_switch_of(const struct report_file *f,
+					      const char *route);
 
 /* The status of one route as the file has it. It has the same members as that
  * of report_route; what only a running agent knows is null. For a route that

@@ -521,3 +521,18 @@ void report_file_close(struct report_file *f)
 	arena_free(&f->arena);
 	state_close(f->state);
 }
+
+const struct state_cut *report_file_switch_of(const struct report_file *f,
+					      const char *route)
+{
+	for (size_t i = 0; i < f->n_cuts; i++) {
+		const char *name = f->cuts[i].name;
+		size_t n = strlen(name);
+
+		if (strncmp(route, name, n) == 0 &&
+		    (route[n] == '\0' || strcmp(route + n, "-back") == 0)) {
+			return &f->cuts[i];
+		}
+	}
+	return NULL;
+}

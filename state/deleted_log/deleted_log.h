@@ -79,7 +79,8 @@ struct deleted_burst {
 	uint64_t keys;
 };
 
-/* Finds up to `most` bursts, the latest first. */
+/* Finds up to `most` bursts, the latest first. A surge among steady deletes,
+ * such as those of a queue, begins a new one. */
 int deleted_log_bursts(struct deleted_log *log, const struct deleted_query *q,
 		       struct deleted_burst *bursts, size_t most, size_t *n,
 		       struct kv_err *err) KV_MUSTCHECK;

@@ -37,30 +37,44 @@ static int begin_query(struct deleted_log *log, const char *sql,
 
 /* ---- bursts ---- */
 
+/* The seconds with deletes, the latest first. A second is a surge if it has ten
+ * times the deletes of any in the half minute before. The second just before it
+ * is not compared, because it may have the surge's first deletes. */
+#define SECONDS_WITH_DELETES                                              \
+	"SELECT first, last, count(*) OVER earlier >= 3"                  \
+	" AND n >= 10 * max(n) OVER earlier"                              \
+	" FROM (SELECT time_ms / 1000 AS second, min(time_ms) AS first,"  \
+	" max(time_ms) AS last, count(*) AS n FROM value WHERE" OF_ROUTES \
+	" AND is_deleted AND" IN_TREE " GROUP BY second)"                 \
+	" WINDOW earlier AS (ORDER BY second"                             \
+	" RANGE BETWEEN 31 PRECEDING AND 2 PRECEDING) ORDER BY second DESC"
+
 static int find_times(struct deleted_log *log, const struct deleted_query *q,
 		      struct deleted_burst *bursts, size_t most, size_t *n)
 {
 	sqlite3_stmt *s = NULL;
-	int rc =
-	    begin_query(log,
-			"SELECT time_ms FROM value"
-			" WHERE route = (SELECT id FROM route WHERE name = ?1)"
-			" AND time_ms >= ?3 AND is_deleted AND" IN_TREE
-			" ORDER BY time_ms DESC",
-			q, &s);
+	uint64_t floor_ms = 0; /* the burst has no earlier deletes */
+	int rc = begin_query(log, SECONDS_WITH_DELETES, q, &s);
 
 	if (rc != SQLITE_OK) {
 		return rc;
 	}
 	while (sqlite3_step(s) == SQLITE_ROW) {
-		uint64_t ms = log_sql_column(s, 0);
+		uint64_t first_ms = log_sql_column(s, 0);
+		uint64_t last_ms = log_sql_column(s, 1);
 
-		if (*n > 0 && ms + DELETED_QUIET_MS > bursts[*n - 1].first_ms) {
-			bursts[*n - 1].first_ms = ms;
+		if (*n > 0 && last_ms >= floor_ms &&
+		    last_ms + DELETED_QUIET_MS > bursts[*n - 1].first_ms) {
+			bursts[*n - 1].first_ms = first_ms;
 		} else if (*n < most) {
-			bursts[(*n)++] = (struct deleted_burst){ms, ms, 0};
+			bursts[(*n)++] =
+			    (struct deleted_burst){first_ms, last_ms, 0};
+			floor_ms = 0;
 		} else {
 			break;
+		}
+		if (log_sql_column(s, 2) != 0) {
+			floor_ms = (first_ms / 1000 - 1) * 1000;
 		}
 	}
 	return sqlite3_finalize(s);
@@ -91,7 +105,6 @@ int deleted_log_bursts(struct deleted_log *log, const struct deleted_query *q,
 	int status = log_file_open(log, false, err);
 	int rc;
 
-	PRE(q->reverse == NULL);
 	*n = 0;
 	if (log->db == NULL) {
 		return status;

@@ -164,7 +164,8 @@ static bool is_in_state(const json_t *known)
 
 static bool has_deletes(const json_t *known)
 {
-	return json_array_size(json_object_get(known, "deletes")) > 0;
+	return json_array_size(json_object_get(known, "deletes")) > 0 ||
+	       json_flag_of(known, "held_below");
 }
 
 static bool is_known(const json_t *known)
@@ -182,7 +183,7 @@ static void add_key(struct status *s, json_t *known)
 	if (is_in_state(known) || !has_deletes(known)) {
 		status_print_key(&s->out, known);
 	}
-	status_print_deletes(&s->out, known);
+	status_print_deletes(s, known);
 	if (s->file != NULL) {
 		out_text(&s->out, "  state: %s\n", s->file);
 	}
@@ -453,6 +454,7 @@ int cmd_status(const struct cli *cli, struct cli_args *args)
 	}
 	json_decref(s.object);
 	json_decref(s.reverses);
+	json_decref(s.shown_deletes);
 	conf_free(s.conf);
 	kv_free(s.state);
 	return out_finish(&s.out, code);

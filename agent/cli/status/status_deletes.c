@@ -6,6 +6,7 @@
 #include "agent/write/replaced/bring_back.h"
 #include "conf/suggest.h"
 #include "state/deleted_log/deleted_log.h"
+#include "state/lists.h"
 #include "store/base/text/shown.h"
 
 #define BURSTS 3
@@ -28,12 +29,34 @@ static json_t *burst_json(const struct status *s, const char *route,
 	return object;
 }
 
-void status_add_deletes(struct status *s, const char *state, const char *route,
-			struct slice key, json_t *known)
+/* Such keys are still at the target, so the log lacks them. */
+static bool holds_deletes_below(struct report_file *f, int64_t route,
+				struct slice tree)
 {
+	char *start = kv_asprintf("%.*s/", (int)tree.n, (const char *)tree.p);
+	struct state_held *held = NULL;
+	struct kv_err err = {0};
+	size_t n = 0;
+	bool holds = state_held_page(f->state, route, slice_str(start), 1,
+				     &f->arena, &held, &n, &err) == KV_OK &&
+		     n > 0 && slice_starts(held[0].key, slice_str(start));
+
+	kv_free(start);
+	return holds;
+}
+
+/* After a switch, both directions show the deletes of both. */
+void status_add_deletes(struct status *s, struct report_file *f,
+			const struct state_summary *saved, struct slice key,
+			json_t *known)
+{
+	const struct state_cut *cut = report_file_switch_of(f, saved->name);
+	const char *route = cut != NULL ? cut->name : saved->name;
+	char *reverse = cut != NULL ? kv_asprintf("%s-back", route) : NULL;
 	char *tree = kv_asprintf("%.*s", (int)key.n, (const char *)key.p);
-	struct deleted_query q = {.route = route, .tree = key};
-	struct deleted_log *log = deleted_log_new(state);
+	struct deleted_query q = {
+	    .route = route, .reverse = reverse, .tree = key};
+	struct deleted_log *log = deleted_log_new(f->path);
 	json_t *list = json_add_array(known, "deletes");
 	struct deleted_burst bursts[BURSTS];
 	struct kv_err err = {0};
@@ -50,7 +73,10 @@ void status_add_deletes(struct status *s, const char *state, const char *route,
 		(void)json_array_append_new(
 		    list, burst_json(s, route, tree, &bursts[i]));
 	}
+	json_add_bool(known, "held_below",
+		      holds_deletes_below(f, saved->route, q.tree));
 	deleted_log_free(log);
+	kv_free(reverse);
 	kv_free(tree);
 }
 
@@ -66,11 +92,26 @@ static void print_time(struct out *o, uint64_t ms)
 	out_text(o, "at %.8s UTC", when + DATE_CHARS + 1);
 }
 
-void status_print_deletes(struct out *o, const json_t *known)
+void status_print_deletes(struct status *s, const json_t *known)
 {
-	const json_t *list = json_object_get(known, "deletes");
+	json_t *list = json_object_get(known, "deletes");
+	struct out *o = &s->out;
 	char keys[SUMMARY_MAX];
 
+	if (json_flag_of(known, "held_below")) {
+		out_text(o, "%s: deletes below ", word(known, "route"));
+		print_key_of(o, known);
+		out_text(o,
+			 " are held, so the target still has those keys, and "
+			 "`undelete` does not. For the remedy:\n"
+			 "    kvmirror status%s\n",
+			 suggest_switch_options());
+	}
+	if (json_equal(list, s->shown_deletes) != 0) {
+		return;
+	}
+	json_decref(s->shown_deletes);
+	s->shown_deletes = json_incref(list);
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const json_t *burst = json_array_get(list, i);
 		uint64_t n = number(burst, "keys");

@@ -284,7 +284,7 @@ static int read_key(void *ctx, struct slice key, json_t **known)
 	int status = report_key(w->f->saved.state, &k, known, &s->err);
 
 	if (status == KV_OK) {
-		status_add_deletes(s, w->f->saved.path, k.name, key, *known);
+		status_add_deletes(s, &w->f->saved, w->route, key, *known);
 	}
 	return status;
 }

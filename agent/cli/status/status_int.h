@@ -12,6 +12,7 @@
 
 #include "agent/cli/admin_client.h"
 #include "agent/cli/out.h"
+#include "agent/report/report.h"
 
 struct status {
 	const struct cli *cli;
@@ -26,8 +27,9 @@ struct status {
 	json_t *reverses; /* the reverse routes that their overviews cover */
 	/* The state file that is shown; NULL: it is the only one. */
 	const char *file;
-	bool has_entries; /* --list has printed some as text */
-	size_t n_agents;  /* whose answer is in `object` */
+	bool has_entries;      /* --list has printed some as text */
+	size_t n_agents;       /* whose answer is in `object` */
+	json_t *shown_deletes; /* the last that --key has printed, or NULL */
 	struct kv_err err;
 	int code; /* exit code for files that could not be shown */
 };
@@ -140,8 +142,9 @@ void status_print_old_keys(struct out *o, const json_t *old);
 /* ---- status_deletes.c */
 
 /* Adds the member `deletes` to what report_key() has made. */
-void status_add_deletes(struct status *s, const char *state, const char *route,
-			struct slice key, json_t *known);
-void status_print_deletes(struct out *o, const json_t *known);
+void status_add_deletes(struct status *s, struct report_file *f,
+			const struct state_summary *saved, struct slice key,
+			json_t *known);
+void status_print_deletes(struct status *s, const json_t *known);
 
 #endif /* KV_STATUS_INT_H */

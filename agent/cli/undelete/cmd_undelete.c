@@ -6,6 +6,7 @@
 #include "agent/cli/clock.h"
 #include "agent/cli/summary.h"
 #include "agent/cli/undelete/undelete.h"
+#include "agent/context/dropped.h"
 #include "agent/context/text/command_text.h"
 #include "agent/context/text/escape.h"
 #include "agent/rules/advice/store_label.h"
@@ -287,6 +288,10 @@ static int warn_of_missing(const struct undelete *u, int code)
 	int worse = KV_MAX(code, CLI_DIFFERENT);
 
 	name_unkept_keys(u);
+	if (u->lacks_flags && u->created > 0) {
+		(void)cli_complain(CLI_OK, "undelete: the route does not copy "
+					   "Flags, so " DROPPED_FLAGS_ADVICE);
+	}
 	if (has_lost_values(u)) {
 		code = cli_complain(
 		    worse,
@@ -301,8 +306,7 @@ static int warn_of_missing(const struct undelete *u, int code)
 		code = cli_complain(
 		    worse,
 		    "undelete: the route may not have copied all deletes, so "
-		    "keys may still be missing: %s. The other store still has "
-		    "those keys; see kvmirror status%s",
+		    "keys may still be missing: %s. See kvmirror status%s",
 		    u->pending, suggest_options());
 	}
 	if (json_array_size(u->only_copied) > 0) {
@@ -408,6 +412,7 @@ static void clear(struct undelete *u)
 	}
 	deleted_log_free(u->log);
 	key_table_clear(&u->keys);
+	key_table_clear(&u->parents);
 	json_decref(u->not_kept);
 	json_decref(u->only_copied);
 	json_decref(u->differing);

@@ -1,6 +1,7 @@
 /* undelete.h: what the files of `kvmirror undelete` share.
  *
  *   undelete_place.c   finds the route, lets it catch up, and finds the primary
+ *   undelete_marks.c   what the stores say about the primary
  *   undelete_file.c    the log --> a file with one value of each key
  *   undelete_lack.c    which deleted keys the log may lack
  *   undelete_copy.c    that file --> the primary, as `sync` brings a saved file
@@ -38,9 +39,11 @@ struct undelete {
 
 	/* ---- the file */
 	char *file;
-	uint64_t found;	       /* keys in it */
-	struct key_table keys; /* the same */
-	uint64_t nameless;     /* keys that have no name at the primary */
+	uint64_t found;		  /* keys in it */
+	struct key_table keys;	  /* those, and all that were named otherwise */
+	struct key_table parents; /* znodes that come back with them */
+	bool lacks_flags;	  /* which the primary's keys may have had */
+	uint64_t nameless;	  /* keys that have no name at the primary */
 
 	/* ---- what the log lacks */
 	uint64_t lacks_until_ms; /* see deleted_log_lacks_until() */
@@ -61,6 +64,15 @@ struct undelete {
 /* NULL: the state file has no such route. */
 const struct state_summary *undelete_saved_route(const struct report_file *f,
 						 const char *name);
+struct latest_switch {
+	uint64_t generation;
+	bool is_target_primary;
+};
+
+/* Returns `saved`, unless a store that answers knows of a later switch. */
+struct latest_switch undelete_read_marks(const struct undelete *u,
+					 const char *meta,
+					 struct latest_switch saved);
 int undelete_find_place(struct undelete *u, struct kv_err *err) KV_MUSTCHECK;
 /* Creates u->file only if the log has a value for it. */
 int undelete_write_file(struct undelete *u, struct kv_err *err) KV_MUSTCHECK;

@@ -152,6 +152,8 @@ static int report(struct copy_back *c)
 	/* No plan is printed, so the report has to name the keys. */
 	c->args.dry_run = false;
 	c->shot.last.restored.has_file = false; /* its age means nothing */
+	c->shot.last.restored.lacks_flags =
+	    false; /* see undelete.lacks_flags */
 	oneshot_warn(&c->shot);
 	code = oneshot_report(&c->shot);
 	if (refused > 0) {

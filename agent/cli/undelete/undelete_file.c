@@ -2,6 +2,7 @@
  * under the name that the key has at the primary. That is the first value that
  * was deleted or, if none was, the first that was replaced. */
 #include "agent/cli/undelete/undelete.h"
+#include "agent/context/text/scheme.h"
 #include "agent/process/loop.h"
 #include "agent/write/replaced/saving.h"
 
@@ -46,6 +47,16 @@ static int flush(struct export *e, struct kv_err *err)
 	return err->status;
 }
 
+/* ZooKeeper creates them along with the key. */
+static void note_parents(struct undelete *u, struct slice key)
+{
+	while (key.n > 1) {
+		if (key.p[--key.n] == '/') {
+			(void)key_table_add(&u->parents, key);
+		}
+	}
+}
+
 static void add_pair(struct export *e, struct slice key,
 		     const struct deleted_value *v)
 {
@@ -60,6 +71,17 @@ static void add_pair(struct export *e, struct slice key,
 	}
 	e->bytes += saving_bytes(pair, 1);
 	e->u->found++;
+	if (scheme_is_zookeeper(e->u->primary)) {
+		note_parents(e->u, key);
+	}
+}
+
+/* Without its Flags, such a key would make the lock fail for good. Its next
+ * holder creates it. */
+static bool is_broken_lock(const struct undelete *u, struct slice key)
+{
+	return u->lacks_flags &&
+	       (slice_ends(key, "/.lock") || slice_ends(key, "/core/lock"));
 }
 
 static int take_value(void *ctx, const struct deleted_value *v,
@@ -81,7 +103,9 @@ static int take_value(void *ctx, const struct deleted_value *v,
 		e->u->nameless++;
 	} else if (!key_table_has(&e->u->keys, key)) {
 		(void)key_table_add(&e->u->keys, key);
-		add_pair(e, key, v);
+		if (!is_broken_lock(e->u, key)) {
+			add_pair(e, key, v);
+		}
 	}
 	return KV_OK;
 }
@@ -127,6 +151,8 @@ int undelete_write_file(struct undelete *u, struct kv_err *err)
 		return status;
 	}
 	e.kept = (enum store_kept)kept;
+	u->lacks_flags =
+	    scheme_is_consul(u->primary) && kept != STORE_KEPT_FLAGS;
 	status = fill_file(&e, &q, err);
 	loop_close(&e.loop);
 	return status;

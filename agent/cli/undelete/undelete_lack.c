@@ -23,7 +23,8 @@ static bool is_wanted(const struct undelete *u, enum mapping_mode mapping,
 	return mapping_to_target(mapping, copy, arena, key, &ignored) ==
 		   KV_OK &&
 	       is_in_tree(slice_str(u->tree), *key) &&
-	       !key_table_has(&u->keys, *key);
+	       !key_table_has(&u->keys, *key) &&
+	       !key_table_has(&u->parents, *key);
 }
 
 static void add_key(struct undelete *u, json_t *list, struct slice key)

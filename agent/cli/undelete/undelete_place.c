@@ -11,8 +11,6 @@
 #include "conf/suggest.h"
 #include "store/internal/nesting.h"
 
-#define BACK "-back"
-
 static bool has_uris(const struct undelete *u)
 {
 	return u->args->n_args == 3;
@@ -49,34 +47,15 @@ const struct state_summary *undelete_saved_route(const struct report_file *f,
 	return NULL;
 }
 
-/* NULL: the route has never switched. */
-static const struct state_cut *find_cut(const struct report_file *f,
-					const char *name)
-{
-	for (size_t i = 0; i < f->n_cuts; i++) {
-		if (strcmp(f->cuts[i].name, name) == 0) {
-			return &f->cuts[i];
-		}
-	}
-	return NULL;
-}
-
 /* A reverse route stands for the route that has switched. */
 static void name_route(struct undelete *u, const struct report_file *f)
 {
 	const char *typed = has_uris(u) ? "sync" : u->args->args[0];
-	size_t n = strlen(typed);
-	size_t stem = n - KV_MIN(n, strlen(BACK));
+	const struct state_cut *cut = report_file_switch_of(f, typed);
 
-	u->route = kv_strdup(typed);
-	if (strcmp(typed + stem, BACK) == 0) {
-		u->route[stem] = '\0';
-		if (find_cut(f, u->route) == NULL) {
-			u->route[stem] = BACK[0];
-		}
-	}
-	if (find_cut(f, u->route) != NULL) {
-		u->reverse = kv_asprintf("%s" BACK, u->route);
+	u->route = kv_strdup(cut != NULL ? cut->name : typed);
+	if (cut != NULL) {
+		u->reverse = kv_asprintf("%s-back", u->route);
 	}
 }
 
@@ -85,7 +64,7 @@ static const char *saved_stores(const struct undelete *u,
 				const struct report_file *f)
 {
 	const struct state_summary *saved = undelete_saved_route(f, u->route);
-	const struct state_cut *cut = find_cut(f, u->route);
+	const struct state_cut *cut = report_file_switch_of(f, u->route);
 
 	if (saved != NULL) {
 		return saved->stores;
@@ -120,16 +99,15 @@ static int take_saved_stores(struct undelete *u, const struct report_file *f,
 		   : fail_without_route(u, f, err);
 }
 
+/* The plain URI has an absolute path, as the saved one does. */
 static bool is_same_tree(const struct undelete *u, const struct store *saved,
 			 const char *uri)
 {
-	struct store *named = NULL;
+	char *plain = fingerprint_plain_uri(u->cli->registry, uri);
 	bool is_same =
-	    saved != NULL &&
-	    store_name(u->cli->registry, uri, &named, NULL) == KV_OK &&
-	    store_same_tree(saved, named);
+	    saved != NULL && plain != NULL && store_is_named(saved, plain);
 
-	store_forget(named);
+	kv_free(plain);
 	return is_same;
 }
 
@@ -163,11 +141,32 @@ static int check_stores(const struct undelete *u, const struct report_file *f,
 	return status;
 }
 
-static void choose_primary(struct undelete *u, const struct state_cut *cut)
+/* Only a running agent keeps the state file's knowledge up to date. */
+static void find_primary(struct undelete *u, const struct conf_route *route,
+			 const struct report_file *f)
+{
+	const struct state_cut *cut = report_file_switch_of(f, u->route);
+	struct latest_switch saved = {}, latest;
+
+	if (cut != NULL) {
+		saved.generation = cut->generation;
+		saved.is_target_primary = cut->cut_ms != 0 && !cut->back;
+	}
+	latest = f->in_use
+		     ? saved
+		     : undelete_read_marks(
+			   u, route != NULL ? route->meta_prefix : NULL, saved);
+	u->is_target_primary = latest.is_target_primary;
+	if (latest.is_target_primary != saved.is_target_primary) {
+		u->pending = kv_strdup("another agent has switched it, and has "
+				       "any later deletes in its own log");
+	}
+}
+
+static void name_primary(struct undelete *u)
 {
 	struct bring_back stores = {.source = u->source, .target = u->target};
 
-	u->is_target_primary = cut != NULL && cut->cut_ms != 0 && !cut->back;
 	u->primary = bring_back_uri(&stores, u->is_target_primary
 						 ? BRING_BACK_TO_TARGET
 						 : BRING_BACK_TO_SOURCE);
@@ -199,8 +198,11 @@ static int find_stores(struct undelete *u, const struct conf *conf,
 		status = take_saved_stores(u, f, err);
 	}
 	if (status == KV_OK) {
-		choose_primary(u, find_cut(f, u->route));
 		status = check_stores(u, f, err);
+	}
+	if (status == KV_OK) {
+		find_primary(u, route, f);
+		name_primary(u);
 	}
 	return status;
 }
@@ -269,7 +271,7 @@ static int check_switches(const struct undelete *u, const struct report_file *f,
 static const char *copying_route(const struct undelete *u,
 				 const struct report_file *f)
 {
-	const struct state_cut *cut = find_cut(f, u->route);
+	const struct state_cut *cut = report_file_switch_of(f, u->route);
 
 	if (cut == NULL || cut->cut_ms == 0) {
 		return u->route;
@@ -284,7 +286,13 @@ static void await_deletes(struct undelete *u, const struct report_file *f)
 	const struct state_summary *saved;
 	struct kv_err err = {0};
 
+	if (u->pending != NULL) {
+		return;
+	}
 	if (name == NULL) {
+		u->pending = kv_strdup(
+		    "it has not run since its last switch. After a failover, "
+		    "rejoin the old store, and repeat this command");
 		return;
 	}
 	saved = undelete_saved_route(f, name);
@@ -292,7 +300,8 @@ static void await_deletes(struct undelete *u, const struct report_file *f)
 					u->args->timeout_ms, &err) != KV_OK) {
 		u->pending = kv_strdup(err.text);
 	} else if (!f->in_use && saved != NULL && saved->held > 0) {
-		u->pending = kv_strdup("deletes are held");
+		u->pending = kv_strdup("it holds deletes, so the other store "
+				       "still has those keys");
 	}
 }
 

@@ -19,4 +19,9 @@ static inline bool scheme_is_zookeeper(const char *uri)
 	return scheme_is(uri, "zk") || scheme_is(uri, "zks");
 }
 
+static inline bool scheme_is_consul(const char *uri)
+{
+	return scheme_is(uri, "consul") || scheme_is(uri, "consuls");
+}
+
 #endif /* KV_SCHEME_H */

@@ -26,7 +26,7 @@ static bool is_saved_file(const struct store *source)
 	return path != NULL && saved_file_has_name(path);
 }
 
-static bool is_backup_without_acls(const struct guard *g)
+static bool file_keeps(const struct guard *g, enum store_kept wanted)
 {
 	const struct store_peek *file = &g->restore->file;
 	enum store_kept kept = store_kept(g->u->env->source);
@@ -34,27 +34,46 @@ static bool is_backup_without_acls(const struct guard *g)
 	/* A file has no attributes as long as all are the defaults. */
 	for (size_t i = 0; kept == STORE_KEPT_NONE && i < file->n_manifests;
 	     i++) {
-		if (file->manifests[i].kept == STORE_KEPT_ZNODES) {
+		if (file->manifests[i].kept == wanted) {
 			return true;
 		}
 	}
-	return kept == STORE_KEPT_ZNODES;
+	return kept == wanted;
 }
 
-/* Would znodes come back from a file that lacks the ACLs that they had? A route
- * that is exempt has no other values to give the applications. */
-static bool lacks_acls(const struct guard *g)
+/* Do znodes go to a server that may have protected them, without an option that
+ * chooses their ACLs? A route that is exempt has no other values to give the
+ * applications. */
+static bool must_guess_acls(const struct guard *g)
 {
 	const struct route_env *env = g->u->env;
 	const struct uri *target = store_uri(env->target);
 	bool has_chosen = uri_option(target, "acls") != NULL ||
 			  uri_option(target, "inherit_acls") != NULL;
 
-	if (!store_has_counters(env->target, env->target) || has_chosen ||
-	    !store_has_login(env->target) || open_target_is_exempt(env)) {
-		return false;
+	return store_has_counters(env->target, env->target) && !has_chosen &&
+	       store_has_login(env->target) && !open_target_is_exempt(env);
+}
+
+/* Would znodes come back from a backup that lacks the ACLs that they had? */
+static bool lacks_acls(const struct guard *g)
+{
+	return must_guess_acls(g) && file_keeps(g, STORE_KEPT_ZNODES);
+}
+
+/* Values that were saved at another kind of store may be secrets. */
+static void close_saved_values(const struct guard *g,
+			       struct store_acl_rules *rules)
+{
+	if (must_guess_acls(g) && is_saved_file(g->u->env->source) &&
+	    !file_keeps(g, STORE_KEPT_ACLS)) {
+		rules->closes_heirs = true;
+		rules->no_public_heirs =
+		    "its former ACL is unknown, and its parent's is open; "
+		    "create the parent with a protected ACL, or accept the "
+		    "open "
+		    "one with inherit_acls=yes in ZooKeeper's URI";
 	}
-	return is_backup_without_acls(g);
 }
 
 /* May the ACLs in the source's file name a login that has been revoked? In an
@@ -89,6 +108,7 @@ static void limit_acls(struct guard *g, const struct parent_acls_result *result)
 
 	limits.rules.no_public_heirs = g->access.no_public_heirs;
 	limits.rules.no_open_copies = g->access.no_open_copies;
+	close_saved_values(g, &limits.rules);
 	if (result->is_prefix_open) {
 		limits.rules.no_creates = "the target's prefix is open, and "
 					  "the source's is not; see the "

@@ -155,6 +155,26 @@ static void ten_quiet_seconds_end_a_burst(void **state KV_UNUSED)
 	assert_int_equal(found[1].keys, 2);
 }
 
+static void a_surge_among_steady_deletes_begins_one(void **state KV_UNUSED)
+{
+	struct deleted_query q = {.route = "app", .tree = slice_str("/t")};
+	struct deleted_burst found[3];
+	size_t n = 0;
+
+	for (uint64_t second = 2; second <= 40; second += 2) {
+		append("/t/job", "", second * SECOND);
+	}
+	append("/t/first", "", 41 * SECOND + 999);
+	for (uint64_t i = 0; i < 10; i++) {
+		append("/t/lost", "", 42 * SECOND + i);
+	}
+	append("/t/job", "", 44 * SECOND);
+	OK(&w, deleted_log_bursts(the_log, &q, found, 3, &n, &w.err));
+	assert_int_equal(n, 2);
+	assert_int_equal(found[0].first_ms, 41 * SECOND + 999);
+	assert_int_equal(found[1].first_ms, 2 * SECOND);
+}
+
 static bool file_has(const char *suffix, const char *text)
 {
 	static char bytes[MIB];
@@ -270,6 +290,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    TEST(a_query_selects_a_tree_and_a_time),
 	    TEST(ten_quiet_seconds_end_a_burst),
+	    TEST(a_surge_among_steady_deletes_begins_one),
 	    TEST(expired_values_leave_the_disk),
 	    TEST(a_value_takes_about_its_size),
 	    TEST(it_takes_a_quarter_of_the_disk),
