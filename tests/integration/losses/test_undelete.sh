@@ -82,6 +82,10 @@ await_route backup
 in_store delete "$old" /item/a
 check "cutover" kvmirror cutover app -c "$CONF" --quiet 100ms
 in_store delete "$new" /item/b
+await_route app-back
+check "status" kvmirror status --key /item -c "$CONF"
+equal "the deletes of both directions" 2 "$(awk '/^app.* below/ { n += $2 } END { print n }' "$T/check.out")"
+not_said "undelete app-back"
 refuse "for a route that reads the old store" 2 kvmirror undelete backup /item --since 1h -c "$CONF"
 said "run the command for 'app' instead"
 check "undelete" undelete_item
@@ -103,6 +107,38 @@ equal "the primary" "$before" "$(tree_in "$new")"
 await_route app-back
 stop_cleanly moved
 check "without the agent" kvmirror undelete app / --since 1h -c "$CONF"
+
+note "another agent has failed over, and nothing follows the primary"
+old=$(store_uri e /site-a) new=$(store_uri e /site-b)
+fill_items "$old"
+start_app first-site "$old" "$new"
+in_store delete "$old" /item --recursive
+await_route
+stop_cleanly first-site
+sed s/first-site/second-site/ "$CONF" >second-site.yaml
+check "failover" kvmirror failover app --force -c second-site.yaml
+refuse "undelete" 1 undelete_item
+said "another agent has switched it"
+equal "the primary" real-a "$(in_store get "$new" /item/a)"
+equal "the old store" "" "$(tree_in "$old" | grep ^/item/)"
+CONF=second-site.yaml refuse "at the other agent" 1 undelete_item
+said "has not run since its last switch"
+
+note "a lock does not come back without its Flags, and held deletes are named"
+locks=$(consul_uri c /locks)
+fill_items "$locks"
+in_store put "$locks" /item/job/.lock ''
+start_app flags "$locks" "$(store_uri e /locks-copy)"
+in_store delete "$locks" /item/job/.lock
+in_store delete "$locks" /item/a
+check "undelete" undelete_item
+equal "the tree" $'/item/a\treal-a\n/item/b\treal-b' "$(tree_in "$locks" | grep ^/item/)"
+await_route
+in_store delete "$locks" /keep --recursive
+refuse "wait" 1 kvmirror wait app -c "$CONF"
+check "status" kvmirror status --key /keep -c "$CONF"
+said "deletes below /keep are held"
+stop_cleanly flags
 
 note "a pair keeps the deletes of both stores"
 one=$(store_uri e /one) two=$(store_uri e /two)
@@ -226,7 +262,7 @@ stop_cleanly standby
 
 note "a source that cannot be written"
 route e /unused e /document
-SOURCE=file:$T/keys.json
+SOURCE=file:keys.json
 check "first copy" sync_route
 echo '{"items": "other"}' >keys.json
 check "the deletes" sync_route --max-delete 100%

@@ -144,6 +144,37 @@ def undelete_after_cutover(case):
     return case.command("status", "app-back", "--key", "/"), case.new
 
 
+@row
+def undelete_of_directory(case):
+    """It has no value, and another ACL than its child."""
+    plant(case.old)
+    case.old.create_all([("/folder", None, private()), ("/folder/key", b"value", public())])
+    case.start()
+    case.old.delete("/folder")
+    screen = case.command("undelete", "app", "/folder", "--since", "1h")
+    case.expect("has not kept" not in screen, screen)
+    case.expect_acl(case.old, "/folder", private())
+    case.expect_acl(case.old, "/folder/key", public())
+
+
+@rows(open_parent=OPEN, public_parent=public())
+def undelete_without_acls(case, parent_acl):
+    """A folder keeps no ACLs, so every value in it may be a secret."""
+    folder = f"dir:{case.folder}/copies"
+    words = case.old.uri(), folder, "/secret", "--since", "1h", "--state", case.folder / "sync.db"
+    plant_settings(case.old, public(), parent_acl)
+    case.old.create("/secret", b"password", private())
+    case.sync(*words[:2], *words[-2:])
+    case.old.delete("/secret")
+    case.sync(*words[:2], *words[-2:])
+    done = case.run("undelete", *words, codes=(1 if parent_acl == OPEN else 0,), program="KVMIRROR")
+    if parent_acl == OPEN:
+        case.expect_words(done.stderr, "its former ACL is unknown")
+        case.expect_gone(case.old, "/secret")
+    else:
+        case.expect_acl(case.old, "/secret", private())
+
+
 @way(login_replaced)
 def released_hold(case):
     case.start()
