@@ -264,6 +264,21 @@ static int convert(struct state *st, struct route_row *route,
 	return status;
 }
 
+/* The log of deleted values has missed the route's deletes so far. */
+static int note_last_delete(struct state *st, int64_t route,
+			    struct state_logged *logged, struct kv_err *err)
+{
+	struct sql q = sql_open_once(
+	    st,
+	    "SELECT coalesce(max(wall_ms), 0) FROM deleted WHERE route = ?");
+
+	sql_int(&q, route);
+	if (sql_next(&q)) {
+		logged->serial = logged->time_ms = sql_get_u64(&q);
+	}
+	return sql_close(&q, err);
+}
+
 int convert_checkpoint(struct state *st, const char *name,
 		       const struct old_checkpoint *old,
 		       struct state_checkpoint *cp, struct kv_err *err)
@@ -275,6 +290,10 @@ int convert_checkpoint(struct state *st, const char *name,
 
 	if (status == KV_OK) {
 		status = tally_get(st, route.id, &t, err);
+	}
+	if (status == KV_OK) {
+		status =
+		    note_last_delete(st, route.id, &cp->replaced.logged, err);
 	}
 	if (status == KV_OK && route.id != 0) {
 		status = convert(st, &route, &t, old, cp, err);

@@ -268,21 +268,6 @@ static int move_left_out(struct converter *c, const struct route_row *route)
 	return sql_close(&q, c->err);
 }
 
-/* The log of deleted values has missed the route's deletes so far. */
-static int note_last_delete(struct converter *c, int64_t route,
-			    struct state_logged *logged)
-{
-	struct sql q = sql_open_once(
-	    c->st,
-	    "SELECT coalesce(max(wall_ms), 0) FROM deleted WHERE route = ?");
-
-	sql_int(&q, route);
-	if (sql_next(&q)) {
-		logged->serial = logged->time_ms = sql_get_u64(&q);
-	}
-	return sql_close(&q, c->err);
-}
-
 /* Each part is converted with those before it, so it ends at a damaged one. */
 static int convert_route(struct converter *c, struct sql *q)
 {
@@ -310,8 +295,7 @@ static int convert_route(struct converter *c, struct sql *q)
 	if (!next_checkpoint(c, q, row.id, &old, &cp)) {
 		return KV_OK;
 	}
-	if (convert_checkpoint(c->st, row.name, &old, &cp, c->err) != KV_OK ||
-	    note_last_delete(c, row.id, &cp.replaced.logged) != KV_OK) {
+	if (convert_checkpoint(c->st, row.name, &old, &cp, c->err) != KV_OK) {
 		return c->err->status;
 	}
 	return checkpoint_save(c->st, row.id, &cp, c->err);

@@ -15,6 +15,7 @@
 #include "agent/context/key_table.h"
 #include "agent/report/report.h"
 #include "agent/rules/mapping.h"
+#include "agent/rules/switch/handover.h"
 #include "state/deleted_log/deleted_log.h"
 
 struct undelete {
@@ -67,6 +68,8 @@ const struct state_summary *undelete_saved_route(const struct report_file *f,
 struct latest_switch {
 	uint64_t generation;
 	bool is_target_primary;
+	struct handover
+	    handover; /* of the tree at that store, by another route */
 };
 
 /* Returns `saved`, unless a store that answers knows of a later switch. */

@@ -9,7 +9,6 @@
 #include "agent/route/identity/fingerprint.h"
 #include "agent/write/replaced/bring_back.h"
 #include "conf/suggest.h"
-#include "store/internal/nesting.h"
 
 static bool has_uris(const struct undelete *u)
 {
@@ -66,10 +65,12 @@ static const char *saved_stores(const struct undelete *u,
 	const struct state_summary *saved = undelete_saved_route(f, u->route);
 	const struct state_cut *cut = report_file_switch_of(f, u->route);
 
-	if (saved != NULL) {
-		return saved->stores;
+	/* The ledger of a route that is cut does not learn of new addresses. */
+	if (cut != NULL && cut->cut_ms != 0 && cut->stores != NULL &&
+	    cut->stores[0] != '\0') {
+		return cut->stores;
 	}
-	return cut != NULL ? cut->stores : NULL;
+	return saved != NULL ? saved->stores : NULL;
 }
 
 static int fail_without_route(const struct undelete *u,
@@ -99,16 +100,20 @@ static int take_saved_stores(struct undelete *u, const struct report_file *f,
 		   : fail_without_route(u, f, err);
 }
 
-/* The plain URI has an absolute path, as the saved one does. */
-static bool is_same_tree(const struct undelete *u, const struct store *saved,
-			 const char *uri)
+static bool has_stores(const struct undelete *u, struct slice saved)
 {
-	char *plain = fingerprint_plain_uri(u->cli->registry, uri);
-	bool is_same =
-	    saved != NULL && plain != NULL && store_is_named(saved, plain);
+	struct conf_route named = {.source = u->source, .target = u->target};
+	struct route_ends now;
+	bool are_same;
 
-	kv_free(plain);
-	return is_same;
+	if (!route_ends_of_conf(&now, u->cli->registry, &named)) {
+		return false;
+	}
+	are_same =
+	    fingerprint_same_side(saved, slice_str(now.stores), "source") &&
+	    fingerprint_same_side(saved, slice_str(now.stores), "target");
+	route_ends_free(&now);
+	return are_same;
 }
 
 /* Otherwise the values would go to a store that never had them. */
@@ -116,34 +121,25 @@ static int check_stores(const struct undelete *u, const struct report_file *f,
 			struct kv_err *err)
 {
 	const char *stores = saved_stores(u, f);
-	struct route_ends saved = {};
 	char *source, *target;
-	int status = KV_OK;
 
-	if (stores == NULL || stores[0] == '\0') {
+	if (stores == NULL || has_stores(u, slice_str(stores))) {
 		return KV_OK;
 	}
-	route_ends_of_ledger(&saved, u->cli->registry, stores, "");
-	if (!is_same_tree(u, saved.source, u->source) ||
-	    !is_same_tree(u, saved.target, u->target)) {
-		source = fingerprint_uri(stores, "source");
-		target = fingerprint_uri(stores, "target");
-		status =
-		    kv_fail(err, KV_BAD_ARGUMENT,
-			    "%s is the state of a route from %s to %s; name "
-			    "those stores, in that order. If one has a new "
-			    "address, run the route with it first",
-			    u->state_path, source, target);
-		kv_free(source);
-		kv_free(target);
-	}
-	route_ends_free(&saved);
-	return status;
+	source = fingerprint_uri(stores, "source");
+	target = fingerprint_uri(stores, "target");
+	(void)kv_fail(err, KV_BAD_ARGUMENT,
+		      "%s is the state of a route from %s to %s; name those "
+		      "stores, in that order. If one has a new address, run "
+		      "the route with it first",
+		      u->state_path, source, target);
+	kv_free(source);
+	kv_free(target);
+	return err->status;
 }
 
-/* Only a running agent keeps the state file's knowledge up to date. */
-static void find_primary(struct undelete *u, const struct conf_route *route,
-			 const struct report_file *f)
+static int find_primary(struct undelete *u, const struct conf_route *route,
+			const struct report_file *f, struct kv_err *err)
 {
 	const struct state_cut *cut = report_file_switch_of(f, u->route);
 	struct latest_switch saved = {}, latest;
@@ -152,15 +148,23 @@ static void find_primary(struct undelete *u, const struct conf_route *route,
 		saved.generation = cut->generation;
 		saved.is_target_primary = cut->cut_ms != 0 && !cut->back;
 	}
-	latest = f->in_use
-		     ? saved
-		     : undelete_read_marks(
-			   u, route != NULL ? route->meta_prefix : NULL, saved);
+	latest = undelete_read_marks(
+	    u, route != NULL ? route->meta_prefix : NULL, saved);
 	u->is_target_primary = latest.is_target_primary;
 	if (latest.is_target_primary != saved.is_target_primary) {
 		u->pending = kv_strdup("another agent has switched it, and has "
 				       "any later deletes in its own log");
 	}
+	/* A backup or a nested route may still read the old store. */
+	if (latest.handover.primary[0] != '\0' && u->args->save == NULL) {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "another route has switched %s to %s, so the keys "
+		    "would not reach your applications; run the "
+		    "command for that route",
+		    latest.handover.tree, latest.handover.primary);
+	}
+	return KV_OK;
 }
 
 static void name_primary(struct undelete *u)
@@ -201,67 +205,9 @@ static int find_stores(struct undelete *u, const struct conf *conf,
 		status = check_stores(u, f, err);
 	}
 	if (status == KV_OK) {
-		find_primary(u, route, f);
+		status = find_primary(u, route, f, err);
 		name_primary(u);
 	}
-	return status;
-}
-
-/* ---- the switches of other routes ---- */
-
-/* Do applications no longer use a part of the tree at this store? */
-static bool has_left_tree(const struct undelete *u, const struct store *ours,
-			  const struct store *old)
-{
-	size_t n = 0;
-	char *inner, *tree;
-	bool has_left;
-
-	if (old == NULL || !store_overlap(ours, old)) {
-		return false;
-	}
-	if (store_contains(old, ours)) {
-		return true;
-	}
-	inner = store_inner_tree(ours, old, &n);
-	tree = kv_asprintf("%s/", u->tree);
-	has_left =
-	    inner != NULL && slice_starts(slice_str(tree), slice_of(inner, n));
-	kv_free(inner);
-	kv_free(tree);
-	return has_left;
-}
-
-/* A backup or a nested route may still read the old store of a switch. */
-static int check_switches(const struct undelete *u, const struct report_file *f,
-			  struct kv_err *err)
-{
-	struct store *ours = NULL;
-	int status = store_name(u->cli->registry, u->primary, &ours, err);
-
-	for (size_t i = 0; status == KV_OK && i < f->n_cuts; i++) {
-		const struct state_cut *cut = &f->cuts[i];
-		struct route_ends ends = {};
-
-		if (cut->cut_ms == 0 || cut->stores == NULL ||
-		    state_cut_is_former(cut) ||
-		    strcmp(cut->name, u->route) == 0) {
-			continue;
-		}
-		route_ends_of_ledger(&ends, u->cli->registry, cut->stores, "");
-		if (has_left_tree(u, ours,
-				  cut->back ? ends.target : ends.source)) {
-			status = kv_fail(err, KV_BAD_ARGUMENT,
-					 "route '%s' has switched this tree to "
-					 "another store, "
-					 "so the keys would not reach your "
-					 "applications; run "
-					 "the command for '%s' instead of '%s'",
-					 cut->name, cut->name, u->route);
-		}
-		route_ends_free(&ends);
-	}
-	store_forget(ours);
 	return status;
 }
 
@@ -316,9 +262,6 @@ static int find_route(struct undelete *u, const struct conf *conf,
 	}
 	name_route(u, &f);
 	status = find_stores(u, conf, &f, err);
-	if (status == KV_OK && u->args->save == NULL) {
-		status = check_switches(u, &f, err);
-	}
 	if (status == KV_OK) {
 		await_deletes(u, &f);
 	}

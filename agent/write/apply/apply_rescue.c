@@ -146,9 +146,12 @@ static size_t weight_of(const struct saved_pair *pair)
 static bool is_plainly_reported(const struct route_env *env,
 				const struct batch_item *it)
 {
-	return store_capabilities(env->source)->told_deletes &&
-	       it->reported_ms != 0 && !delete_is_inferred(it->why) &&
-	       !it->may_be_lost && !history_saves_all(env);
+	bool is_told = it->is_delete
+			   ? !delete_is_inferred(it->why)
+			   : store_capabilities(env->source)->told_deletes;
+
+	return is_told && it->reported_ms != 0 && !it->may_be_lost &&
+	       !history_saves_all(env);
 }
 
 void apply_rescue_start(struct apply *a)

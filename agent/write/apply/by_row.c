@@ -549,8 +549,10 @@ static void note_age(const struct route_env *env, struct batch_item *it)
 {
 	bool is_created =
 	    !state_row_is_ours(&it->row) || it->created > it->row.source_index;
-	/* Then the copy's value matters more than that put. */
+	/* Then the value of the copy that is deleted matters more than that
+	 * put. */
 	bool follows_delete = state_row_is_ours(&it->row) &&
+			      env->conf->delete_policy != CONF_DELETE_NEVER &&
 			      it->last_put_created > it->row.source_index;
 
 	it->is_born = it->is_watched && is_created && !it->content.leased;
