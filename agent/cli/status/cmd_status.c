@@ -454,7 +454,7 @@ int cmd_status(const struct cli *cli, struct cli_args *args)
 	}
 	json_decref(s.object);
 	json_decref(s.reverses);
-	json_decref(s.shown_deletes);
+	key_table_clear(&s.shown_deletes);
 	conf_free(s.conf);
 	kv_free(s.state);
 	return out_finish(&s.out, code);

@@ -92,9 +92,19 @@ static void print_time(struct out *o, uint64_t ms)
 	out_text(o, "at %.8s UTC", when + DATE_CHARS + 1);
 }
 
+/* Both directions of a route have the same list. */
+static bool was_shown(struct status *s, const json_t *list)
+{
+	const char *command = word(json_array_get(list, 0), "command");
+	bool is_known = key_table_has(&s->shown_deletes, slice_str(command));
+
+	(void)key_table_add(&s->shown_deletes, slice_str(command));
+	return is_known;
+}
+
 void status_print_deletes(struct status *s, const json_t *known)
 {
-	json_t *list = json_object_get(known, "deletes");
+	const json_t *list = json_object_get(known, "deletes");
 	struct out *o = &s->out;
 	char keys[SUMMARY_MAX];
 
@@ -107,11 +117,9 @@ void status_print_deletes(struct status *s, const json_t *known)
 			 "    kvmirror status%s\n",
 			 suggest_switch_options());
 	}
-	if (json_equal(list, s->shown_deletes) != 0) {
+	if (json_array_size(list) == 0 || was_shown(s, list)) {
 		return;
 	}
-	json_decref(s->shown_deletes);
-	s->shown_deletes = json_incref(list);
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const json_t *burst = json_array_get(list, i);
 		uint64_t n = number(burst, "keys");

@@ -12,6 +12,7 @@
 
 #include "agent/cli/admin_client.h"
 #include "agent/cli/out.h"
+#include "agent/context/key_table.h"
 #include "agent/report/report.h"
 
 struct status {
@@ -27,9 +28,9 @@ struct status {
 	json_t *reverses; /* the reverse routes that their overviews cover */
 	/* The state file that is shown; NULL: it is the only one. */
 	const char *file;
-	bool has_entries;      /* --list has printed some as text */
-	size_t n_agents;       /* whose answer is in `object` */
-	json_t *shown_deletes; /* the last that --key has printed, or NULL */
+	bool has_entries;		/* --list has printed some as text */
+	size_t n_agents;		/* whose answer is in `object` */
+	struct key_table shown_deletes; /* commands that --key has printed */
 	struct kv_err err;
 	int code; /* exit code for files that could not be shown */
 };
