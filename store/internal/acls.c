@@ -40,6 +40,12 @@ bool store_inherits_acls(const struct store *st)
 	       inherits;
 }
 
+bool store_must_guess_acls(const struct store *st)
+{
+	return store_has_login(st) && uri_option(st->uri, "acls") == NULL &&
+	       uri_option(st->uri, "inherit_acls") == NULL;
+}
+
 bool store_copies_acls(const struct store *st)
 {
 	return (st->flags & (STORE_COPIES_ACLS | STORE_KEEPS_ACLS)) != 0;

@@ -16,6 +16,8 @@ bool store_has_login(const struct store *st);
 
 /* Does it turn `inherit_acls` on? */
 bool store_inherits_acls(const struct store *st);
+/* Has a ZooKeeper's URI a login, but no option for the ACLs of new znodes? */
+bool store_must_guess_acls(const struct store *st);
 
 /* Do the attrs of this store have ACLs? */
 bool store_copies_acls(const struct store *st);

@@ -39,6 +39,8 @@ static int take_tree(struct undelete *u, struct kv_err *err)
 	if (typed[n - 1] == '/') {
 		u->tree[n - 1] = '\0';
 	}
+	u->globs[1] = glob_of_bytes(slice_str(u->tree));
+	u->globs[0] = kv_asprintf("%s/**", u->globs[1]);
 	return KV_OK;
 }
 
@@ -233,10 +235,8 @@ static void name_unkept_keys(const struct undelete *u)
 static void print_copy_back(const struct undelete *u)
 {
 	char *other = command_uri(u->is_target_primary ? u->source : u->target);
-	char *top = glob_of_bytes(slice_str(u->tree));
-	char *below = kv_asprintf("%s/**", top);
 	char *words[] = {command_word(other), command_word(u->primary),
-			 command_word(below), command_word(top)};
+			 command_word(u->globs[0]), command_word(u->globs[1])};
 	bool is_root = u->tree[0] == '\0';
 
 	(void)fprintf(stderr,
@@ -249,8 +249,6 @@ static void print_copy_back(const struct undelete *u)
 		kv_free(words[i]);
 	}
 	kv_free(other);
-	kv_free(top);
-	kv_free(below);
 }
 
 static int name_only_copied_keys(const struct undelete *u, int code)
@@ -288,6 +286,14 @@ static int warn_of_missing(const struct undelete *u, int code)
 	int worse = KV_MAX(code, CLI_DIFFERENT);
 
 	name_unkept_keys(u);
+	if (u->lacks_acls && u->created > 0) {
+		(void)cli_complain(
+		    CLI_OK,
+		    "undelete: the route does not copy ACLs, so new znodes get "
+		    "their parent's, without world:anyone:r. If clients "
+		    "without "
+		    "a login must read them, add that entry with setAcl");
+	}
 	if (u->lacks_flags && u->created > 0) {
 		(void)cli_complain(CLI_OK, "undelete: the route does not copy "
 					   "Flags, so " DROPPED_FLAGS_ADVICE);
@@ -403,9 +409,9 @@ static int run(struct undelete *u, struct out *o)
 
 static void clear(struct undelete *u)
 {
-	char *texts[] = {u->tree,    u->state_path, u->route,
-			 u->reverse, u->source,	    u->target,
-			 u->primary, u->pending,    u->file};
+	char *texts[] = {u->tree,   u->state_path, u->route,   u->reverse,
+			 u->source, u->target,	   u->primary, u->pending,
+			 u->file,   u->globs[0],   u->globs[1]};
 
 	for (size_t i = 0; i < KV_COUNT(texts); i++) {
 		kv_free(texts[i]);

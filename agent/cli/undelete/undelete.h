@@ -21,7 +21,8 @@
 struct undelete {
 	const struct cli *cli;
 	struct cli_args *args;
-	char *tree; /* "" is the root */
+	char *tree;	/* "" is the root */
+	char *globs[2]; /* for the keys below the tree, and for its own key */
 	uint64_t since_ms;
 
 	/* ---- the place */
@@ -43,8 +44,9 @@ struct undelete {
 	uint64_t found;		  /* keys in it */
 	struct key_table keys;	  /* those, and all that were named otherwise */
 	struct key_table parents; /* znodes that come back with them */
-	bool lacks_flags;	  /* which the primary's keys may have had */
-	uint64_t nameless;	  /* keys that have no name at the primary */
+	/* The log lacks these, which the primary's keys may have had. */
+	bool lacks_flags, lacks_acls;
+	uint64_t nameless; /* keys that have no name at the primary */
 
 	/* ---- what the log lacks */
 	uint64_t lacks_until_ms; /* see deleted_log_lacks_until() */

@@ -7,7 +7,6 @@
 #include "agent/context/text/topic.h"
 #include "agent/cutover/cutover.h"
 #include "agent/process/host.h"
-#include "agent/rules/filter.h"
 
 struct copy_back {
 	struct undelete *u;
@@ -26,8 +25,6 @@ static int make_args(struct copy_back *c, struct kv_err *err)
 	bool is_whole = u->tree[0] != '/' || u->mapping != MAPPING_NONE;
 	char *path = escape_bytes(slice_str(u->file));
 	char *file = kv_asprintf("sqlite:%s", path);
-	char *top = glob_of_bytes(slice_str(u->tree));
-	char *below = kv_asprintf("%s/**", top);
 	char *words[] = {"kvmirror",
 			 "sync",
 			 file,
@@ -36,9 +33,9 @@ static int make_args(struct copy_back *c, struct kv_err *err)
 			 "--conflict",
 			 u->args->overwrites ? "source-wins" : "target-wins",
 			 "--include",
-			 top,
+			 u->globs[0],
 			 "--include",
-			 below,
+			 u->globs[1],
 			 NULL};
 	size_t n = KV_COUNT(words) - 1 - (is_whole ? 4 : 0);
 	int status;
@@ -58,8 +55,6 @@ static int make_args(struct copy_back *c, struct kv_err *err)
 	c->args.n_args = c->args.n_words = 0;
 	kv_free(path);
 	kv_free(file);
-	kv_free(top);
-	kv_free(below);
 	return status;
 }
 

@@ -5,6 +5,7 @@
 #include "agent/context/text/scheme.h"
 #include "agent/process/loop.h"
 #include "agent/write/replaced/saving.h"
+#include "store/internal/acls.h"
 
 struct export {
 	struct undelete *u;
@@ -134,6 +135,18 @@ static int fill_file(struct export *e, const struct deleted_query *q,
 	return status;
 }
 
+static bool is_protected_zookeeper(const struct undelete *u)
+{
+	struct store *primary = NULL;
+	bool is_protected =
+	    scheme_is_zookeeper(u->primary) &&
+	    store_name(u->cli->registry, u->primary, &primary, NULL) == KV_OK &&
+	    store_must_guess_acls(primary);
+
+	store_forget(primary);
+	return is_protected;
+}
+
 int undelete_write_file(struct undelete *u, struct kv_err *err)
 {
 	struct deleted_query q = {.route = u->route,
@@ -153,6 +166,7 @@ int undelete_write_file(struct undelete *u, struct kv_err *err)
 	e.kept = (enum store_kept)kept;
 	u->lacks_flags =
 	    scheme_is_consul(u->primary) && kept != STORE_KEPT_FLAGS;
+	u->lacks_acls = kept != STORE_KEPT_ACLS && is_protected_zookeeper(u);
 	status = fill_file(&e, &q, err);
 	loop_close(&e.loop);
 	return status;

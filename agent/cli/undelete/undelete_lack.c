@@ -187,7 +187,8 @@ static void note_only_copied(struct undelete *u, struct report_file *f,
 		return;
 	}
 	if (search_ledger(&s, saved->route, &err) != KV_OK) {
-		u->pending = kv_strdup(err.text);
+		u->pending = kv_asprintf("the primary could not be checked: %s",
+					 err.text);
 	}
 	if (s.primary != NULL) {
 		store_close(s.primary, NULL, NULL);

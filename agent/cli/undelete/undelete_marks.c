@@ -1,5 +1,6 @@
 /* undelete_marks.c: asks the stores whether the route has switched without the
- * knowledge of its state file, as when the other site has failed over. */
+ * knowledge of its state file, as when the other site has failed over, and
+ * whether another route has moved the tree to a third store. */
 #include "agent/cli/undelete/undelete.h"
 #include "agent/process/loop.h"
 #include "agent/write/marks/marks.h"
@@ -62,7 +63,11 @@ static void read_both(struct look *l)
 	for (enum mark_side side = MARK_SOURCE; side <= MARK_TARGET; side++) {
 		l->reads[side] = (struct mark_read){
 		    .marks = &l->marks, .side = side, .cb = read_cb, .data = l};
-		l->pending += mark_read_start(&l->reads[side]) ? 1 : 0;
+		/* Files and folders have no marks. */
+		if (!store_capabilities(l->marks.tree[side])->local_indexes &&
+		    mark_read_start(&l->reads[side])) {
+			l->pending++;
+		}
 	}
 	l->timer.fire = give_up;
 	sched_timer_start(l->loop.sched, &l->timer, PATIENCE_MS);
@@ -70,6 +75,9 @@ static void read_both(struct look *l)
 		loop_turn(&l->loop);
 	}
 	sched_timer_stop(&l->timer);
+	l->latest.handover =
+	    l->reads[l->latest.is_target_primary ? MARK_TARGET : MARK_SOURCE]
+		.found.handover;
 	marks_release(&l->marks);
 	for (enum mark_side side = MARK_SOURCE; side <= MARK_TARGET; side++) {
 		if (l->marks.store[side] != NULL) {
@@ -83,15 +91,18 @@ struct latest_switch undelete_read_marks(const struct undelete *u,
 					 struct latest_switch saved)
 {
 	struct look l = {.registry = u->cli->registry, .latest = saved};
+	char *globs[] = {u->globs[0], u->globs[1]};
+	struct conf_route tree = {.include = globs,
+				  .n_include = u->tree[0] == '/' ? 2 : 0};
 	struct store *source = NULL, *target = NULL;
 
 	if (store_name(l.registry, u->source, &source, NULL) == KV_OK &&
 	    store_name(l.registry, u->target, &target, NULL) == KV_OK &&
-	    marks_can_turn(source, target) &&
 	    loop_open(&l.loop, NULL) == KV_OK) {
 		list_init(&l.dirs);
 		l.marks = (struct marks){.route = u->route,
 					 .meta = meta,
+					 .conf = &tree,
 					 .sched = l.loop.sched,
 					 .all_dirs = &l.dirs,
 					 .tree = {source, target},

@@ -47,12 +47,10 @@ static bool file_keeps(const struct guard *g, enum store_kept wanted)
 static bool must_guess_acls(const struct guard *g)
 {
 	const struct route_env *env = g->u->env;
-	const struct uri *target = store_uri(env->target);
-	bool has_chosen = uri_option(target, "acls") != NULL ||
-			  uri_option(target, "inherit_acls") != NULL;
 
-	return store_has_counters(env->target, env->target) && !has_chosen &&
-	       store_has_login(env->target) && !open_target_is_exempt(env);
+	return store_has_counters(env->target, env->target) &&
+	       store_must_guess_acls(env->target) &&
+	       !open_target_is_exempt(env);
 }
 
 /* Would znodes come back from a backup that lacks the ACLs that they had? */

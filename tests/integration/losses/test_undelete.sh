@@ -87,7 +87,7 @@ check "status" kvmirror status --key /item -c "$CONF"
 equal "the deletes of both directions" 2 "$(awk '/^app.* below/ { n += $2 } END { print n }' "$T/check.out")"
 not_said "undelete app-back"
 refuse "for a route that reads the old store" 2 kvmirror undelete backup /item --since 1h -c "$CONF"
-said "run the command for 'app' instead"
+said "another route has switched /old/ to"
 check "undelete" undelete_item
 equal "the primary" $'/item/a\treal-a\n/item/b\treal-b' "$(tree_in "$new" | grep ^/item/)"
 await_route app-back

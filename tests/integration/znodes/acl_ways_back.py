@@ -172,6 +172,7 @@ def undelete_without_acls(case, parent_acl):
         case.expect_words(done.stderr, "its former ACL is unknown")
         case.expect_gone(case.old, "/secret")
     else:
+        case.expect_words(done.stderr, "without world:anyone:r")
         case.expect_acl(case.old, "/secret", private())
 
 
