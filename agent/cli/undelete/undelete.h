@@ -67,11 +67,12 @@ struct undelete {
 /* NULL: the state file has no such route. */
 const struct state_summary *undelete_saved_route(const struct report_file *f,
 						 const char *name);
+
 struct latest_switch {
 	uint64_t generation;
 	bool is_target_primary;
-	struct handover
-	    handover; /* of the tree at that store, by another route */
+	/* Of the tree at that store, by another route. */
+	struct handover handover;
 };
 
 /* Returns `saved`, unless a store that answers knows of a later switch. */

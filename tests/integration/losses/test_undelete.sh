@@ -115,14 +115,15 @@ start_app first-site "$old" "$new"
 in_store delete "$old" /item --recursive
 await_route
 stop_cleanly first-site
-sed s/first-site/second-site/ "$CONF" >second-site.yaml
-check "failover" kvmirror failover app --force -c second-site.yaml
-refuse "undelete" 1 undelete_item
+start_app second-site "$old" "$new"
+check "failover" kvmirror failover app --force -c "$CONF"
+refuse "at that agent" 1 undelete_item
+said "has not run since its last switch"
+stop_cleanly second-site
+CONF=first-site.yaml refuse "at the first agent" 1 undelete_item
 said "another agent has switched it"
 equal "the primary" real-a "$(in_store get "$new" /item/a)"
 equal "the old store" "" "$(tree_in "$old" | grep ^/item/)"
-CONF=second-site.yaml refuse "at the other agent" 1 undelete_item
-said "has not run since its last switch"
 
 note "a lock does not come back without its Flags, and held deletes are named"
 locks=$(consul_uri c /locks)
