@@ -128,6 +128,8 @@ equal "the old store" "" "$(tree_in "$old" | grep ^/item/)"
 note "a lock does not come back without its Flags, and held deletes are named"
 locks=$(consul_uri c /locks)
 fill_items "$locks"
+jq -n '[range(60) | {"keep/\(.)": "kept"}] | add' >many.json
+check "fill" kvmirror sync file:many.json "$locks" --stateless
 in_store put "$locks" /item/job/.lock ''
 start_app flags "$locks" "$(store_uri e /locks-copy)"
 in_store delete "$locks" /item/job/.lock
