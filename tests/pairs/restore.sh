@@ -82,12 +82,19 @@ gone_values() {
 	comm -23 <(subtree before.keys "$1/$2") <(subtree target.keys "$1/$2") | grep -v ^/heartbeat
 }
 
+# saved_values AGENT ROUTE: from its files, and from the log of deleted values.
 saved_values() {
 	local file
 
-	for file in "$1.db-saved-$2"-*.sqlite "$1-$2.db-saved"-*.sqlite; do
-		[ ! -e "$file" ] || sqlite3 -separator ' ' "$file" 'SELECT key, value FROM kv'
-	done | sort
+	{
+		for file in "$1.db-saved-$2"-*.sqlite "$1-$2.db-saved"-*.sqlite; do
+			[ ! -e "$file" ] || sqlite3 -separator ' ' "$file" 'SELECT key, value FROM kv'
+		done
+		for file in "$1.db-deleted.sqlite" "$1-$2.db-deleted.sqlite"; do
+			[ ! -e "$file" ] || sqlite3 -separator ' ' "$file" "SELECT key, value FROM value
+				WHERE route IN (SELECT id FROM route WHERE name IN ('$2', 'sync'))"
+		done
+	} | sort
 }
 
 expect_untouched() {
@@ -101,16 +108,11 @@ expect_untouched() {
 	done
 }
 
-# Consul is restored while it runs, so a watch has no gap. The loss of only new
-# keys then looks like their deletion.
-may_look_like_deletes() { [[ $KIND/$1/$2 =~ ^consul/(running|frozen)/orders ]]; }
-
 expect_nothing_lost() {
 	local agent route
 
 	for agent in "${AGENTS[@]}" scheduled; do
 		for route in "$@"; do
-			may_look_like_deletes "$agent" "$route" && continue
 			equal "values that $agent/$route has lost" "" \
 				"$(comm -23 <(gone_values "$agent" "$route") <(saved_values "$agent" "$route"))"
 		done

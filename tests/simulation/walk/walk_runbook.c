@@ -278,6 +278,10 @@ static void run_remedy(struct walk *w, struct command *c)
 		c->back = c->trees[0]->primary == SITE_EAST;
 		c->force = true;
 		command_run(w, c);
+	} else if (c->trees[0]->two_writers_ms != 0 &&
+		   strstr(p->output, "that were copied to it; use --force") != NULL) {
+		c->force = true; /* the other agent has deleted those copies */
+		command_run(w, c);
 	}
 }
 
