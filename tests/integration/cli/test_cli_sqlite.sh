@@ -50,7 +50,7 @@ run_expecting "help" 0 --help
 commands=$(awk '/^  kvmirror [a-z]+  +[a-z]/ { print $2 }' out)
 equal "the groups" "Copy Run Switch" "$(awk '/^[A-Z][a-z]* [a-z ]*:$/ { print $1 }' out | xargs)"
 commands+=$(sed -n 's/^Also://p' out | tr -d ,)
-equal "commands" 17 "$(wc -w <<<"$commands")"
+equal "commands" 18 "$(wc -w <<<"$commands")"
 for command in $commands; do
 	run_expecting "help of $command" 0 "$command" --help
 	sed -n 2p out | grep -q "kvmirror $command" || fail "$command: no example first"

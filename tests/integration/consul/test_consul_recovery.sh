@@ -42,7 +42,6 @@ await_caught_up() {
 	done
 }
 change_queue() { commit_to_consul "${@/#/queue/}" && await_caught_up queue; }
-saved_from_queue() { kv_here status queue --list replaced --json | jq -r .key | sort | xargs; }
 # all_values_are FILE VALUE
 all_values_are() { [ "$(sqlite3 "$1" 'SELECT DISTINCT CAST(value AS TEXT) FROM kv')" = "$2" ]; }
 pair_has_in_consul() { [ "$(consul_call c GET '/v1/kv/pair/k12?raw')" = "$1" ]; }
@@ -57,20 +56,20 @@ put_key sqlite:pair.db /k1 first
 start_here
 await_caught_up queue app in out
 
-note "a delete is saved unless a key that is at least as new is unchanged"
+note "any delete may be a restore's, so even young keys are logged"
 for change in older=1 'twin=1 other-twin=1' older twin newest=1 newest \
 	before-beat=1 beat=1 'before-beat beat=2' before-new=1 'before-new new=1'; do
 	# shellcheck disable=SC2086
 	change_queue $change
 done
-equal "saved" "/before-beat /before-new /newest" "$(saved_from_queue)"
+equal "logged" "/before-beat /before-new /newest /older /twin" "$(logged_keys run.db queue)"
 
 note "so is a key that is deleted and created again between two rounds"
 for change in 'older=1 twin=1' 'older older=2' beat=3 beat=4 reused=1 'reused reused=2'; do
 	# shellcheck disable=SC2086
 	change_queue $change
 done
-equal "saved" "/before-beat /before-new /newest /reused" "$(saved_from_queue)"
+equal "logged" "/before-beat /before-new /newest /older /older /reused /twin" "$(logged_keys run.db queue)"
 check "no comparison" conf_shows run '.counters.reconciles == 1 and .health.level == "fine"'
 equal "warnings" 0 "$(grep -c '"warn".*saved' agent.log)"
 
@@ -101,8 +100,7 @@ await_caught_up app out in
 note "a pair saves what it replaces just after its refill"
 commit_to_consul pair/k1=changed
 await_caught_up in
-check "the list" kv_here status in --list replaced
-said /k1
+equal "logged" /k1 "$(logged_keys run.db in)"
 
 note "neither a rewrite of most keys counts, nor one by the pair itself"
 commit_to_consul app/k{1..11}=noon

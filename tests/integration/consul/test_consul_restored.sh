@@ -15,7 +15,7 @@ await 30 grep -q listening relay.log
 online_snapshot() { check "$1" "$KVTEST_CONSUL" snapshot "$1" -http-addr "$(consul_host c)" snapshot; }
 write_directly() { check "put $1" consul_call c PUT "/v1/kv/$1" "$2"; }
 standby_has_newer() { [ "$("$KVMIRROR" store get "sqlite:$TREE.db" "/$1")" = newer ]; }
-is_order_saved() { kv_here status --list replaced | grep /order; }
+is_order_logged() { kv_here status --key /order | grep undelete; }
 
 mirror_newer() {
 	write_directly "$TREE/$1" newer
@@ -58,13 +58,13 @@ write_directly store/beat again
 rm stall
 expect_order_kept
 
-note "a write hides the restore, but the lost key has no witness, and is saved"
+note "a write hides the restore, but the lost key is logged"
 mirror_past_snapshot list
 echo 'txn|no-such-key' >stall
 online_snapshot restore
 write_directly list/beat again
 rm stall
-await 30 is_order_saved
+await 30 is_order_logged
 stop_agent
 
 note "the restore falls between two blocking queries"

@@ -55,8 +55,7 @@ has_caught_up_alone() {
 	equal "$1: deleted keys" 0 "$(count_at_etcd target "/$1/old/")"
 	equal "$1: foreign keys" 10 "$(count_at_etcd target "/$1/foreign/")"
 	check "$1: the warning" grep -q 'max_delete does not hold.*"keys":100}' "$1.log"
-	equal "$1: saved values" 100 \
-		"$(sqlite3 "$(find "$1" -name '*-replaced.sqlite')" 'SELECT count(*) FROM kv')"
+	equal "$1: logged values" 100 "$(logged_keys "$1/state.db" | wc -w)"
 }
 
 etcd_start e

@@ -35,8 +35,12 @@ lose_and_copy_back() {
 	equal "the source" "$expected" "$(store_dump "$2" "/$1")"
 	command_for_app wait
 	check "the route" conf_shows app '.phase == "FOLLOWING" and .conflicts == 0'
-	command_for_app status --list replaced
-	said /k1
+	if [[ $3 = *history=* ]]; then
+		check "the replaced value" kvmirror store history sqlite:backup.db /k1
+		said real-1
+	else
+		equal "the replaced value" /k1 "$(logged_keys "$1.state")"
+	fi
 	stop_cleanly "$1"
 }
 

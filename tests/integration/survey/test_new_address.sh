@@ -90,8 +90,8 @@ for kind in etcd zk consul sqlite dir; do
 	expect_release_put "$SOURCE" /a two
 	expect_del "$SOURCE" /b
 	continues "$kind target" "$SOURCE" "$NEW"
-	equal "$kind target: only the deleted key is saved" /b \
-		"$("$KVMIRROR_RELEASE" status --state "$STATE" --list replaced | cut -f 2)"
+	equal "$kind target: only the deleted key is logged" /b "$(logged_keys "$STATE")"
+	equal "$kind target: saved keys" "" "$("$KVMIRROR_RELEASE" status --state "$STATE" --list replaced)"
 done
 
 note "etcd shows its past if every key has changed"

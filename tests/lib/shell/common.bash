@@ -98,6 +98,12 @@ key_is() { [ "$("$KVMIRROR" store get "$1" "$2" 2>/dev/null)" = "$3" ]; }
 # file_sql FILE STATEMENT...
 file_sql() { sqlite3 -bail -cmd '.timeout 10000' "$@" || fail "sqlite3 $1"; }
 
+# logged_keys STATE [ROUTE]: one word for each value in the log of deleted values.
+logged_keys() {
+	file_sql "$1-deleted.sqlite" "SELECT key FROM value JOIN route ON route.id = route
+		WHERE name LIKE '${2:-%}' ORDER BY key" | xargs
+}
+
 # server_revision NAME: the revision of that etcd.
 server_revision() { ectl "$1" get / -w json | jq .header.revision; }
 
