@@ -142,6 +142,7 @@ struct route_status {
 	struct not_saved not_saved;
 	/* Those of a single pass, or of the mass delete at `lost_ms`. */
 	struct latest_deletes deletes;
+	struct latest_deletes doubted; /* see route_counts.latest_doubted */
 	struct copy_progress progress;
 	struct copy_result copied;
 	struct store_moment past; /* what the source shows, if it is a view */

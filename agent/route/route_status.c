@@ -284,6 +284,7 @@ void route_status(const struct route *r, struct route_status *out)
 	out->lost_ms = r->incidents.lost_ms;
 	out->deletes =
 	    r->p.follow ? r->incidents.deletes : r->env.counts.latest_deletes;
+	out->doubted = r->env.counts.latest_doubted;
 	out->health.level = r->shown.level;
 	out->health.since_ms = r->shown.level_since_ms;
 	out->health = route_health(out, sched_wall(r->env.sched));

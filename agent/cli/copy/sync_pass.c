@@ -504,9 +504,10 @@ static void add_route_json(struct sync_pass *s, int code)
 		      s->err.status != KV_OK ? s->err.text : NULL);
 }
 
-static void offer_undelete(const struct sync_pass *s)
+static void offer_undelete(const struct sync_pass *s,
+			   const struct latest_deletes *d, const char *offer,
+			   const char *option)
 {
-	const struct latest_deletes *d = &s->shot.last.deletes;
 	char *command;
 
 	if (d->keys == 0 || s->args->quiet || s->args->follow) {
@@ -516,11 +517,8 @@ static void offer_undelete(const struct sync_pass *s)
 		return; /* it cannot be written */
 	}
 	command = bring_back_deletes(&s->shot.conf, d);
-	(void)cli_complain(CLI_OK,
-			   "%s: If the source's deletes were a mistake, this "
-			   "brings the keys back there:",
-			   s->label);
-	(void)fprintf(stderr, "  %s\n", command);
+	(void)cli_complain(CLI_OK, "%s: %s", s->label, offer);
+	(void)fprintf(stderr, "  %s%s\n", command, option);
 	kv_free(command);
 }
 
@@ -540,7 +538,10 @@ int sync_pass_report(struct sync_pass *s)
 	advise_state_for_each_site(s);
 	if (has_run) {
 		oneshot_report_replaced(&s->shot);
-		offer_undelete(s);
+		offer_undelete(s, &s->shot.last.deletes,
+"If the source's deletes were a mistake, this brings the keys back there:", "");
+offer_undelete(s, &s->shot.last.doubted,
+"If the source was restored, this brings the replaced values back there:", " --overwrite");
 	}
 	return code;
 }

@@ -105,15 +105,16 @@ static void begin_burst(struct latest_deletes *d, struct slice key,
 /* A single pass is one burst. */
 static void note_burst(struct route_env *env, const struct deleted_append *a)
 {
-	struct latest_deletes *d = &env->counts.latest_deletes;
-
 	for (size_t i = 0; i < a->n; i++) {
+		struct latest_deletes *d = a->values[i].is_deleted
+					       ? &env->counts.latest_deletes
+					       : &env->counts.latest_doubted;
 		bool has_paused =
 		    env->follows &&
 		    a->now.time_ms >= d->last_ms + DELETED_QUIET_MS;
 
-		if (!a->values[i].is_deleted) {
-			continue;
+		if (!a->values[i].is_deleted && a->values[i].leased) {
+			continue; /* a lock */
 		}
 		if (d->keys == 0 || has_paused) {
 			begin_burst(d, a->values[i].key, a->now.time_ms);

@@ -133,10 +133,12 @@ pass_ends 1 app
 said "the source went back or was replaced"
 both_stores_have 7 7
 
-note "a Consul tree that changes as a whole may have been restored, so its values are saved"
+note "a Consul tree that changes as a whole may have been restored, so its values are logged"
 echo "routes: [{name: all, source: '$(consul_uri c /all)', target: 'sqlite:all.db'}]" >run.yaml
 for value in newer older; do
 	check "put" consul_call c PUT '/v1/kv/all/[1-10]' "$value"
 	pass_ends 0
 done
-said "10 values of the target were saved"
+said "If the source was restored"
+run_printed "undelete" "$(grep -o 'kvmirror undelete .*' check.out | sed "s|^kvmirror|$KVMIRROR|")"
+check "the newer value" key_is "$(consul_uri c /all)" /10 newer

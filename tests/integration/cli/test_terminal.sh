@@ -32,7 +32,7 @@ plain_screen() {
 	grep -Ev '^(\^C$|Copying|Comparing|Waiting|kvmirror: sync: the file )' "$T/screen" |
 		sed -E 's/ in ([0-9]+ h )?([0-9]+ min )?[0-9.]+ s/ in TIME/
 			s/--state [^ ]*/--state FILE/
-			s/sqlite:[^ ]*-replaced.sqlite/SAVED/'
+			s/--since [^ ]*/--since TIME/'
 }
 screen_is() { equal "$1: the screen" "$2" "$(plain_screen)"; }
 
@@ -65,11 +65,10 @@ sql b "INSERT INTO kv(key, value) VALUES('/mine', 1)"
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db"
 screen_is "one of each" "Copied 1 key (7 B) and deleted 1 key in TIME; 1 was already equal. 1 key exists only at the target, and was kept.
   see kvmirror status --state FILE --list foreign
-kvmirror: sync: Deleted 1 key. To undo (overwrites the target):
-  kvmirror sync SAVED sqlite:$T/b.db"
+kvmirror: sync: If the source's deletes were a mistake, this brings the keys back there:
+  kvmirror undelete '$A' sqlite:$T/b.db /2 --since TIME --state FILE"
 type_at_terminal 0 status "$A" "sqlite:$T/b.db"
-equal "the status of a sync" "sync: done, 2 keys
-  1 old value is saved (--list replaced)" "$(sed 's/, as of .*//; 2d' "$T/screen")"
+equal "the status of a sync" "sync: done, 2 keys" "$(sed 's/, as of .*//; 2d' "$T/screen")"
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db" --quiet
 screen_is "quiet" ""
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db" --log-level info
