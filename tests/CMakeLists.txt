@@ -76,9 +76,11 @@ function(kv_program_test name label)
   if(KVMIRROR_RELEASE_BINARY AND set STREQUAL "extended")
     get_filename_component(fast ${KVMIRROR_RELEASE_BINARY} DIRECTORY)
   endif()
+  is_unsanitized(is_fast ${name})
+  set(program $<IF:$<BOOL:${is_fast}>,${fast}/kvmirror,$<TARGET_FILE:kvmirror>>)
   kv_test(${name} ${label} ${ARGN})
   set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT
-    "KVMIRROR=$<TARGET_FILE:kvmirror>" "KVMIRROR_RELEASE=${fast}/kvmirror"
+    "KVMIRROR=${program}" "KVMIRROR_RELEASE=${fast}/kvmirror"
     "ZKHAND=${fast}/tests/zkhand" "NETLINE=${fast}/tests/netline"
     "KVTEST_CONSUL=${CMAKE_BINARY_DIR}/consul-bin/consul")
 endfunction()

@@ -6,31 +6,41 @@
 # the preprocessor makes of it, its NOLINT comments, and .clang-tidy. No path of
 # the tree or of the build is in the key, so that another checkout finds it.
 
-# tidy_one ROOT FILE: by xargs, in a shell of its own.
-tidy_one() {
-	local root=$1 file=$2 flags options=() key out
+# tidy_some ROOT FILE...: by xargs, in a shell of its own. Starting clang-tidy takes as
+# long as checking a file, so it gets several. They are all tests, or none is.
+tidy_some() {
+	local root=$1 file flags options=() key keys=() files=() out
 
 	cd "$root" || return 1
+	shift
 	flags=(-std=gnu23 -D_GNU_SOURCE '-DKVMIRROR_VERSION="0"' -I.
 		'-DKVMIRROR_REVISION=""' '-DKVMIRROR_BUILD_TYPE=""'
 		-isystem "$BUILD/generated/store/etcd")
 	# A test may include exempt headers, so each header is checked by itself.
-	if [[ $file = tests/* ]]; then
+	if [[ $1 = tests/* ]]; then
 		flags+=(-DTHREADED -x c)
 		options=('--header-filter=^$')
 	fi
-	key=$( (clang-22 -E -P "${flags[@]}" "$file" 2>&1
-		grep -n NOLINT "$file"
-		cat "$ROOT/.clang-tidy" && echo "$TIDY_VERSION") |
-		sha256sum | cut -d' ' -f1)
-	[ ! -e "$CACHE/$key" ] || return 0
+	for file in "$@"; do
+		key=$( (clang-22 -E -P "${flags[@]}" "$file" 2>&1
+			grep -n NOLINT "$file"
+			cat "$ROOT/.clang-tidy" && echo "$TIDY_VERSION") |
+			sha256sum | cut -d' ' -f1)
+		[ -e "$CACHE/$key" ] || keys+=("$CACHE/$key") files+=("$file")
+	done
+	[ ${#files[@]} != 0 ] || return 0
 	if out=$(clang-tidy-22 --quiet --config-file="$ROOT/.clang-tidy" \
-		"${options[@]}" "$file" -- "${flags[@]}" 2>&1); then
-		: >"$CACHE/$key"
+		"${options[@]}" "${files[@]}" -- "${flags[@]}" 2>&1); then
+		touch "${keys[@]}"
 		return 0
 	fi
-	printf '%s\n' "$out" | grep -v '^Suppressed\|^Use -header\|warnings* gen'
+	printf '%s\n' "$out" | grep -v '^Suppressed\|^Use -header\|warnings* gen\|Processing file'
 	return 1
+}
+
+# tidy_all ROOT: the files that the standard input names.
+tidy_all() {
+	nice -n 19 xargs -r -d '\n' -n 12 -P "$(nproc)" bash -c 'tidy_some "$0" "$@"' "$1"
 }
 
 tidy_files() {
@@ -38,21 +48,21 @@ tidy_files() {
 }
 
 check() {
-	local root=$1 n
+	local root=$1 n code=0
 
 	hash clang-22 clang-tidy-22 2>/dev/null || {
 		echo "SKIP: gate tidy: no clang-22 or clang-tidy-22"
 		return 77
 	}
 	mkdir -p "$CACHE"
-	export -f tidy_one
+	export -f tidy_some
 	TIDY_VERSION=$(clang-tidy-22 --version | grep -v 'Host CPU')
 	export ROOT CACHE BUILD TIDY_VERSION
 	n=$(tidy_files "$root" | wc -l)
 	[ "$n" -gt 0 ] || { echo "no file was looked at"; return 1; }
-	tidy_files "$root" | tr '\n' '\0' |
-		nice -n 19 xargs -0 -n 1 -P "$(nproc)" \
-			bash -c 'tidy_one "$0" "$1"' "$root" || return 1
+	tidy_all "$root" < <(tidy_files "$root" | grep -v ^tests/) || code=1
+	tidy_all "$root" < <(tidy_files "$root" | grep ^tests/) || code=1
+	return $code
 }
 
 suspicious_function() {

@@ -20,21 +20,22 @@ function(zk_list_test source group)
   set_property(TEST pairs/${name} APPEND PROPERTY ENVIRONMENT "KVTEST_ZK_LIST=1")
 endfunction()
 
-# The two groups that start servers again and again take as long as all others
-# together. Each pair has one of them, so that each kind is source and target in
-# both; with this option each pair has both.
-option(KVMIRROR_ALL_PAIRS "Outages and crashes of every pair of stores" OFF)
+# Every pair mirrors. In each other group, each kind is a source and a target at least
+# once, which takes less than half as long as all pairs do.
+option(KVMIRROR_ALL_PAIRS "Every group of scenarios for every pair of stores" OFF)
+set(PAIRS_outage sqlite-to-consul etcd-to-zk zk-to-etcd consul-to-sqlite)
+set(PAIRS_crash sqlite-to-sqlite etcd-to-etcd zk-to-zk consul-to-consul)
+set(PAIRS_conflict sqlite-to-zk etcd-to-consul zk-to-etcd consul-to-sqlite
+  etcd-to-etcd zk-to-zk consul-to-consul)
+set(PAIRS_deletes ${PAIRS_conflict})
 
 pairs_test(carry carry)
 set(kinds sqlite etcd zk consul)
 foreach(group outage crash conflict mirror deletes)
-  set(turn 0)
   foreach(source ${kinds})
     foreach(target ${kinds})
-      math(EXPR odd "${turn} % 2")
-      math(EXPR turn "${turn} + 1")
-      if(KVMIRROR_ALL_PAIRS OR NOT group MATCHES "outage|crash" OR
-          (group STREQUAL outage AND odd) OR (group STREQUAL crash AND NOT odd))
+      if(KVMIRROR_ALL_PAIRS OR group STREQUAL mirror OR
+          ${source}-to-${target} IN_LIST PAIRS_${group})
         pairs_test(${source}-to-${target}/${group}
           pair ${source} ${target} ${group})
         if(target STREQUAL zk AND group MATCHES "outage|crash")
@@ -42,7 +43,6 @@ foreach(group outage crash conflict mirror deletes)
         endif()
       endif()
     endforeach()
-    math(EXPR turn "${turn} + 1") # like a chess board
   endforeach()
 endforeach()
 

@@ -59,11 +59,13 @@ static bool lacks_acls(const struct guard *g)
 	return must_guess_acls(g) && file_keeps(g, STORE_KEPT_ZNODES);
 }
 
-/* Values that were saved at another kind of store may be secrets. */
-static void close_saved_values(const struct guard *g,
-			       struct store_acl_rules *rules)
+/* For `undelete`: a copy at another kind of store may be that of a secret. */
+static void close_deleted_values(const struct guard *g,
+				 struct store_acl_rules *rules)
 {
-	if (must_guess_acls(g) && is_saved_file(g->u->env->source) &&
+	const char *path = store_uri(g->u->env->source)->path;
+
+	if (must_guess_acls(g) && path != NULL && saved_file_is_scratch(path) &&
 	    !file_keeps(g, STORE_KEPT_ACLS)) {
 		rules->closes_heirs = true;
 		rules->no_public_heirs =
@@ -106,7 +108,7 @@ static void limit_acls(struct guard *g, const struct parent_acls_result *result)
 
 	limits.rules.no_public_heirs = g->access.no_public_heirs;
 	limits.rules.no_open_copies = g->access.no_open_copies;
-	close_saved_values(g, &limits.rules);
+	close_deleted_values(g, &limits.rules);
 	if (result->is_prefix_open) {
 		limits.rules.no_creates = "the target's prefix is open, and "
 					  "the source's is not; see the "

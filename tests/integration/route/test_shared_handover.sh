@@ -55,7 +55,7 @@ give_to_paused_route() {
 	tell_route pause two
 	await 30 status_mentions two ': PAUSED'
 	source_deletes one
-	await 30 status_mentions one '/k: \(deleted\|not known\)' --key /k
+	await 30 status_mentions one '/k: \(deleted\|not known\)\|/k was deleted' --key /k
 	check "the value is left to the second route" key_is "$TARGET" /k 1
 }
 
@@ -68,7 +68,7 @@ lose_and_release() {
 	agent_start agent run -c conf.yaml
 	await 30 status_mentions one 'ctl release'
 	tell_route release one --hold "$(grep -om1 -- '--hold [0-9]*' out | cut -d' ' -f2)"
-	await 30 status_mentions one '/k: \(deleted\|not known\)' --key /k
+	await 30 status_mentions one '/k: \(deleted\|not known\)\|/k was deleted' --key /k
 }
 
 note "the first route gets a source that lacks the key"
@@ -93,7 +93,7 @@ end_sharing
 sed -i '/name: two/d' conf.yaml
 source_deletes one
 agent_start agent run -c conf.yaml
-await 30 status_mentions one '/k: \(deleted\|not known\)' --key /k
+await 30 status_mentions one '/k: \(deleted\|not known\)\|/k was deleted' --key /k
 end_sharing
 handover_conf one two
 agent_start agent run -c conf.yaml

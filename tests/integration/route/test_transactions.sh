@@ -134,7 +134,7 @@ for_each_route check_split_counters
 
 note "the values that were read have been saved"
 for KIND in etcd sqlite; do
-	equal "the kept copy" /a "$(with_agent_yaml status "$KIND-returns" --list replaced --json | jq -r .key)"
+	equal "the kept copy" /a "$(logged_keys "$T/agent.state" "$KIND-returns")"
 	equal "the default" /c "$(with_agent_yaml status "$KIND-overrides" --list replaced --json | jq -r .key)"
 done
 proc_stop agent || fail "the agent ended with $?"

@@ -33,15 +33,15 @@ kv_test(simulation/walk-2 simulation ${WALK_MANY} --seeds 1001..2000 --coverage 
 kv_test(simulation/walk-sanitized simulation walk --seeds 2001..2025 --repeat --enough 8)
 
 # Where the search for a bug starts: see search_options().
-set(FIRST_SEED_no-rejoin 38)
+set(FIRST_SEED_no-rejoin 70)
 set(FIRST_SEED_unsure-given-up 213)
 set(FIRST_SEED_no-pledge 54)
-set(FIRST_SEED_stale-look 464)
+set(FIRST_SEED_stale-look 514)
 set(FIRST_SEED_unrescued 26)
 set(FIRST_SEED_always-fine 22)
 set(FIRST_SEED_no-resume 19)
 set(FIRST_SEED_onto-itself 35)
-set(FIRST_SEED_dropped-delete 18)
+set(FIRST_SEED_dropped-delete 116)
 
 foreach(plant no-rejoin low-generation unsure-given-up no-pledge rejoin-overwrites
     stale-look unsaved unrescued no-witness always-fine no-resume onto-itself

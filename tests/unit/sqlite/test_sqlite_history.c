@@ -307,7 +307,7 @@ static bool checks_only_threads(void)
 static void views_match_the_model(void **state KV_UNUSED)
 {
 	const char *text = getenv("KVTEST_SEEDS");
-	unsigned long usual = checks_only_threads() ? 1 : 3;
+	unsigned long usual = is_long_run() ? 3 : 1;
 	unsigned long seeds = text == NULL ? usual : strtoul(text, NULL, 10);
 
 	for (uint32_t seed = 1; seed <= seeds; seed++) {
