@@ -131,6 +131,7 @@ needs_of() {
 		;;
 	released/*)
 		echo asan:kvmirror asan:tests/released/all get:jq
+		[[ $1 != released/middle/* ]] || echo release:kvmirror
 		apt sqlite3 jq
 		[[ $name != *interfaces ]] || apt curl util-linux
 		[[ $name != *etcd && $name != *situations ]] || echo get:etcd apt:iproute2 apt:util-linux
