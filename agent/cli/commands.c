@@ -261,7 +261,7 @@ static const struct cli_command commands[] = {
 	 .summary = "bring back keys that were deleted by mistake",
 	 .common = "config since overwrite dry-run json",
 	 .example =
-	 "  kvmirror status --key /item -c kvmirror.yaml\n"
+	 "  kvmirror undelete app /item --since 1h -c kvmirror.yaml --dry-run\n"
 	 "  kvmirror undelete app /item --since 1h -c kvmirror.yaml\n",
 	 .help =
 	 "A route keeps the values of the keys that it deletes, by default for 30 days.\n"

@@ -9,9 +9,14 @@ kv_test(released/store_calls unit released_store_calls)
 
 # released_test(NAME SCRIPT RELEASES): releases.bash explains the last argument.
 function(released_test name script releases)
+  set(program $<TARGET_FILE:kvmirror>)
+  is_unsanitized(is_fast ${name})
+  if(is_fast AND KVMIRROR_RELEASE_BINARY)
+    set(program ${KVMIRROR_RELEASE_BINARY})
+  endif()
   kv_test(${name} integration ${BASH_PROGRAM} ${script})
   set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT
-    "KVMIRROR=$<TARGET_FILE:kvmirror>" "REHOME=$<TARGET_FILE:rehome>"
+    "KVMIRROR=${program}" "REHOME=$<TARGET_FILE:rehome>"
     "KVTEST_RELEASES=${releases}"
     "KVTEST_CONSUL=${CMAKE_BINARY_DIR}/consul-bin/consul")
 endfunction()

@@ -45,7 +45,10 @@ change_queue() { commit_to_consul "${@/#/queue/}" && await_caught_up queue; }
 # all_values_are FILE VALUE
 all_values_are() { [ "$(sqlite3 "$1" 'SELECT DISTINCT CAST(value AS TEXT) FROM kv')" = "$2" ]; }
 pair_has_in_consul() { [ "$(consul_call c GET '/v1/kv/pair/k12?raw')" = "$1" ]; }
-count_saved_settings() { kv_here status "$1" --list replaced --json | grep -c '"/k'; }
+count_saved_settings() {
+	{ kv_here status "$1" --list replaced --json | jq -r .key && logged_keys run.db "$1"; } |
+		xargs -n 1 | sort -u | grep -c ^/k
+}
 count_suspected() { grep -c "\"route\":\"$1\".*snapshot was probably restored" agent.log; }
 
 commit_to_consul revived/early=last-night
