@@ -36,8 +36,8 @@ lose_and_copy_back() {
 	command_for_app wait
 	check "the route" conf_shows app '.phase == "FOLLOWING" and .conflicts == 0'
 	if [[ $3 = *history=* ]]; then
-		check "the replaced value" kvmirror store history sqlite:backup.db /k1
-		said real-1
+		equal "the replaced value" /k1 \
+			"$(file_sql backup.db "SELECT key FROM kv_past WHERE CAST(value AS TEXT) = 'real-1'")"
 	else
 		equal "the replaced value" /k1 "$(logged_keys "$1.state")"
 	fi
