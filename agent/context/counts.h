@@ -98,7 +98,8 @@ struct route_counts {
 	uint64_t no_room;
 	struct not_saved not_saved;
 	struct latest_deletes latest_deletes;
-	/* The same for values that were replaced while a restore was possible. */
+	/* The same for values that were replaced while a restore was possible.
+	 */
 	struct latest_deletes latest_doubted;
 	uint64_t saved_values; /* see replaced.h */
 	uint64_t batches;      /* writes that the target has answered */

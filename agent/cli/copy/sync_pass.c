@@ -539,9 +539,13 @@ int sync_pass_report(struct sync_pass *s)
 	if (has_run) {
 		oneshot_report_replaced(&s->shot);
 		offer_undelete(s, &s->shot.last.deletes,
-"If the source's deletes were a mistake, this brings the keys back there:", "");
-offer_undelete(s, &s->shot.last.doubted,
-"If the source was restored, this brings the replaced values back there:", " --overwrite");
+			       "If the source's deletes were a mistake, this "
+			       "brings the keys back there:",
+			       "");
+		offer_undelete(s, &s->shot.last.doubted,
+			       "If the source was restored, this brings the "
+			       "replaced values back there:",
+			       " --overwrite");
 	}
 	return code;
 }

@@ -279,7 +279,8 @@ static void run_remedy(struct walk *w, struct command *c)
 		c->force = true;
 		command_run(w, c);
 	} else if (c->trees[0]->two_writers_ms != 0 &&
-		   strstr(p->output, "that were copied to it; use --force") != NULL) {
+		   strstr(p->output, "that were copied to it; use --force") !=
+		       NULL) {
 		c->force = true; /* the other agent has deleted those copies */
 		command_run(w, c);
 	}
