@@ -44,6 +44,7 @@ static bool has_room_behind(struct apply *last, size_t n_ops, size_t bytes,
 bool apply_may_start_behind(struct apply *last, size_t n_ops, size_t bytes,
 			    bool deletes)
 {
+	PRE(last != NULL);
 	for (const struct apply *a = last; a != NULL; a = a->before) {
 		if (!is_sent(a) && !saves_old_values(a)) {
 			return false;
