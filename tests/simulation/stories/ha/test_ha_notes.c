@@ -84,13 +84,14 @@ static void edits_outlast_a_crash(void **state KV_UNUSED)
 	expect_edits_to_stay(host_b);
 }
 
-/* Only the deleted copy is a conflict. */
+/* The loss of /new starts a reconcile, which meets the edit of /c first. */
 static void the_next_leader_stops_at_a_loss(void **state KV_UNUSED)
 {
 	begin_with_standby(HA APP_WITH("conflict: stop"));
 	edit_copies();
 	take_over();
-	run(host_b, "status", 0, "conflict at key /new");
+	run(host_b, "status", 0, "conflict at key /c");
+	assert_true(has(west, "/app/new", NULL));
 	assert_true(has(west, "/app/a", "theirs"));
 	assert_true(has(west, "/app/c", "theirs"));
 }
