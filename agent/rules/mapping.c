@@ -148,6 +148,7 @@ int mapping_to_target(enum mapping_mode mode, struct slice key,
 		return KV_OK;
 	}
 	s.p = arena_alloc(arena, key.n);
+	POST(s.p != NULL);
 	decode_into(&s, key);
 	*out = slice_of(s.p, s.n);
 	if (!slice_eq(encode(*out, arena), key)) {
