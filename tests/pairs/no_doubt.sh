@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # no_doubt.sh etcd|zk|consul: everyday events at a busy cluster are not mistaken
-# for a restore. All routes have `rollback: hold`. The agents are:
+# for a restore, and leave nothing to repair. All routes have `rollback: hold`.
+# With KVTEST_LONG=1, they compare almost without a pause. The agents are:
 #
 #   plain       a route for each workload
 #   pair        a two-way pair for each workload
@@ -15,6 +16,8 @@ KIND=$1
 . "$FIXTURES/../pairs/busy_cluster.bash"
 
 HOLD="rollback: hold, $NO_FUSE"
+[ -z "${KVTEST_LONG:-}" ] || HOLD+=", verify: {every: 1s}"
+FINDING_LOGGED='the source did not report|changed at the target|verify found'
 TARGET_LIMIT=60000 # bytes in a request
 
 configure_workloads() {
@@ -75,6 +78,7 @@ survives() {
 		copies+=({plain,pair,ha}/"$tree")
 	done
 	await_undoubted copies_are_equal "${copies[@]}"
+	equal "repairs and differences" "" "$(grep -shE "$FINDING_LOGGED" {plain,pair,ha,ha2}.log)"
 }
 
 # ---- events ------------------------------------------------------------------

@@ -410,6 +410,7 @@ class Running(Group):
         for change in changes:
             with self.agent.frozen():
                 change()
+            self.agent.statuses()  # it runs again; otherwise the moments would add up to a gap
 
 
 class Paused(Group):

@@ -36,7 +36,7 @@ class ZooKeeper(stores.ZooKeeper):
         self.reader = reader
 
     def uri(self, template, tree):
-        return super().uri(f"{template}?reader={self.reader}", tree)
+        return super().uri(f"{template}?reader={self.reader}&session_timeout_ms=120s", tree)
 
     @functools.cached_property
     def session(self):
