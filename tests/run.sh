@@ -21,10 +21,10 @@ usage() {
 		usage: tests/run.sh [--quick | --extended] [CTEST OPTION...]
 
 		  (no option)   the basic tests, also on real etcd, ZooKeeper and Consul
-		  --extended    all other tests
+		  --extended    the other tests; with KVTEST_LONG=1 also their variants
 		  --quick       short tests that need no server
-		  -R PATTERN    the basic and extended tests whose name matches
-		  -L LABEL      the basic and extended tests with that label
+		  -R PATTERN    any tests whose name matches
+		  -L LABEL      any tests with that label
 		  -N            only list the selected tests
 
 		KVTEST_ETCD and KVTEST_CONSUL name programs to use instead of Debian's.
@@ -202,7 +202,7 @@ run_tests() {
 	say "summary, after $((SECONDS / 60)) min $((SECONDS % 60)) s"
 	"$ROOT/tests/runner/summary.sh" "$log" "$ASAN/Testing/Temporary/LastTest.log" ||
 		code=8 # as ctest's for a failed test
-	[ "$SET" != basic ] || echo "tests/run.sh --extended runs all other tests."
+	[ "$SET" != basic ] || echo "tests/run.sh --extended runs the other tests."
 	return "$code"
 }
 

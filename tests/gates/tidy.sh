@@ -22,7 +22,7 @@ tidy_some() {
 		options=('--header-filter=^$')
 	fi
 	for file in "$@"; do
-		key=$( (clang-22 -E -P "${flags[@]}" "$file" 2>&1
+		key=$( (cc -E -P "${flags[@]}" "$file" 2>&1
 			grep -n NOLINT "$file"
 			cat "$ROOT/.clang-tidy" && echo "$TIDY_VERSION") |
 			sha256sum | cut -d' ' -f1)

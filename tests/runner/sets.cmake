@@ -1,5 +1,5 @@
 # Which run of tests/run.sh has which tests, by patterns for their names. Each
-# test gets the label "basic" or "extended", and some also get "quick".
+# test gets the label "basic", "extended" or "long", and some also get "quick".
 
 # tests/run.sh. These tests must work with build-asan alone.
 set(BASIC_TESTS
@@ -26,21 +26,33 @@ set(QUICK_EXCEPT ${BASIC_EXCEPT}
   "released/test_released_(etcd|consul|situations)"
   "unit/test_sqlite_disk")
 
-# These extended tests start the program hundreds of times, or give it much work. They
-# use the release build, which needs a third of the CPU time, unless KVTEST_LONG=1 is
-# set when CMake runs. Shorter tests run the same commands with the sanitizers.
-set(UNSANITIZED_TESTS
-  "pairs/.*"
-  "released/middle/.*"
-  "integration/test_(alerts|certificates|edits|fanout|few_bytes|large_writes|layouts|left_out)"
-  "integration/test_(losses|marks|moved_name|names|numbers|patroni|rehearsal|remedies|rest)"
-  "integration/test_(restart_load|restore|rights|route_names|secret_files|undo_deletes)"
-  "integration/test_(disaster_recovery|drill_.*|ensemble_zk|standby_zk|two_way_relist)"
-  "integration/test_(cutover_group|failover_(consul|zk)|ha_faults_(consul|zk)|ha_steer)"
-  "integration/test_(lease_storms|shared_(handover|leases)|consul_(proxies|rights))"
-  "integration/test_etcd_(catch_up|first_copy|history_advice|past|snapshot)"
-  "integration/test_zk_(counters|parents|queue|restored|session_limit)")
-set(UNSANITIZED_EXCEPT "pairs/zk-to-etcd/(conflict|deletes|line|outage|refill|restore)")
+# These extended tests start the program hundreds of times. They use the release build,
+# which needs a third of the CPU time, unless KVTEST_LONG=1 is set when CMake runs. The
+# exceptions keep the sanitizers on each command, each backend and each kind of fault.
+set(UNSANITIZED_TESTS "(integration|pairs|released/middle)/.*")
+set(UNSANITIZED_EXCEPT
+  "pairs/zk-to-etcd/(conflict|deletes|line|outage|refill|restore)"
+  "integration/test_(cli_.*|inspect|dry_run|file_source|dir_mirror|out_of_memory)"
+  "integration/test_(cutover|failover_etcd|rejoin|ha_faults_etcd|two_way|shared_target)"
+  "integration/test_(heals|verify|undelete|small_disk|full_etcd|strays_.*|lease_(etcd|zk|consul))"
+  "integration/test_(cut_etcd|consul_(partition|garbled|restored)|zk_(sasl|hidden|refused))")
+
+# These are extended tests only if KVTEST_LONG=1 is set when CMake runs.
+set(LONG_RUN_TESTS
+  # Another test runs the same scenario with another server, or with other seeds.
+  "conformance/((zks|zk39)/server|zks/lease|(zk34|zk39|zk_digest)/lock)"
+  "tsan/test_sqlite_(disk|history)"
+  "integration/test_(zk_writing_tls|ha_faults_(consul|zk)|drill_consul|failover_consul)"
+  "pairs/(etcd-to-zk/outage|zk-to-zk-list/crash|etcd-bumped-to-etcd/restore|next/.*/deletes)"
+  "pairs/(etcd-to-etcd|zk-to-zk|consul-to-consul)/(conflict|deletes)"
+  "pairs/(sqlite-to-(etcd|consul)|etcd-to-(sqlite|zk)|zk-to-(sqlite|consul)|consul-to-(etcd|zk))/mirror"
+  "simulation/(seeds|walk)-2"
+  # Searches for planted bugs that take hundreds of seeds.
+  "simulation/plant-(early-report|endless-drift|overtakes|unsaved-ha)"
+  "simulation/(ha-plant-.*|pair-plant-blind_watch)"
+  "simulation/walk-plant-(dropped-delete|stale-look|unsure-given-up)"
+  # The scripts that make a release.
+  "deploy/test_release(_folder)?")
 
 # matches_any(OUT NAME PATTERN...)
 function(matches_any out name)
@@ -66,6 +78,10 @@ endfunction()
 # add_to_sets(NAME)
 function(add_to_sets name)
   set_of(labels ${name})
+  matches_any(is_long ${name} ${LONG_RUN_TESTS})
+  if(is_long AND NOT "$ENV{KVTEST_LONG}" STREQUAL "1")
+    set(labels long)
+  endif()
   matches_any(is_listed ${name} ${QUICK_TESTS})
   matches_any(is_excepted ${name} ${QUICK_EXCEPT})
   if(is_listed AND NOT is_excepted)

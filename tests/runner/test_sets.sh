@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# test_sets.sh BUILD: each test is in exactly one of the two runs, and the basic
+# test_sets.sh BUILD: each test is in exactly one set, and the basic
 # run needs only one build.
 . "$(dirname "$0")/../fixtures/lib.sh"
 cd "$T" || exit
@@ -9,9 +9,9 @@ echo "subdirs(\"$1\")" >CTestTestfile.cmake
 selected() { ctest -N "$@" 2>/dev/null | sed -n 's/^ *Test *#[0-9]*: //p'; }
 
 selected | sort >all
-{ selected -L '^basic$' && selected -L '^extended$'; } | sort >both
+for set in basic extended long; do selected -L "^$set\$"; done | sort >sets
 check "the list has this test" grep -qx runner/test_sets all
-check "each test is added with kv_test()" diff all both
+check "each test is added with kv_test()" diff all sets
 
 ctest -N -V -L '^basic$' >commands 2>&1
 check "the list has the environment" grep -q KVMIRROR_RELEASE= commands

@@ -3,6 +3,7 @@
  * pulls. A mirror in memory follows; at the end it has what the tree has.
  */
 #include "tests/lib/integration/test_zk_mirror.h"
+#include "tests/lib/long_run.h"
 #include "tests/lib/sweep.h"
 
 static struct zk_server *server;
@@ -216,8 +217,10 @@ static void at_random(const struct style *style, uint64_t seed)
 
 static void random_styles(const struct style *styles, size_t n)
 {
+	uint64_t seeds = is_long_run() ? 2 : 1;
+
 	for (size_t i = 0; i < n; i++) {
-		for (uint64_t seed = 1; seed <= 2; seed++) {
+		for (uint64_t seed = 1; seed <= seeds; seed++) {
 			print_message("%s%s, seed %u\n", styles[i].reader,
 				      styles[i].more, (unsigned)seed);
 			at_random(&styles[i], seed);
