@@ -40,9 +40,9 @@ set(UNSANITIZED_EXCEPT
 # These are extended tests only if KVTEST_LONG=1 is set when CMake runs.
 set(LONG_RUN_TESTS
   # Another test runs the same scenario with another server, or with other seeds.
-  "conformance/((zks|zk39)/server|zks/lease|(zk34|zk39|zk_digest)/lock)"
+  "conformance/((zks|zk3|zk39)/server|zks/lease|(zk34|zk39|zk_digest)/lock)"
   "tsan/test_sqlite_(disk|history)"
-  "integration/test_(zk_writing_tls|ha_faults_(consul|zk)|drill_consul|failover_consul)"
+  "integration/test_(zk_writing_tls|ha_faults_(consul|zk)|drill_(consul|zk)|failover_consul)"
   "pairs/(etcd-to-zk/outage|zk-to-zk-list/crash|etcd-bumped-to-etcd/restore|next/.*/deletes)"
   "pairs/(etcd-to-etcd|zk-to-zk|consul-to-consul)/(conflict|deletes)"
   "pairs/(sqlite-to-(etcd|consul)|etcd-to-(sqlite|zk)|zk-to-(sqlite|consul)|consul-to-(etcd|zk))/mirror"
@@ -51,8 +51,12 @@ set(LONG_RUN_TESTS
   "simulation/plant-(early-report|endless-drift|overtakes|unsaved-ha)"
   "simulation/(ha-plant-.*|pair-plant-blind_watch)"
   "simulation/walk-plant-(dropped-delete|stale-look|unsure-given-up)"
-  # The scripts that make a release.
-  "deploy/test_release(_folder)?")
+  # Large loads, and random actions.
+  "integration/test_(fanout|large_writes|restart_load|zk_many|etcd_catch_up)"
+  "integration/test_(lease_storms|etcd_history_advice)"
+  # Whole systems around kvmirror, and the scripts that make a release.
+  "integration/test_patroni"
+  "deploy/test_(cluster|release|release_folder)")
 
 # matches_any(OUT NAME PATTERN...)
 function(matches_any out name)
