@@ -64,7 +64,7 @@ equal "max_writes" 128 "$(most_keys_in_a_write e /paced)"
 make_copy "$(etcd_uri e /thin)" "max_bytes: 1000000"
 equal "max_bytes" 128 "$(most_keys_in_a_write e /thin)"
 make_copy "$(etcd_uri e /few)?max_txn_ops=24"
-equal "max_txn_ops=24" 121 "$(most_keys_in_a_write e /few)"
+equal "max_txn_ops=24" 100 "$(most_keys_in_a_write e /few)"
 file_sql tiny.db ".backup few.db"
 file_sql few.db "DELETE FROM kv WHERE key > '/k00900'"
 make_copy "$(etcd_uri e /single)?max_txn_ops=1" "" few.db
@@ -131,6 +131,16 @@ equal "the proxy's cache" "" "$(cached_value /gaps/k15200)"
 plan_copy "etcd://$(proxy_host proxy)/gaps"
 check "the copy" "$KVMIRROR" sync -c app.yaml
 equal "the proxy's cache afterwards" v "$(cached_value /gaps/k15200)"
+
+note "so does a delete of many keys"
+check "a tree" "$KVMIRROR" sync "$SOURCE" "$(etcd_uri e /doomed)" --state doomed.state
+agent_start agent sync "$(etcd_uri e /doomed)" "etcd://$(proxy_host proxy)/cached" --follow --state cached.state
+check "wait" "$KVMIRROR" wait --state cached.state
+equal "the proxy's cache" v "$(cached_value /cached/k15200)"
+check "the delete" ectl e del --prefix /doomed/k15
+check "wait" "$KVMIRROR" wait --state cached.state
+equal "the proxy's cache afterwards" "" "$(cached_value /cached/k15200)"
+stop_agent
 
 note "a user needs the whole range for large writes, and only the keys for the copy"
 etcd_auth e

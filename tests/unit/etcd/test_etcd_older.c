@@ -184,14 +184,21 @@ static void answer_watch(struct conn *c, int32_t id)
 	open_reply(c, id, (nghttp2_data_provider){{.ptr = NULL}, send_next});
 }
 
+static bool is_nested(const Etcdserverpb__TxnRequest *q)
+{
+	return q->n_failure == 1 &&
+	       q->failure[0]->request_case ==
+		   ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_TXN;
+}
+
 /* "put KEY, read FROM END, ...", without the zero byte at an end. */
 static void note_never(const Etcdserverpb__TxnRequest *q)
 {
 	size_t n = 0;
 
 	world->never[0] = '\0';
-	for (size_t i = 0; i < q->n_failure; i++) {
-		const Etcdserverpb__RequestOp *op = q->failure[i];
+	for (size_t i = 0; i < q->n_success; i++) {
+		const Etcdserverpb__RequestOp *op = q->success[i];
 		const Etcdserverpb__DeleteRangeRequest *d =
 		    op->request_delete_range;
 		const Etcdserverpb__RangeRequest *r = op->request_range;
@@ -289,7 +296,9 @@ static void on_message(struct conn *c, int32_t id, const char *path,
 			    txn->success[0]->request_case ==
 				ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE &&
 			    has_leases(txn->success[0]->request_range);
-			note_never(txn);
+			if (is_nested(txn)) {
+				note_never(txn);
+			}
 			answer_txn(c, id);
 		}
 	} else if (strcmp(path, "/etcdserverpb.Watch/Watch") == 0) {
@@ -728,7 +737,7 @@ static void a_user_needs_the_right_to_the_range(void **state)
 	world_open(&w, 0);
 	w.refusal = "etcdserver: permission denied";
 	w.code = "7";
-	write_loose_to(&w, w.st, KV_DENIED, KV_CANCELED, 3969);
+	write_loose_to(&w, w.st, KV_DENIED, KV_CANCELED, 3844);
 	assert_string_equal(w.never, "put /0, ");
 	st = open_with(&w, "user=u");
 	write_loose_to(&w, st, KV_TOO_LARGE, KV_CANCELED, 0);
@@ -840,7 +849,7 @@ static void kine_is_refused_by_name(void **state)
 	start_pull(&w, 0);
 	test_loop_until(&w.s.loop, &w.done);
 	assert_names_kine(&w.next.err);
-	write_loose_to(&w, w.st, KV_BACKEND_NOT_SUPPORTED, KV_CANCELED, 3969);
+	write_loose_to(&w, w.st, KV_BACKEND_NOT_SUPPORTED, KV_CANCELED, 3844);
 	world_close(&w);
 }
 
