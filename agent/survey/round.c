@@ -350,9 +350,10 @@ static bool fits_two_stores(const struct survey *s,
 	return false;
 }
 
-/* A fresh copy of a cluster differs from it only in its leader. A server that
- * names no leader may then belong to either. If its answer counted, it would
- * join the two into one store, or give the copy a majority. */
+/* A fresh copy of a cluster differs from it only in its leader and its members.
+ * A server that names neither may then belong to either store. If its answer
+ * counted, it would join the two into one store, or give the copy a majority.
+ */
 static void ignore_ambiguous_answers(struct survey *s)
 {
 	for (size_t i = 0; i < s->n; i++) {

@@ -31,6 +31,19 @@ static void note_strays(struct survey *s, struct roster_verdict *v)
 	v->strays = s->strays;
 }
 
+/* If no group has most of the servers, either may be the healthy one. */
+static bool is_tie(const struct survey *s, enum agreement agreement)
+{
+	size_t others = 0;
+
+	for (size_t i = 0; i < s->n; i++) {
+		if (has_answered(&s->servers[i]) && !s->members[i].is_named) {
+			others++;
+		}
+	}
+	return agreement == AGREEMENT_UNDECIDED && 2 * others <= s->n;
+}
+
 /* A server may refuse the survey's question, and yet serve others. */
 static bool has_refused(const struct survey_member *m)
 {
@@ -163,6 +176,9 @@ void verdict_publish(struct survey *s, enum agreement agreement)
 	bool admits_any = false;
 
 	note_strays(s, &v);
+	for (size_t i = 0; i < v.n_strays && is_tie(s, agreement); i++) {
+		s->strays[i] = NULL;
+	}
 	for (size_t i = 0; i < s->n; i++) {
 		standing[i] = standing_of(s, i, agreement);
 		admits_any = admits_any || standing[i] == ROSTER_ADMITTED;

@@ -27,8 +27,9 @@ enum roster_standing {
 
 /* What the judge has found. */
 struct roster_verdict {
-	/* The servers that are known or suspected to be another store. */
-	const char *const *strays; /* the judge owns them */
+	/* The servers that are known or suspected to be another store. The
+	 * judge owns the names. NULL: it is not known which server it is. */
+	const char *const *strays;
 	size_t n_strays;
 	uint64_t since_ms; /* wall clock: since when there have been some */
 	char text[KV_ERR_TEXT_MAX]; /* names them; "" if there are none */

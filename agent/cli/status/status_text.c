@@ -383,8 +383,10 @@ static void print_stray_servers(struct out *o, const json_t *r)
 
 	json_array_foreach(json_object_get(r, "stray_servers"), i, entry)
 	{
-		out_text(o, "  stray server at the %s: %s\n",
-			 word(entry, "side"), word(entry, "server"));
+		if (text(entry, "server") != NULL) {
+			out_text(o, "  stray server at the %s: %s\n",
+				 word(entry, "side"), word(entry, "server"));
+		}
 	}
 }
 

@@ -39,7 +39,6 @@ struct etcd {
 	struct etcd_keys keys;
 	char *raw_prefix;
 	uint64_t at; /* the revision that a view shows; 0: it is no view */
-	uint64_t scanned_term;	      /* Raft's, in the last answer to a scan */
 	struct etcd_history *history; /* NULL: it has never been read */
 	size_t pair_size; /* the recent average size of a pair; 0: unknown */
 	/* The option max_txn_ops; less if the server has refused so many. */

@@ -213,7 +213,6 @@ static void set_origin(struct scan *s, const Etcdserverpb__ResponseHeader *h)
 {
 	s->page->at = s->revision != 0 ? s->revision : (uint64_t)h->revision;
 	etcd_origin(s->e, h, s->call.epoch, &s->page->origin);
-	s->e->scanned_term = h->raft_term;
 	if (s->e->at != 0) {
 		s->page->origin.index = s->e->st->past.revision = s->e->at;
 	}

@@ -23,7 +23,6 @@ TARGET=$(store_uri f /app)
 LAST=$(etcd_endpoints e3)
 
 put_at() { ectl "$1" --user root:rootpw put "$2" "$3" >/dev/null || fail "put at $1"; }
-term_at() { ectl "$1" --user root:rootpw get /m/k1 -w json | jq .header.raft_term || fail "get at $1"; }
 # The others would stop if it could tell them that they are no members.
 force_new_cluster() {
 	etcd_stop e3
@@ -32,8 +31,6 @@ force_new_cluster() {
 	etcd_restart e3
 	etcd_healthy e1
 	etcd_healthy e2
-	# On a busy machine, the others may have held an election too.
-	while [ "$(term_at e3)" = "$(term_at e2)" ]; do etcd_restart e3; done
 }
 expect_no_diff_or_cutover() {
 	refuse "diff" 3 "$KVMIRROR" diff "$SOURCE" "$TARGET" --timeout 2

@@ -211,6 +211,7 @@ static void servers_change_roles_unseen(void **state KV_UNUSED)
 	put(east, "/app/a", "2");
 	start_agent(host_a);
 	await_status(host_a, "west:1 against west-b:1", true);
+	assert_false(status_has(host_a, "stray server at the target"));
 	pass_time(60 * SECONDS);
 	assert_true(has(stray_world(), "/app/a", "1"));
 }
