@@ -85,6 +85,8 @@ enum kv_tag {
 	/* A server or its proxy turns this client away, for example for its
 	   certificate or by a rate limit. It may well serve others. */
 	KV_TAG_CLIENT_REFUSED = 1 << 12,
+	/* Only the operations that have this status are refused. */
+	KV_TAG_SINGLE_KEYS = 1 << 13,
 };
 
 /* The size of an error's text, with its NUL. */

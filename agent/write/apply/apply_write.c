@@ -196,7 +196,8 @@ static void op_refused(struct apply *a, struct batch_item *it, int status)
 static bool is_denied_key(const struct apply *a, int status)
 {
 	return status == KV_DENIED &&
-	       store_capabilities(a->env->target)->denies_keys;
+	       (store_capabilities(a->env->target)->denies_keys ||
+		kv_err_has(&a->write.err, KV_TAG_SINGLE_KEYS));
 }
 
 /* Does the put take a copy for lost only because a listing lacks it? */

@@ -155,7 +155,8 @@ static void triggers_of_a_user_get_single_inserts(void **state)
 			   "INSERT INTO audit SELECT count(*) FROM kv")});
 	expect_no_difference((struct story){
 	    .sql = TRIGGER("BEFORE INSERT ON kv WHEN NEW.key = '/k07'",
-			   "SELECT RAISE(IGNORE)")});
+			   "SELECT RAISE(IGNORE)"),
+	    .status = KV_DENIED});
 	expect_no_difference((struct story){
 	    .sql = TRIGGER("AFTER INSERT ON kv WHEN NEW.key = '/k07'",
 			   "UPDATE kv SET value = 'x' WHERE key = '/first'")});

@@ -621,7 +621,8 @@ static void refused_by_table(void **state)
 		      "'/b' BEGIN SELECT RAISE(ABORT, 'not b'); END");
 	assert_int_equal(world_write(&w, &req), KV_DENIED);
 	assert_non_null(strstr(w.err.text, "not b"));
-	assert_int_equal(ops[0].status, KV_DENIED);
+	assert_int_equal(ops[0].status, KV_CANCELED);
+	assert_int_equal(ops[1].status, KV_DENIED);
 	assert_tree(&w, "");
 	assert_int_equal(sqlite3_close(h), SQLITE_OK);
 	world_tear_down(&w);
