@@ -338,6 +338,9 @@ struct store_ops {
 	/* Is a request waiting while the store loads its keys? That time then
 	 * counts against no timeout. It also sets *percent. NULL: never. */
 	bool (*is_loading)(const struct store *st, unsigned *percent);
+	/* When a part of an answer last arrived, or 0. It is for a backend that
+	 * needs many replies of its server for one request. May be NULL. */
+	uint64_t (*progress_ms)(const struct store *st);
 
 	/* The rest is only for the backends of this library. Each comment names
 	 * the header in store/internal that describes the calls. */

@@ -109,10 +109,6 @@ static void deadline_fire(struct sched_timer *timer)
 	char time[DURATION_TEXT_MAX];
 	struct kv_err err = {0};
 
-	if (store_is_loading(d->p.source, NULL)) {
-		d->moved_ms = sched_now(d->p.sched);
-		idle = 0;
-	}
 	if (idle < d->p.timeout_ms) {
 		sched_timer_start(d->p.sched, timer, d->p.timeout_ms - idle);
 		return;
@@ -723,7 +719,10 @@ const struct kv_err *diff_trouble(const struct diff *d)
 
 uint64_t diff_silent_ms(const struct diff *d)
 {
-	return sched_now(d->p.sched) - d->moved_ms;
+	uint64_t part_ms = KV_MAX(store_progress_ms(d->p.source),
+				  store_progress_ms(d->p.target));
+
+	return sched_now(d->p.sched) - KV_MAX(d->moved_ms, part_ms);
 }
 
 uint64_t diff_count(const struct diff *d)

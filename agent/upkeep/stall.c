@@ -34,15 +34,16 @@ static void check(void *ctx)
 	uint64_t work_done = progress_of(s);
 
 	/* The time does not count while the route waits for its turn, for the
-	 * other direction, for its limits, for memory, for a large file, or
-	 * because of an error. */
+	 * other direction, for its limits, for memory, or because of an error.
+	 */
 	if (work_done != s->work_done || u->trouble || u->run->canceled ||
 	    u->mode == UPKEEP_WAITS || u->env->pace.throttled.waiting > 0 ||
-	    u->stream->permit.state == PERMIT_AWAITED ||
-	    store_is_loading(u->env->source, NULL)) {
+	    u->stream->permit.state == PERMIT_AWAITED) {
 		s->work_done = work_done;
 		s->since_ms = now;
 	}
+	s->since_ms = KV_MAX(s->since_ms, store_progress_ms(u->env->source));
+	s->since_ms = KV_MAX(s->since_ms, store_progress_ms(u->env->target));
 	if (now - s->since_ms < s->timeout_ms) {
 		scope_timer_start(u->life, &s->timer,
 				  s->timeout_ms / STALL_CHECKS + 1, check, s);

@@ -35,6 +35,17 @@ bool store_is_loading(const struct store *st, unsigned *percent)
 	       st->ops->is_loading(st, percent != NULL ? percent : &ignored);
 }
 
+uint64_t store_progress_ms(const struct store *st)
+{
+	if (store_is_loading(st, NULL)) {
+		return sched_now(st->sched);
+	}
+	if (st == NULL || st->impl == NULL || st->ops->progress_ms == NULL) {
+		return 0;
+	}
+	return st->ops->progress_ms(st);
+}
+
 void store_listen_to_counters(struct store *st,
 			      struct store_counter_listener *l)
 {

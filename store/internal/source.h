@@ -21,9 +21,12 @@ bool store_is_stream(const struct store *st);
 /* Is it etcd's snapshot, or a member's database? */
 bool store_is_snapshot(const struct store *st);
 
-/* Is a request waiting for a large file to be read? That time must not count
- * against a timeout. `st` and `percent` may be NULL. */
+/* Is a request waiting for a large file to be read? `st` and `percent` may be
+ * NULL. */
 bool store_is_loading(const struct store *st, unsigned *percent);
+/* When the store last got further with a request that may not have ended yet,
+ * or 0. A timeout counts from then. `st` may be NULL. */
+uint64_t store_progress_ms(const struct store *st);
 
 /* Is told the counter of each parent whose children change, as soon as any
  * watch of the store has read it. That is before the watch returns those

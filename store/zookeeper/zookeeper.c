@@ -532,6 +532,13 @@ static const char *const attrs_options[] = {"acls", NULL};
 static const char *const view_options[] = {
     "data", "ephemerals", "acls", "digest", "sasl", "user", NULL};
 
+static uint64_t progress_ms(const struct store *st)
+{
+	const struct zk_session *s = zk_of(st)->session;
+
+	return s->up ? zk_conn_answered_ms(s->conn) : 0;
+}
+
 const struct store_ops store_zookeeper_ops = {
     .name = "zookeeper",
     .schemes = schemes,
@@ -563,6 +570,7 @@ const struct store_ops store_zookeeper_ops = {
     .lease_end = zk_lease_end,
     .counters = zk_counters,
     .identify = zk_identify,
+    .progress_ms = progress_ms,
     .backup = zk_backup,
     .revalidate = zk_revalidate,
     .take_acls_from = take_acls_from,

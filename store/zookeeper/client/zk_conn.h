@@ -91,6 +91,8 @@ void zk_conn_drop(struct zk_conn *c);
 void zk_conn_down(struct zk_conn *c, const struct kv_err *err);
 
 bool zk_conn_is_up(const struct zk_conn *c);
+/* When a part of a reply last arrived, or 0. */
+uint64_t zk_conn_answered_ms(const struct zk_conn *c);
 
 /* These four may be called from up() on. */
 
