@@ -58,6 +58,9 @@ static void single_cb(struct store_single *req)
 	bool missing;
 
 	call_answered(c, &req->err);
+	if (req->err.status == KV_KEY_NOT_FOUND && c->may_have_written) {
+		kv_err_clear(&req->err); /* the earlier delete was done */
+	}
 	if (req->err.status != KV_OK) {
 		call_failed(c, &req->err);
 		return;

@@ -4,7 +4,8 @@
  *   store_lock --> supervisor runs COMMAND --> store_unlock --> exit code of
  *                                                               COMMAND
  *
- * - While no server answers, store_lock is repeated until --timeout.
+ * - While no server answers, or the outcome is unknown, store_lock is repeated
+ *   until --timeout.
  * - Each renewal of the lock gives the command more time. When the lock is lost
  *   or the time is over, the command is ended, and the exit code is 3.
  * - If this process is killed, the supervisor ends the command and all that it
@@ -45,6 +46,8 @@ struct locker {
 	struct waiting_probe probe;
 	struct kv_err last; /* why the last attempt failed */
 	uint64_t asked_ms;  /* when the last attempt began */
+	/* Until then, an attempt without an answer may keep the lock taken. */
+	uint64_t orphan_until_ms;
 	bool waits;   /* the lock is taken: the next attempt waits for it */
 	bool waiting; /* store_lock has not called back yet */
 	bool running; /* the command runs */
@@ -213,6 +216,15 @@ static void start_limit(struct locker *k)
 	}
 }
 
+static bool may_pass(const struct locker *k, int status)
+{
+	if (status == KV_CANNOT_LOCK) {
+		return sched_now(k->loop.sched) < k->orphan_until_ms;
+	}
+	return status == KV_NOT_REACHABLE || status == KV_TIMED_OUT ||
+	       status == KV_UNKNOWN_OUTCOME;
+}
+
 static void failed(struct locker *k, const struct kv_err *err)
 {
 	struct kv_err previous = k->last;
@@ -240,7 +252,11 @@ static void failed(struct locker *k, const struct kv_err *err)
 		try_lock(k);
 		return;
 	}
-	if (err->status != KV_NOT_REACHABLE && err->status != KV_TIMED_OUT) {
+	if (err->status == KV_UNKNOWN_OUTCOME) {
+		/* Consul ends a session within twice its TTL. */
+		k->orphan_until_ms = now + 2 * k->args->ttl_ms;
+	}
+	if (!may_pass(k, err->status)) {
 		end_error(k, err);
 		return;
 	}

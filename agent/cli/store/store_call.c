@@ -53,9 +53,10 @@ static void end_timed_out(struct cli_call *c)
 
 	(void)duration_text(c->args->timeout_ms, time);
 	if (c->last.status != KV_OK) {
-		(void)kv_fail_tagged(&err, KV_TIMED_OUT, c->last.tags,
-				     "gave up after %s: %s", time,
-				     c->last.text);
+		(void)kv_fail_tagged(
+		    &err,
+		    c->may_have_written ? KV_UNKNOWN_OUTCOME : KV_TIMED_OUT,
+		    c->last.tags, "gave up after %s: %s", time, c->last.text);
 	} else {
 		(void)kv_fail(&err, KV_TIMED_OUT, "no answer from %s for %s",
 			      store_uri(c->store)->shown, time);
@@ -66,13 +67,20 @@ static void end_timed_out(struct cli_call *c)
 /* Is it an error that may pass by itself? */
 static bool is_passing(int status)
 {
-	return status == KV_NOT_REACHABLE || status == KV_TIMED_OUT;
+	return status == KV_NOT_REACHABLE || status == KV_TIMED_OUT ||
+	       status == KV_UNKNOWN_OUTCOME;
 }
 
+/* A write without an answer is repeated only when it can no longer take effect.
+ * Otherwise it could undo what the caller writes next. */
 static void retry_later(struct cli_call *c)
 {
 	uint64_t delay = backoff_next(&c->backoff, sched_random(c->loop.sched));
 
+	if (c->last.status == KV_UNKNOWN_OUTCOME) {
+		c->may_have_written = true;
+		delay += store_capabilities(c->store)->write_timeout_ms;
+	}
 	if (c->watch != NULL) {
 		store_watch_close(c->watch);
 		c->watch = NULL;
@@ -113,6 +121,8 @@ void call_failed(struct cli_call *c, const struct kv_err *err)
 	}
 	if (c->stopped) {
 		call_end(c, CLI_OK);
+	} else if (c->timed_out && err->status == KV_UNKNOWN_OUTCOME) {
+		call_end_failed(c, err);
 	} else if (c->timed_out &&
 		   (is_passing(err->status) || err->status == KV_CANCELED)) {
 		end_timed_out(c);
@@ -143,12 +153,17 @@ static void retry_fire(struct sched_timer *timer)
 static void deadline_fire(struct sched_timer *timer)
 {
 	struct cli_call *c = kv_container_of(timer, struct cli_call, deadline);
+	uint64_t now = sched_now(c->loop.sched);
+	uint64_t progress_ms = store_progress_ms(c->store);
 
-	if (c->single.deleted > c->deleted ||
-	    store_is_loading(c->store, NULL)) {
-		/* A large tree is still being deleted, or a large file read. */
+	if (c->single.deleted > c->deleted) {
+		/* A large tree is still being deleted. */
 		c->deleted = c->single.deleted;
-		sched_timer_start(c->loop.sched, timer, c->args->timeout_ms);
+		progress_ms = now;
+	}
+	if (progress_ms != 0 && progress_ms + c->args->timeout_ms > now) {
+		sched_timer_start(c->loop.sched, timer,
+				  progress_ms + c->args->timeout_ms - now);
 		return;
 	}
 	c->timed_out = true;

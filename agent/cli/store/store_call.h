@@ -1,5 +1,5 @@
 /* store_call.h: one call of `kvmirror store`. If it fails because no server
- * answers, it is repeated until --timeout.
+ * answers, or its outcome is unknown, it is repeated until --timeout.
  *
  *   call_run --> submit --> callback --> print --> call_end
  *                  ^           |
@@ -72,6 +72,7 @@ struct cli_call {
 	struct kv_err last;	  /* the last failure */
 	struct progress progress; /* runs until the first answer */
 	struct waiting_probe probe;
+	bool may_have_written; /* an earlier attempt got no answer */
 	bool timed_out;
 	bool stopped; /* by a signal */
 	int signum;   /* that has interrupted a write, or 0 */
