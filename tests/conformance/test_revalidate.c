@@ -15,7 +15,7 @@ static void revalidated_cb(struct store_revalidate *req)
 	kv_container_of(req, struct revalidation, req)->called++;
 }
 
-static struct store_listing list_dir(struct world *w)
+static struct store_listing scan_dir(struct world *w)
 {
 	struct call *c = do_scan(w, w->st, store_scan, S("/d"), NOTHING, 0);
 	const struct store_page *page = c->u.scan.page;
@@ -33,6 +33,15 @@ static struct store_listing list_dir(struct world *w)
 	l.at = page->at;
 	l.epoch = page->origin.epoch;
 	return l;
+}
+
+/* If Consul seems far, as on a busy machine, a page is only known to be as new
+ * as the scan before it. Such a listing cannot be revalidated. */
+static struct store_listing list_dir(struct world *w)
+{
+	struct store_listing l = scan_dir(w);
+
+	return l.newest <= l.at ? l : scan_dir(w);
 }
 
 static struct store_revalidate revalidate(struct world *w,
