@@ -8,6 +8,8 @@ cd "$T" || exit 1
 copy() { "$KVMIRROR" sync sqlite:source.db sqlite:target.db --state state.db; }
 quarantined() { "$KVMIRROR" status --state state.db --list quarantine --json | jq -r .key | xargs; }
 differences() { "$KVMIRROR" diff sqlite:source.db sqlite:target.db --json | jq -r '.key // empty' | xargs; }
+route_status() { "$KVMIRROR" status --state state.db --json | jq -r ".routes[0]$1"; }
+has_quarantined() { [ "$(route_status .quarantine)" = "$1" ]; }
 
 # try_trigger TIME ACTION: for a new key, a changed one and a deleted one.
 try_trigger() {
@@ -35,4 +37,25 @@ for action in "RAISE(ABORT, 'no')" "RAISE(FAIL, 'no')" "RAISE(ROLLBACK, 'no')" "
 	try_trigger BEFORE "$action"
 done
 try_trigger AFTER "RAISE(ABORT, 'no')"
+try_trigger BEFORE 'abs(-1 << 63)' # an integer overflow
+
+note "a trigger that skips an update to the same value refuses nothing"
+file_sql target.db "CREATE TRIGGER same BEFORE UPDATE ON kv WHEN NEW.value = OLD.value
+	BEGIN SELECT RAISE(IGNORE); END"
+expect_put sqlite:target.db /k0001 new
+
+note "a constraint refuses a key of the first copy"
+rm -f state.db* target.db*
+put_key sqlite:target.db /a 1
+file_sql target.db "DELETE FROM kv; ALTER TABLE kv ADD COLUMN checked CHECK (key NOT LIKE '/k0600%')"
+agent_start agent sync sqlite:source.db sqlite:target.db --state state.db --follow
+await 20 has_quarantined 1
+await 20 key_is sqlite:target.db /k2000 new
+equal "differences" /k0600 "$(differences)"
+
+note "many refused keys in a row do not make the route fail"
+file_sql source.db "INSERT INTO kv SELECT '/k0600-' || value, 'new' FROM generate_series(1, 9)"
+await 20 has_quarantined 10
+equal "the phase" FOLLOWING "$(route_status .phase)"
+stop_agent
 echo PASS
