@@ -188,7 +188,7 @@ static const struct cli_option own_options[] = {
 	{"timeout", 0, "TIME", SYNC | INSPECT | DIFF | UNDELETE, KIND_TIME, AT(timeout_ms),
 	 "fail after this long without progress (default 30s)"},
 	{"timeout", 0, "TIME", STORE, KIND_TIME, AT(timeout_ms),
-	 "how long to wait for a server (default 30s)"},
+	 "fail after this long without progress (default 30s)"},
 	{"timeout", 0, "TIME", STATUS | CTL | FAILOVER | REFILL, KIND_TIME, AT(timeout_ms),
 	 "how long to wait for the agent's answer (default 30s)"},
 	{"timeout", 0, "TIME", HEALTH, KIND_TIME, AT(timeout_ms),

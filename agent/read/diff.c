@@ -722,6 +722,9 @@ uint64_t diff_silent_ms(const struct diff *d)
 	uint64_t part_ms = KV_MAX(store_progress_ms(d->p.source),
 				  store_progress_ms(d->p.target));
 
+	if (backoff_keeps_failing(&d->backoff)) {
+		part_ms = 0;
+	}
 	return sched_now(d->p.sched) - KV_MAX(d->moved_ms, part_ms);
 }
 

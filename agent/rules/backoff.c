@@ -41,6 +41,11 @@ uint64_t backoff_after(struct backoff *b, uint64_t took_ms, uint64_t random)
 				     : backoff_next(b, random);
 }
 
+bool backoff_keeps_failing(const struct backoff *b)
+{
+	return b->tries >= 2;
+}
+
 bool patience_ends(struct patience *p, uint64_t asked_ms, uint64_t now_ms,
 		   uint64_t limit_ms)
 {

@@ -22,6 +22,8 @@ uint64_t backoff_next(struct backoff *b, uint64_t random);
  * for an answer, the next delay is the shortest one: the server did not refuse,
  * the line was silent, and it should be used as soon as it works again. */
 uint64_t backoff_after(struct backoff *b, uint64_t took_ms, uint64_t random);
+/* Have the last two tries failed? Then parts of an answer are no progress. */
+bool backoff_keeps_failing(const struct backoff *b);
 
 /* Counts how long no server could be reached. */
 struct patience {

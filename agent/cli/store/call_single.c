@@ -1,7 +1,20 @@
 /* call_single.c: `kvmirror store get`, `put`, `delete` and `exists`: the calls
- * about one key. */
+ * about one key.
+ *
+ * If the outcome of a write is unknown, the key is read, and once more when the
+ * write can no longer take effect:
+ *
+ *   it is as intended                  the command has succeeded
+ *   nobody has changed it meanwhile    the write is repeated
+ *   otherwise                          the command fails
+ *
+ * Without the wait, a late write could undo what the caller writes next. */
 #include "agent/cli/store/store_call.h"
 #include "agent/cli/store/store_print.h"
+
+/* If a write has failed later than this, it may have been done, and another
+ * client may have changed the key again before it can be read. */
+#define PROMPT_FAILURE_MS 1000
 
 /* A pipe gets the exact bytes. At a terminal, the prompt needs its own line. */
 static void print_value(struct out *o, struct slice value)
@@ -52,16 +65,76 @@ static void end_recursive_delete(struct left_out *b)
 	call_end(c, call_report_left_out(c));
 }
 
+static void submit_later(struct cli_call *c,
+			 bool (*submit)(struct cli_call *c, struct kv_err *err),
+			 uint64_t delay_ms)
+{
+	c->submit = submit;
+	sched_timer_start(c->loop.sched, &c->retry, delay_ms);
+}
+
+static void begin_settling(struct cli_call *c, const struct kv_err *err)
+{
+	uint64_t took_ms = sched_now(c->loop.sched) - c->sent_ms;
+
+	waiting_log(&c->last, err);
+	c->last = *err;
+	c->unknown = (struct call_unknown){
+	    .err = *err, .may_repeat = took_ms < PROMPT_FAILURE_MS};
+	submit_later(c, call_submit_get, 0);
+}
+
+/* `pair` is what the key has now, or NULL. */
+static void settle(struct cli_call *c, const struct store_pair *pair)
+{
+	struct call_unknown *u = &c->unknown;
+	uint64_t index = pair == NULL ? 0 : pair->index;
+	bool is_done = pair == NULL;
+
+	if (c->row->kind == CALL_PUT) {
+		is_done = pair != NULL && slice_eq(pair->value, c->value);
+	}
+	if (is_done) {
+		c->single.deleted = 1;
+		print_single(c);
+		call_end(c, CLI_OK);
+	} else if (c->timed_out) {
+		call_end_failed(c, &u->err);
+	} else if (!u->has_waited) {
+		u->has_waited = true;
+		u->index = index;
+		submit_later(c, call_submit_get,
+			     store_capabilities(c->store)->write_timeout_ms);
+	} else if (u->may_repeat && index == u->index) {
+		kv_err_clear(&u->err);
+		submit_later(c, c->row->submit, 0);
+	} else {
+		call_end_failed(c, &u->err);
+	}
+}
+
+static bool can_settle(const struct cli_call *c)
+{
+	return !c->args->recursive && !c->stopped && !c->timed_out;
+}
+
 static void single_cb(struct store_single *req)
 {
 	struct cli_call *c = kv_container_of(req, struct cli_call, single);
+	int status = req->err.status;
 	bool missing;
 
 	call_answered(c, &req->err);
-	if (req->err.status == KV_KEY_NOT_FOUND && c->may_have_written) {
-		kv_err_clear(&req->err); /* the earlier delete was done */
+	if (c->unknown.err.status != KV_OK &&
+	    (status == KV_OK || status == KV_KEY_NOT_FOUND)) {
+		settle(c, status == KV_OK ? &req->pair : NULL);
+		return;
 	}
-	if (req->err.status != KV_OK) {
+	if (status == KV_UNKNOWN_OUTCOME && can_settle(c)) {
+		begin_settling(c, &req->err);
+		return;
+	}
+	if (status != KV_OK) {
 		call_failed(c, &req->err);
 		return;
 	}
@@ -83,6 +156,7 @@ static bool submit_single(struct cli_call *c, single_fn fn, struct kv_err *err)
 {
 	store_single_free(&c->single);
 	c->deleted = 0;
+	c->sent_ms = sched_now(c->loop.sched);
 	c->single = (struct store_single){.key = c->key,
 					  .value = c->value,
 					  .recursive = c->args->recursive,

@@ -27,6 +27,10 @@
 #include "agent/rules/backoff.h"
 #include "store/base/log.h"
 
+/* After an unknown outcome, the store gives up that attempt in the background.
+ * For so long, `--try` does not take it for another holder. */
+#define ORPHAN_MS 2000
+
 struct locker {
 	struct cli_args *args;
 	struct loop loop;
@@ -46,7 +50,6 @@ struct locker {
 	struct waiting_probe probe;
 	struct kv_err last; /* why the last attempt failed */
 	uint64_t asked_ms;  /* when the last attempt began */
-	/* Until then, an attempt without an answer may keep the lock taken. */
 	uint64_t orphan_until_ms;
 	bool waits;   /* the lock is taken: the next attempt waits for it */
 	bool waiting; /* store_lock has not called back yet */
@@ -253,8 +256,7 @@ static void failed(struct locker *k, const struct kv_err *err)
 		return;
 	}
 	if (err->status == KV_UNKNOWN_OUTCOME) {
-		/* Consul ends a session within twice its TTL. */
-		k->orphan_until_ms = now + 2 * k->args->ttl_ms;
+		k->orphan_until_ms = now + ORPHAN_MS;
 	}
 	if (!may_pass(k, err->status)) {
 		end_error(k, err);

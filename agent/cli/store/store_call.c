@@ -33,11 +33,13 @@ void call_end(struct cli_call *c, int code)
 
 void call_end_failed(struct cli_call *c, const struct kv_err *err)
 {
-	struct kv_err told = *err;
+	/* That the write may have been done matters most. */
+	struct kv_err told =
+	    c->unknown.err.status != KV_OK ? c->unknown.err : *err;
 
 	stop_progress(c);
 	(void)kv_wrap(&told, "store %s", c->row->name);
-	if (err->status == KV_KEY_NOT_FOUND) {
+	if (told.status == KV_KEY_NOT_FOUND) {
 		call_end(c, cli_complain(CLI_DIFFERENT, "%s", told.text));
 	} else {
 		login_hint_add(&told, c->args->args[1]);
@@ -53,10 +55,9 @@ static void end_timed_out(struct cli_call *c)
 
 	(void)duration_text(c->args->timeout_ms, time);
 	if (c->last.status != KV_OK) {
-		(void)kv_fail_tagged(
-		    &err,
-		    c->may_have_written ? KV_UNKNOWN_OUTCOME : KV_TIMED_OUT,
-		    c->last.tags, "gave up after %s: %s", time, c->last.text);
+		(void)kv_fail_tagged(&err, KV_TIMED_OUT, c->last.tags,
+				     "gave up after %s: %s", time,
+				     c->last.text);
 	} else {
 		(void)kv_fail(&err, KV_TIMED_OUT, "no answer from %s for %s",
 			      store_uri(c->store)->shown, time);
@@ -67,20 +68,13 @@ static void end_timed_out(struct cli_call *c)
 /* Is it an error that may pass by itself? */
 static bool is_passing(int status)
 {
-	return status == KV_NOT_REACHABLE || status == KV_TIMED_OUT ||
-	       status == KV_UNKNOWN_OUTCOME;
+	return status == KV_NOT_REACHABLE || status == KV_TIMED_OUT;
 }
 
-/* A write without an answer is repeated only when it can no longer take effect.
- * Otherwise it could undo what the caller writes next. */
 static void retry_later(struct cli_call *c)
 {
 	uint64_t delay = backoff_next(&c->backoff, sched_random(c->loop.sched));
 
-	if (c->last.status == KV_UNKNOWN_OUTCOME) {
-		c->may_have_written = true;
-		delay += store_capabilities(c->store)->write_timeout_ms;
-	}
 	if (c->watch != NULL) {
 		store_watch_close(c->watch);
 		c->watch = NULL;
@@ -121,8 +115,6 @@ void call_failed(struct cli_call *c, const struct kv_err *err)
 	}
 	if (c->stopped) {
 		call_end(c, CLI_OK);
-	} else if (c->timed_out && err->status == KV_UNKNOWN_OUTCOME) {
-		call_end_failed(c, err);
 	} else if (c->timed_out &&
 		   (is_passing(err->status) || err->status == KV_CANCELED)) {
 		end_timed_out(c);
@@ -154,7 +146,9 @@ static void deadline_fire(struct sched_timer *timer)
 {
 	struct cli_call *c = kv_container_of(timer, struct cli_call, deadline);
 	uint64_t now = sched_now(c->loop.sched);
-	uint64_t progress_ms = store_progress_ms(c->store);
+	uint64_t progress_ms = backoff_keeps_failing(&c->backoff)
+				   ? 0
+				   : store_progress_ms(c->store);
 
 	if (c->single.deleted > c->deleted) {
 		/* A large tree is still being deleted. */
@@ -178,7 +172,7 @@ void call_submit(struct cli_call *c)
 {
 	struct kv_err err = {0};
 
-	if (!c->row->submit(c, &err)) {
+	if (!c->submit(c, &err)) {
 		call_failed(c, &err);
 	}
 }
@@ -267,6 +261,7 @@ static int start(struct cli_call *c, const struct cli *cli, struct kv_err *err)
 		defer_signals(c);
 		waiting_probe_start(&c->probe, c->store, c->key, &c->last);
 	}
+	c->submit = c->row->submit;
 	c->retry.fire = retry_fire;
 	c->deadline.fire = deadline_fire;
 	sched_timer_start(c->loop.sched, &c->deadline, c->args->timeout_ms);

@@ -1,5 +1,5 @@
 /* store_call.h: one call of `kvmirror store`. If it fails because no server
- * answers, or its outcome is unknown, it is repeated until --timeout.
+ * answers, it is repeated until --timeout.
  *
  *   call_run --> submit --> callback --> print --> call_end
  *                  ^           |
@@ -40,9 +40,18 @@ struct call_row {
 	bool (*submit)(struct cli_call *c, struct kv_err *err);
 };
 
+/* A write whose outcome is unknown: see call_single.c. */
+struct call_unknown {
+	struct kv_err err; /* KV_OK: there is none */
+	bool may_repeat;
+	bool has_waited;
+	uint64_t index; /* of the key before the wait; 0: it was missing */
+};
+
 struct cli_call {
 	struct cli_args *args;
 	const struct call_row *row;
+	bool (*submit)(struct cli_call *c, struct kv_err *err); /* the next */
 	struct loop loop;
 	struct store *store;
 	unsigned open_flags;
@@ -54,6 +63,8 @@ struct cli_call {
 	struct slice value;
 	struct input input; /* value from standard input */
 	struct store_single single;
+	uint64_t sent_ms; /* of `single` */
+	struct call_unknown unknown;
 	struct store_scan scan;
 	struct store_watch *watch;
 	struct store_next next;
@@ -72,7 +83,6 @@ struct cli_call {
 	struct kv_err last;	  /* the last failure */
 	struct progress progress; /* runs until the first answer */
 	struct waiting_probe probe;
-	bool may_have_written; /* an earlier attempt got no answer */
 	bool timed_out;
 	bool stopped; /* by a signal */
 	int signum;   /* that has interrupted a write, or 0 */

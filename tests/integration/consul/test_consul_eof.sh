@@ -11,6 +11,7 @@ consul_start c
 DIRECT=$(consul_uri c /app)
 
 has_failed() { grep -q '" 500 ' "$1.access"; }
+has_read_again() { sed '1,/" 500 /d' "$1.access" | grep 'PUT /v1/txn.*" 200 '; }
 
 # with_eof NAME CALL ARGUMENT...: starts the call, whose first write fails.
 with_eof() {
@@ -31,6 +32,10 @@ with_eof put put /new 1
 with_eof delete delete /old
 with_eof applied delete /gone
 check "the delete takes effect without an answer" "$KVMIRROR" store delete "$DIRECT" /gone
+put_key "$DIRECT" /contested 1
+with_eof contested delete /contested
+await 10 has_read_again contested
+put_key "$DIRECT" /contested theirs
 with_eof lock lock /lock --try -- touch locked
 with_eof impatient put /late 1 --timeout 1s
 
@@ -41,5 +46,7 @@ check "the put" key_is "$DIRECT" /new 1
 refuse "the delete" 1 "$KVMIRROR" store exists "$DIRECT" /old
 check "the command under the lock" test -e locked
 refuse "a put that cannot wait" 3 proc_wait impatient-call
-check "its reason" grep 'gave up.*EOF' impatient-call.log
+check "its reason" grep 'store put: .*EOF' impatient-call.log
+refuse "a delete of a key that has changed since" 3 proc_wait contested-call
+check "the newer value" key_is "$DIRECT" /contested theirs
 echo PASS
