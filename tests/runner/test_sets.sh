@@ -6,7 +6,7 @@ cd "$T" || exit
 
 # In the build folder, ctest would overwrite the log of the current run.
 echo "subdirs(\"$1\")" >CTestTestfile.cmake
-selected() { ctest -N "$@" 2>/dev/null | sed -n 's/^ *Test *#[0-9]*: //p'; }
+selected() { ctest -N --fixture-exclude-any . "$@" 2>/dev/null | sed -n 's/^ *Test *#[0-9]*: //p'; }
 
 selected | sort >all
 for set in basic extended long; do selected -L "^$set\$"; done | sort >sets
