@@ -35,7 +35,8 @@ set(UNSANITIZED_EXCEPT
   "integration/test_(cli_.*|inspect|dry_run|file_source|dir_mirror|out_of_memory)"
   "integration/test_(cutover|failover_etcd|rejoin|ha_faults_etcd|two_way|shared_target)"
   "integration/test_(heals|verify|undelete|small_disk|full_etcd|strays_.*|lease_(etcd|zk|consul))"
-  "integration/test_(cut_etcd|consul_(partition|garbled|restored)|zk_(sasl|hidden|refused))")
+  "integration/test_(cut_etcd|consul_(partition|garbled|restored)|zk_(sasl|hidden|refused))"
+  "integration/test_backend_guide") # it links the objects of its build
 
 # These are extended tests only if KVTEST_LONG=1 is set when CMake runs.
 set(LONG_RUN_TESTS
