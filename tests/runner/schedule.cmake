@@ -10,6 +10,7 @@ set(LONG_TESTS
   "^integration/test_(library|two_way|ensemble|ha_faults|moved_name|cutover_group) 200"
   "^pairs/(carry|.*/(outage|crash|restore|no_doubt))$ 150"
   "^unit/test_state_(crash|damage)$|^simulation/(walk-[12]|seeds-.*)$ 150"
+  "^gates/scripts$|^simulation/(ha|gather|pair|stories-ha_(team|pause))$ 150"
   "^unit/test_(route_scripts|journal_lead)$ 60"
   "^conformance/.*/(server|data)$|^tsan/test_zk|^pairs/.*/line$|^released/(middle/)?test_ 60"
   "^integration/test_(acls|acl_outcomes|numbers|lease_outcomes|lease_storms|remedies|route_names|migration|readme)$|^unit/test_sqlite_history$ 60"
