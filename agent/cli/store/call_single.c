@@ -12,9 +12,9 @@
 #include "agent/cli/store/store_call.h"
 #include "agent/cli/store/store_print.h"
 
-/* If a write has failed later than this, it may have been done, and another
- * client may have changed the key again before it can be read. */
-#define PROMPT_FAILURE_MS 1000
+/* If the key is first read later than this after the write was sent, the write
+ * may have been done, and another client may have changed the key again. */
+#define PROMPT_READ_MS 3000
 
 /* A pipe gets the exact bytes. At a terminal, the prompt needs its own line. */
 static void print_value(struct out *o, struct slice value)
@@ -75,12 +75,9 @@ static void submit_later(struct cli_call *c,
 
 static void begin_settling(struct cli_call *c, const struct kv_err *err)
 {
-	uint64_t took_ms = sched_now(c->loop.sched) - c->sent_ms;
-
 	waiting_log(&c->last, err);
 	c->last = *err;
-	c->unknown = (struct call_unknown){
-	    .err = *err, .may_repeat = took_ms < PROMPT_FAILURE_MS};
+	c->unknown = (struct call_unknown){.err = *err, .sent_ms = c->sent_ms};
 	submit_later(c, call_submit_get, 0);
 }
 
@@ -103,19 +100,25 @@ static void settle(struct cli_call *c, const struct store_pair *pair)
 	} else if (!u->has_waited) {
 		u->has_waited = true;
 		u->index = index;
+		u->may_repeat =
+		    sched_now(c->loop.sched) - u->sent_ms < PROMPT_READ_MS;
 		submit_later(c, call_submit_get,
 			     store_capabilities(c->store)->write_timeout_ms);
 	} else if (u->may_repeat && index == u->index) {
 		kv_err_clear(&u->err);
-		submit_later(c, c->row->submit, 0);
+		submit_later(
+		    c, c->row->submit,
+		    backoff_next(&c->backoff, sched_random(c->loop.sched)));
 	} else {
 		call_end_failed(c, &u->err);
 	}
 }
 
+/* On this machine, a read would find a value that has not reached the disk. */
 static bool can_settle(const struct cli_call *c)
 {
-	return !c->args->recursive && !c->stopped && !c->timed_out;
+	return store_capabilities(c->store)->write_timeout_ms > 0 &&
+	       !c->args->recursive && !c->stopped && !c->timed_out;
 }
 
 static void single_cb(struct store_single *req)

@@ -51,6 +51,7 @@ struct locker {
 	struct kv_err last; /* why the last attempt failed */
 	uint64_t asked_ms;  /* when the last attempt began */
 	uint64_t orphan_until_ms;
+	struct kv_err unknown; /* of the last attempt with an unknown outcome */
 	bool waits;   /* the lock is taken: the next attempt waits for it */
 	bool waiting; /* store_lock has not called back yet */
 	bool running; /* the command runs */
@@ -257,9 +258,14 @@ static void failed(struct locker *k, const struct kv_err *err)
 	}
 	if (err->status == KV_UNKNOWN_OUTCOME) {
 		k->orphan_until_ms = now + ORPHAN_MS;
+		k->unknown = *err;
 	}
 	if (!may_pass(k, err->status)) {
-		end_error(k, err);
+		/* The holder may be that attempt, and no other client. */
+		bool may_be_orphan =
+		    err->status == KV_CANNOT_LOCK && k->unknown.status != KV_OK;
+
+		end_error(k, may_be_orphan ? &k->unknown : err);
 		return;
 	}
 	if (patience_ends(&k->patience, k->asked_ms, now,

@@ -43,6 +43,7 @@ struct call_row {
 /* A write whose outcome is unknown: see call_single.c. */
 struct call_unknown {
 	struct kv_err err; /* KV_OK: there is none */
+	uint64_t sent_ms;
 	bool may_repeat;
 	bool has_waited;
 	uint64_t index; /* of the key before the wait; 0: it was missing */
