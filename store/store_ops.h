@@ -39,6 +39,7 @@ struct store_leases;
 struct store_original;
 struct store_peek;
 struct store_revalidate;
+struct store_space;
 
 /* An open store. The library allocates it. */
 struct store {
@@ -366,6 +367,8 @@ struct store_ops {
 	bool (*is_export)(const struct store *st);
 	/* revalidate.h */
 	int (*revalidate)(struct store *st, struct store_revalidate *req);
+	/* space.h */
+	int (*space)(struct store *st, struct store_space *req);
 	/* unreadable.h */
 	const char *(*why_unreadable)(const struct store *st, struct slice key);
 	const char *(*why_hiding)(const struct store *st);
@@ -401,7 +404,8 @@ enum {
 	STORE_REQ_IDENTIFY,
 	STORE_REQ_BACKUP,
 	STORE_REQ_REVALIDATE,
-	STORE_REQ_LEASES
+	STORE_REQ_LEASES,
+	STORE_REQ_SPACE
 };
 
 /* The error text, after "BACKEND: ", of a write that was not sent because the

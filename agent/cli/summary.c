@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "agent/context/text/size_text.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shown.h"
 
@@ -42,21 +43,6 @@ char *summary_count(char *buf, size_t cap, uint64_t n, const char *one,
 	return buf;
 }
 
-char *summary_bytes(char *buf, size_t cap, uint64_t bytes)
-{
-	static const char *const units[] = {"B", "kB", "MB", "GB", "TB"};
-	double n = (double)bytes;
-	size_t i = 0;
-
-	/* 999.95 and more would be shown as 1000.0. */
-	while (n >= (i == 0 ? 1000 : 999.95) && i + 1 < KV_COUNT(units)) {
-		n /= 1000;
-		i++;
-	}
-	(void)snprintf(buf, cap, i == 0 ? "%.0f %s" : "%.1f %s", n, units[i]);
-	return buf;
-}
-
 void summary_progress(const struct copy_progress *p, char *buf, size_t cap)
 {
 	char part[PART_MAX];
@@ -75,7 +61,7 @@ void summary_progress(const struct copy_progress *p, char *buf, size_t cap)
 	add_text(buf, cap, " %s/s", plural(p->keys_per_s, "key", "keys"));
 	if (p->bytes > 0) {
 		add_text(buf, cap, ", %s",
-			 summary_bytes(part, sizeof part, p->bytes));
+			 size_text(part, sizeof part, p->bytes));
 	}
 	if (p->left_s > 0) {
 		add_text(buf, cap, ", %s left",
@@ -129,7 +115,7 @@ void summary_copy(const struct copy_result *c, char *buf, size_t cap)
 	}
 	if (c->put > 0) {
 		add_text(buf, cap, " (%s)",
-			 summary_bytes(part, sizeof part, c->bytes));
+			 size_text(part, sizeof part, c->bytes));
 	}
 	if (c->deleted > 0) {
 		add_text(buf, cap, "%s %s",

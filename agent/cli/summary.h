@@ -10,8 +10,6 @@
 /* "1 key", "12,034 keys". */
 char *summary_count(char *buf, size_t cap, uint64_t n, const char *one,
 		    const char *many);
-/* "512 B", "3.1 MB". */
-char *summary_bytes(char *buf, size_t cap, uint64_t bytes);
 
 /* How far a copy is: "1,200 of about 5,000 keys, 300 keys/s, 1.2 MB, 13 s
  * left". */

@@ -38,6 +38,7 @@ struct forecast {
 	/* The owner may set these. */
 	struct inventory *inventory;
 	struct forecast_saved saved;
+	char space_warning[KV_ERR_TEXT_MAX]; /* see space_judge() */
 	bool has_all_pages; /* of a failover: it has read the whole source */
 	bool is_kubernetes; /* the tree is that of an API server */
 

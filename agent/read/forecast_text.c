@@ -442,6 +442,8 @@ void forecast_finish(struct forecast *f)
 		describe_refused(f);
 		describe_target(f);
 		describe_leases(f);
+		add(f, FINDING_SPACE, f->space_warning[0] != '\0' ? 1 : 0, "%s",
+		    f->space_warning);
 	}
 	describe_changed(f);
 }

@@ -250,8 +250,8 @@ static void add_switch_warnings(json_t *overview, const json_t *r)
 
 static void add_warnings(json_t *overview, const json_t *r, const char *label)
 {
-	static const char *const members[] = {"error", "no_keys_reason",
-					      "left_out_reason"};
+	static const char *const members[] = {
+	    "error", "no_keys_reason", "left_out_reason", "space_reason"};
 	const char *health = health_text(r);
 
 	if (strcmp(health, HEALTH_PAUSED) != 0) {

@@ -55,6 +55,7 @@ static void add_counts(json_t *object, const struct route_status *s)
 		      s->left_out == 0 ? NULL : s->left_out_text);
 	json_add_text(object, "unlisted_reason", s->unlisted);
 	json_add_text(object, "no_keys_reason", route_no_keys_warning(s));
+	json_add_text(object, "space_reason", s->space);
 	add_number(object, "held_keys", s->held_keys);
 	report_dropped(object, &s->dropped);
 }

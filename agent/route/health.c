@@ -163,6 +163,7 @@ static void find_gaps(const struct route_status *s, uint64_t now_ms,
 	find(h, s->left_out > 0, HEALTH_DEGRADED, 0,
 	     "the source's URI leaves out %" PRIu64 " key%s",
 	     KEYS(s->left_out));
+	find(h, s->is_space_low, HEALTH_DEGRADED, 0, "%s", s->space);
 	find(h, s->verify.is_overdue, HEALTH_DEGRADED, 0,
 	     "the comparison of both stores is overdue; see the log, and "
 	     "check `max_bytes`");

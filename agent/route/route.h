@@ -150,6 +150,8 @@ struct route_status {
 	/* Of a dry run, or NULL. Valid until the next turn of the loop. */
 	const struct forecast *forecast;
 	const char *unlisted; /* see filter_log_unlisted() */
+	const char *space;    /* a warning of space_judge(), or NULL */
+	bool is_space_low;
 	/* It has yet to look for changes that it may have missed in a gap, or
 	 * because of its rights. */
 	bool looks_for_hidden;

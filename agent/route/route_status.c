@@ -224,6 +224,8 @@ void route_status(const struct route *r, struct route_status *out)
 	out->checks_listed = r->scan.has_emptied_lists;
 	out->forecast = r->seed.forecast;
 	out->unlisted = filter_log_unlisted(&r->seed.filters, &r->env);
+	out->space = r->space.text[0] != '\0' ? r->space.text : NULL;
+	out->is_space_low = r->space.is_low;
 	out->looks_for_hidden =
 	    route_looks_for_hidden(r) || verifier_is_called(&r->verify);
 	out->past = store_past(r->env.source);

@@ -134,6 +134,7 @@ void route_begin_follow(struct route *r)
 	guard_follow(&r->guard);
 	counters_follow(&r->counters);
 	target_watch_follow(&r->target);
+	space_follow(&r->space);
 	left_out_watch_count(&r->left_out);
 	warn_of_no_keys(r);
 	held_begin(&r->held);

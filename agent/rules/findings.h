@@ -36,6 +36,7 @@
 	X(PATTERN,      "pattern",         false) \
 	X(HIDDEN,       "hidden",          false) \
 	X(RENAMED,      "renamed",         false) \
+	X(SPACE,        "space",           false) \
 	X(CONFLICT,     "conflict",        false) \
 	X(TOO_LARGE,    "too_large",       true) \
 	X(BAD_NAME,     "bad_name",        true) \

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "agent/cli/summary.h"
+#include "agent/context/text/size_text.h"
 #include "agent/report/inspect.h"
 
 #define ROWS 3
@@ -72,7 +73,7 @@ static void print_subtrees(struct out *o, const struct inventory *inv,
 		const struct inventory_row *row = l->rows[i];
 
 		out_text(o, "%10s %14s  %-*.*s  ",
-			 summary_bytes(bytes, sizeof bytes, row->rank),
+			 size_text(bytes, sizeof bytes, row->rank),
 			 keys_text(keys, row->detail), BAR_WIDTH,
 			 bar_length(inv, row), BAR);
 		print_name(o, row);
@@ -87,7 +88,7 @@ static const char *rank_text(char text[NUMBER_MAX], enum inventory_list which,
 	switch (which) {
 	case INVENTORY_VALUES:
 	case INVENTORY_NAMES:
-		return summary_bytes(text, NUMBER_MAX, rank);
+		return size_text(text, NUMBER_MAX, rank);
 	case INVENTORY_LEASES:
 		return keys_text(text, rank);
 	case INVENTORY_CHILDREN:
@@ -143,7 +144,7 @@ static void print_inventory(struct out *o, const struct inventory *inv,
 	char bytes[NUMBER_MAX], keys[NUMBER_MAX];
 
 	out_text(o, "%s with %s of values", keys_text(keys, inv->keys),
-		 summary_bytes(bytes, sizeof bytes, inv->bytes));
+		 size_text(bytes, sizeof bytes, inv->bytes));
 	if (inv->leased > 0) {
 		out_text(
 		    o, "; %s on a lease or session",
@@ -184,10 +185,8 @@ static void print_space(struct out *o, const struct forecast *f)
 	char bytes[NUMBER_MAX];
 
 	if (f->space > 0) {
-		out_text(o,
-			 "Allow about %s of space for the copy. The target's "
-			 "free space was not checked.\n",
-			 summary_bytes(bytes, sizeof bytes, f->space));
+		out_text(o, "Allow about %s of space for the copy.\n",
+			 size_text(bytes, sizeof bytes, f->space));
 	}
 }
 

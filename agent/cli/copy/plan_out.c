@@ -8,6 +8,7 @@
 #include "agent/cli/errors.h"
 #include "agent/cli/summary.h"
 #include "agent/context/deletes.h"
+#include "agent/context/text/size_text.h"
 
 /* The first byte of each line in the temporary file: when to print it. */
 enum {
@@ -231,9 +232,8 @@ void plan_out_sum(const struct plan_out *o)
 		    summary_count(part, sizeof part, o->n[v], "key", "keys"),
 		    fates[v]);
 		if (v == RECONCILE_PUT) {
-			out_text(
-			    o->out, " (%s)",
-			    summary_bytes(part, sizeof part, o->value_bytes));
+			out_text(o->out, " (%s)",
+				 size_text(part, sizeof part, o->value_bytes));
 		}
 		comma = ",";
 	}

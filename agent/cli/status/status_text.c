@@ -2,6 +2,7 @@
  * result with --json. */
 #include "agent/cli/status/status_members.h"
 #include "agent/cli/summary.h"
+#include "agent/context/text/size_text.h"
 #include "conf/suggest.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shell_word.h"
@@ -32,6 +33,7 @@ static void print_counts(struct out *o, const json_t *r)
 	print_line(o, "  ", "warning", r, "attrs_dropped_reason");
 	status_print_left_out(o, r);
 	print_line(o, "  ", "warning", r, "no_keys_reason");
+	print_line(o, "  ", "warning", r, "space_reason");
 	if (number(r, "held_keys") > 0) {
 		out_text(o, "  pending deletes %" PRIu64 "\n",
 			 number(r, "held_keys"));
@@ -357,7 +359,7 @@ void status_print_limits(struct out *o, const json_t *r)
 		    bytes > 0 ? ", " : "");
 	}
 	if (bytes > 0) {
-		out_text(o, "%s", summary_bytes(text, sizeof text, bytes));
+		out_text(o, "%s", size_text(text, sizeof text, bytes));
 	}
 	out_text(o, "%s\n",
 		 strcmp(word(limits, "limit"), "all") == 0

@@ -20,6 +20,7 @@
 #include "store/etcd/client/etcd_error.h"
 #include "store/etcd/client/etcd_pb.h"
 #include "store/etcd/client/grpc.h"
+#include "store/internal/space.h"
 #include "store/net/secret.h"
 
 /* The most watches that share a connection. */
@@ -39,6 +40,17 @@ struct etcd_position {
 	uint64_t revision;
 };
 
+/* Owner: etcd_space.c. */
+struct etcd_space {
+	struct store_use use; /* the last result */
+	uint64_t known_ms;    /* when it came; 0: there is none */
+	bool is_asking;
+	/* The connections whose server has denied its status, and was asked for
+	 * its metrics; or 0. */
+	uint64_t denied_epoch, metrics_epoch;
+	bool has_metrics; /* it has shown them */
+};
+
 struct etcd_client {
 	/* Set these before etcd_client_init(). The client then owns them. */
 	struct sched *sched;
@@ -48,6 +60,7 @@ struct etcd_client {
 
 	struct share share;	   /* counts the stores that use the client */
 	struct etcd_position seen; /* set by etcd_origin() */
+	struct etcd_space space;
 	bool is_proxy; /* the last watch has met `etcd grpc-proxy` */
 
 	/* private */

@@ -108,6 +108,8 @@ int etcd_scan(struct store *st, struct store_scan *req);
 void etcd_scan_cancel(struct store_scan *req);
 int etcd_revalidate(struct store *st, struct store_revalidate *req);
 void etcd_revalidate_cancel(struct store_req *req);
+int etcd_space(struct store *st, struct store_space *req);
+void etcd_space_cancel(struct store_req *req);
 
 /* Sets caps.max_loose from caps.max_ops. */
 void etcd_loose_limit(struct etcd *e);

@@ -166,7 +166,6 @@ check "3 MB" zk_do z <<<$'fill /big/a 100 10000\nfill /big/b 200 10000'
 big=("$(zk_uri z /big)" "$(etcd_uri b /big)")
 check "all keys" inspect "${big[@]}"
 said "Allow about 6.0 MB"
-said "free space was not checked"
 check "a part" "$KVMIRROR" sync "${big[@]}" --include '/b/**'
 check "the rest" inspect "${big[@]}"
 said "Allow about 2.0 MB"

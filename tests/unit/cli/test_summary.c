@@ -8,6 +8,7 @@
 
 #include "agent/cli/progress.h"
 #include "agent/cli/summary.h"
+#include "agent/context/text/size_text.h"
 
 #define KB UINT64_C(1000)
 
@@ -53,7 +54,7 @@ static void sizes(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < KV_COUNT(rows); i++) {
-		assert_string_equal(summary_bytes(buf, sizeof buf, rows[i].n),
+		assert_string_equal(size_text(buf, sizeof buf, rows[i].n),
 				    rows[i].text);
 	}
 }
