@@ -13,14 +13,16 @@ struct conf_route *former_filters_add(struct former_filters *f)
 
 void former_filters_begin(struct route_env *env, uint64_t source_index)
 {
-	if (env->former_filters.n > 0 && env->pos.cp.widened_at == 0) {
+	const struct former_filters *f = &env->former_filters;
+
+	if ((f->n > 0 || f->is_first) && env->pos.cp.widened_at == 0) {
 		position_set_widened_at(env, source_index);
 	}
 }
 
 bool former_filters_left_out(const struct route_env *env,
 			     const struct store_pair *source,
-			     bool has_new_store)
+			     struct key_past past, bool has_new_store)
 {
 	const struct former_filters *f = &env->former_filters;
 	uint64_t widened_at = env->pos.cp.widened_at;
@@ -28,12 +30,15 @@ bool former_filters_left_out(const struct route_env *env,
 	if (!has_new_store && widened_at != 0 && source->index > widened_at) {
 		return false;
 	}
+	if (past.has_copy) {
+		return past.has_stayed && past.copy_predates_switch;
+	}
 	for (size_t i = 0; i < f->n; i++) {
 		if (!filter_pass(&f->confs[i], source->key)) {
-			return true;
+			return past.has_stayed || env->conf->way_back;
 		}
 	}
-	return false;
+	return past.has_stayed && f->is_first;
 }
 
 void former_filters_clear(struct former_filters *f)

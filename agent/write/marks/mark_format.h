@@ -15,6 +15,9 @@
  * "exclude" is an optional array of the route's patterns, relative to "prefix".
  * Their subtrees have not switched; see agent/rules/switch/excludes.h.
  *
+ * "filters" is optional, too. Its arrays "with" and "without" are the route's
+ * `include` and `exclude` at the switch. They never change; see mark_filters.h.
+ *
  * The mark that decides a cutover of several routes has "group": an array of
  * the other new trees, each like `from`, with its "route" and its own "from".
  * It is for people; no version reads it. A mark with "way_back":"pending" has

@@ -20,6 +20,7 @@
 #include "agent/rules/identity/sameness.h"
 #include "agent/rules/switch/direction.h"
 #include "agent/write/ends/ends.h"
+#include "agent/write/marks/mark_filters.h"
 #include "agent/write/marks/mark_scan.h"
 
 /* So long after a route has asked for the marks, it may act on the answer. */
@@ -81,6 +82,7 @@ struct marks {
 	bool has_read_source;	  /* or was denied its marks */
 	/* No mark cut the route at this time of sched_now(); 0: one does. */
 	uint64_t clear_ms;
+	struct mark_filters filters[2]; /* by mark_side; every read sets them */
 
 	struct ends ends; /* are the two trees one? */
 };
@@ -101,6 +103,16 @@ void marks_note_former(struct marks *m, const struct mark *cut_row);
 
 /* Has the source handed over to another route's store? Never NULL. */
 const struct handover *marks_handover(const struct marks *m);
+
+/* Has the switch that made the source primary left this key's application at
+ * the target? `m` may be NULL. */
+bool marks_key_has_stayed(const struct marks *m, struct slice source_key);
+
+/* Is this index of the source from before it last handed over to the target? */
+static inline bool marks_predate_switch(const struct marks *m, uint64_t index)
+{
+	return m != NULL && index <= m->filters[MARK_TARGET].index;
+}
 
 /* May the route write without another check? */
 bool marks_are_fresh(const struct marks *m);

@@ -226,6 +226,157 @@ static void an_unfinished_first_copy_left_nothing_out(void **state KV_UNUSED)
 	AWAIT(has(east, "/app/a", "2"));
 }
 
+/* ---- the filters of the switch, from its mark ---- */
+
+#define SHOP(settings)                                          \
+	"routes:\n- {name: shop, source: 'fake://east:1/app', " \
+	"target: 'fake://west:1/app', " settings "}\n"
+
+/* The route has another name while it switches. */
+static void the_older_file_has_another_name(void **state KV_UNUSED)
+{
+	put(east, LIVE, "outdated");
+	put(east, "/app/in/deleted", "outdated");
+	begin_mirror(APP);
+	reload(host_a, SHOP("include: ['/*']"));
+	run(host_a, "wait shop", 0, "");
+	run(host_a, "cutover shop", 0, "");
+	put(east, LIVE, "live");
+	erase(east, "/app/in/deleted");
+	stop_agent(host_a);
+	start_with(host_a, APP);
+	expect_kept(host_a);
+}
+
+static void the_state_file_is_lost_too(void **state KV_UNUSED)
+{
+	switch_without_tree(APP, APP_WITH(EXCLUDE));
+	stop_agent(host_a);
+	lose_state(host_a);
+	start_with(host_a, APP);
+	expect_kept(host_a);
+}
+
+/* The tree moves with the others, and stays when they go back. */
+static void go_back_without_tree(const char *narrow, const char *route)
+{
+	char command[64];
+
+	put(east, LIVE, "outdated");
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	reload(host_a, narrow);
+	(void)snprintf(command, sizeof command, "wait %s-back", route);
+	run(host_a, command, 0, "");
+	(void)snprintf(command, sizeof command, "cutover %s --back", route);
+	run(host_a, command, 0, "");
+	put(west, LIVE, "live");
+}
+
+static void expect_kept_at_target(void)
+{
+	mirrors_from(host_a, "app", east);
+	run(host_a, "wait app", 0, "");
+	assert_true(has(west, LIVE, "live"));
+	run(host_a, "status app --list conflicts", 0, "/in/live");
+	run(host_a, "ctl reconcile app", 0, "");
+	run(host_a, "wait app", 0, "");
+	assert_true(has(west, LIVE, "live"));
+	put(east, LIVE, "moved");
+	AWAIT(has(west, LIVE, "moved"));
+}
+
+static void a_tree_stays_at_the_switch_back(void **state KV_UNUSED)
+{
+	go_back_without_tree(APP_WITH("include: ['/*']"), "app");
+	reload(host_a, APP);
+	expect_kept_at_target();
+}
+
+static void another_name_has_switched_back(void **state KV_UNUSED)
+{
+	go_back_without_tree(SHOP(EXCLUDE), "shop");
+	stop_agent(host_a);
+	start_with(host_a, APP);
+	expect_kept_at_target();
+}
+
+/* The old ledger still has the tree's rows, from before both switches. */
+static void another_name_has_made_both_switches(void **state KV_UNUSED)
+{
+	put(east, LIVE, "outdated");
+	begin_mirror(APP);
+	reload(host_a, SHOP("drift: repair"));
+	run(host_a, "wait shop", 0, "");
+	run(host_a, "cutover shop", 0, "");
+	put(west, LIVE, "copied back");
+	AWAIT(has(east, LIVE, "copied back"));
+	reload(host_a, SHOP(EXCLUDE));
+	run(host_a, "wait shop-back", 0, "");
+	run(host_a, "cutover shop --back", 0, "");
+	put(west, LIVE, "live");
+	stop_agent(host_a);
+	start_with(host_a, APP);
+	expect_kept_at_target();
+}
+
+/* Both switches leave the tree out, so its application has never moved. */
+static void a_tree_that_never_moved_is_copied(void **state KV_UNUSED)
+{
+	switch_without_tree(APP, APP_WITH(EXCLUDE));
+	run(host_a, "cutover app --back", 0, "");
+	reload(host_a, APP);
+	AWAIT(has(west, LIVE, "live"));
+}
+
+static void a_tree_that_moved_back_is_copied(void **state KV_UNUSED)
+{
+	go_back_without_tree(APP, "app");
+	reload(host_a, APP_WITH(EXCLUDE));
+	run(host_a, "wait app", 0, "");
+	put(east, LIVE, "newer");
+	reload(host_a, APP);
+	AWAIT(has(west, LIVE, "newer"));
+}
+
+/* The manual's way to copy such a tree on purpose. */
+static void a_plain_sync_copies_the_tree(void **state KV_UNUSED)
+{
+	go_back_without_tree(APP_WITH(EXCLUDE), "app");
+	ends(site_spawn(host_b,
+			"sync fake://east:1/app fake://west:1/app "
+			"--include /in/** --state %s",
+			host_b->state_path),
+	     0, "");
+	assert_true(has(west, LIVE, "outdated"));
+}
+
+/* 1.1 wrote no "filters". */
+static void an_older_mark_has_only_its_excludes(void **state KV_UNUSED)
+{
+	go_back_without_tree(APP_WITH(EXCLUDE), "app");
+	stop_agent(host_a);
+	for (size_t i = 0; i < east->n_keys; i++) {
+		const struct fake_key *k = east->keys[i];
+		struct slice value = fake_now(k)->value;
+
+		if (slice_starts(k->key, slice_str(MARKS)) && value.n > 0) {
+			char *text = kv_asprintf("%.*s", (int)value.n,
+						 (const char *)value.p);
+			char *member = strstr(text, ",\"filters\":");
+
+			assert_non_null(member);
+			memcpy(member, "}", 2);
+			fake_begin(east);
+			fake_put(east, k->key, slice_str(text), FAKE_OWNER);
+			fake_end(east);
+			kv_free(text);
+		}
+	}
+	start_with(host_a, APP);
+	expect_kept_at_target();
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -244,6 +395,15 @@ int main(int argc, char **argv)
 	    STORY(a_second_tree_is_added_later),
 	    STORY(the_primary_is_replaced_meanwhile),
 	    STORY(an_unfinished_first_copy_left_nothing_out),
+	    STORY(the_older_file_has_another_name),
+	    STORY(the_state_file_is_lost_too),
+	    STORY(a_tree_stays_at_the_switch_back),
+	    STORY(another_name_has_switched_back),
+	    STORY(another_name_has_made_both_switches),
+	    STORY(a_tree_that_never_moved_is_copied),
+	    STORY(a_tree_that_moved_back_is_copied),
+	    STORY(a_plain_sync_copies_the_tree),
+	    STORY(an_older_mark_has_only_its_excludes),
 	};
 
 	story_take_arguments(argc, argv);
