@@ -46,6 +46,7 @@ struct reader_work {
 	struct arena arena;
 	bool has_route;	       /* the file has rows of it */
 	uint64_t target_index; /* of their checkpoint */
+	uint64_t saved_ms;     /* when their status was saved */
 	bool is_paused;	       /* by the file */
 	bool has_intents;      /* which may come from notes that are gone */
 	uint64_t wall_ms;
@@ -78,6 +79,22 @@ static void chain_clear(struct chain *c)
 
 /* ---- replaying ---- */
 
+/* Has a leader written the journal since the file last saw the target? */
+static bool has_gone_on(const struct reader_work *w)
+{
+	return w->chain.index >= w->target_index;
+}
+
+/* Has a restore lost the file's term, and has another one begun since? Terms
+ * come from clocks, so the new one can have a lower number. */
+static bool has_lost_term(const struct reader_work *w)
+{
+	const struct journal_found *f = &w->reader->found;
+
+	return !w->reader->takes_over && has_gone_on(w) &&
+	       f->stamp.at.term > f->tip.end.term;
+}
+
 static void replay_work(void *ctx)
 {
 	struct reader_work *w = ctx;
@@ -95,7 +112,8 @@ static void replay_work(void *ctx)
 	    .keeps_lease = f->stamp.at.term == f->tip.end.term,
 	    .has_gap = f->has_gap,
 	    .wall_ms = w->wall_ms,
-	    .is_unrelated = c->forks || f->stamp.journal != f->tip.journal,
+	    .is_unrelated = c->forks || f->stamp.journal != f->tip.journal ||
+			    has_lost_term(w),
 	    .compare_stores = r->compare_stores,
 	    .dropped_keys = &w->dropped_keys,
 	    .stamp = {.journal = f->tip.journal,
@@ -110,7 +128,7 @@ static void replay_work(void *ctx)
 }
 
 /* A file without a stamp has run without `ha`, before or after the journal. If
- * another agent leads, the journal goes on, and the two are merged. */
+ * another agent has begun a term since, the two are merged. */
 static bool file_is_newer(const struct reader_work *w)
 {
 	const struct journal_found *f = &w->reader->found;
@@ -119,10 +137,11 @@ static bool file_is_newer(const struct reader_work *w)
 		return true;
 	}
 	if (f->stamp.journal == 0) {
-		return w->reader->takes_over &&
-		       w->target_index > w->chain.index;
+		return !has_gone_on(w) &&
+		       (w->reader->takes_over || f->tip.end.term < w->saved_ms);
 	}
-	if (!w->has_route || f->stamp.journal != f->tip.journal) {
+	if (!w->has_route || f->stamp.journal != f->tip.journal ||
+	    has_lost_term(w)) {
 		return false;
 	}
 	/* The file of the last leader also has what is missing in a gap. */
@@ -269,6 +288,7 @@ static void look_work(void *ctx)
 	    s != NULL) {
 		w->has_route = true;
 		w->target_index = s->checkpoint.target_index;
+		w->saved_ms = s->live.wall_ms;
 		w->is_paused = s->orders.paused_ms != 0;
 		w->has_intents = s->intents > 0;
 	}

@@ -399,11 +399,42 @@ static void a_take_over_without_a_gap_stays_complete(void **state KV_UNUSED)
 	run(host_b, "failover app", 0, COMPLETE);
 }
 
+/* A restore loses the term of host_b. The next term has a lower number, because
+ * the clock of host_a is behind. */
+static void
+a_standby_follows_a_term_with_an_earlier_clock(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	host_b->clock_ahead_ms = 3600 * SECONDS;
+	begin_mirror(HA APP);
+	pass_time(TTL);
+	backup = west->index;
+	kill_agent(host_a);
+	start_agent(host_b);
+	put(east, "/app/of_b", "1");
+	AWAIT(has(west, "/app/of_b", "1"));
+	pass_time(TTL);
+	kill_agent(host_b);
+	fake_rewind(west, backup);
+	start_agent(host_a);
+	put(east, "/app/of_a", "1");
+	AWAIT(has(west, "/app/of_a", "1"));
+	start_agent(host_b);
+	pass_time(6 * TTL);
+	run(host_a, "wait app", 0, "");
+	kill_agent(host_a);
+	erase(east, "/app/of_a");
+	fake_compact(east, east->index);
+	AWAIT(has(west, "/app/of_a", NULL));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
 	    STORY(a_late_ledger_brings_its_deletes),
 	    STORY(claims_survive_a_restart),
+	    STORY(a_standby_follows_a_term_with_an_earlier_clock),
 	    STORY(a_ledger_survives_a_backup_without_journal),
 	    STORY(a_file_without_ha_survives_a_restore),
 	    STORY(a_ledger_survives_an_older_one),

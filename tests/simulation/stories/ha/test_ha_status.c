@@ -261,7 +261,7 @@ static void stop_agent(struct machine *m)
 }
 
 /* The lost term stays the highest one, because of the clock. */
-static void a_file_that_is_ahead_is_not_the_leaders(void **state KV_UNUSED)
+static void a_file_that_is_ahead_follows_the_leader(void **state KV_UNUSED)
 {
 	uint64_t index;
 
@@ -278,9 +278,7 @@ static void a_file_that_is_ahead_is_not_the_leaders(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", east);
 	start_agent(host_b);
 	pass_time(1 * MINUTES);
-	assert_string_equal(
-	    expect("app", "degraded", "are not the leader's").phase,
-	    "FOLLOWING");
+	assert_string_equal(expect("app", "fine", "").phase, "FOLLOWING");
 }
 
 static void wait_notices_a_restore_at_the_same_index(void **state KV_UNUSED)
@@ -341,7 +339,7 @@ int main(int argc, char **argv)
 	    STORY(a_source_that_has_handed_over_is_shown),
 	    STORY(writes_to_the_old_store_are_shown),
 	    STORY(a_leader_that_has_stopped_is_not_fine),
-	    STORY(a_file_that_is_ahead_is_not_the_leaders),
+	    STORY(a_file_that_is_ahead_follows_the_leader),
 	};
 
 	story_take_arguments(argc, argv);
