@@ -346,6 +346,14 @@ int held_change(struct state *st, const struct state_commit *c,
 	if (c->clear_held) {
 		status = held_clear(st, c, t, err);
 	}
+	for (size_t i = 0; status == KV_OK && i < c->n_hold; i++) {
+		/* Its earlier entry may be a released one. */
+		if (c->hold[i].has_returned) {
+			status = each_key(st, SQL_HELD_REMOVE, c->route,
+					  &c->hold[i].key, 1, &gone, err);
+			t->held -= gone;
+		}
+	}
 	if (status == KV_OK) {
 		status = held_add(st, c, t, err);
 	}

@@ -37,6 +37,7 @@ struct slice state_other_key(const struct state_other *o, struct slice key,
 struct asked_key {
 	struct slice key; /* comes first, for slice_order() */
 	struct state_stakes *stakes;
+	uint64_t row_index; /* its row's source_index, or 0 */
 };
 
 /* Reads the stakes of one route. */
@@ -94,6 +95,8 @@ static int read_rows(struct stake_reader *r, struct kv_err *err)
 		    .is_leased = rows[i].leased,
 		    .is_overridden = rows[i].kind == STATE_ROW_OVERRIDDEN};
 
+		r->keys[i].row_index =
+		    rows[i].kind == STATE_ROW_NONE ? 0 : rows[i].source_index;
 		if (is_stake(&rows[i])) {
 			stake.kind = state_row_is_ours(&rows[i]) ? STAKE_OWNS
 								 : STAKE_WAITS;
@@ -133,6 +136,8 @@ static int read_intents(struct stake_reader *r, struct kv_err *err)
 
 		/* A delete without a version is never sent. */
 		if (asked != NULL && (!in->is_delete || in->versioned)) {
+			stake.is_over = stake.kind == STAKE_PUTS &&
+					asked->row_index > in->source_index;
 			add_stake(r, asked->stakes, stake);
 		}
 	}
@@ -153,7 +158,8 @@ static int read_route(struct stake_reader *r, const struct state_other *route,
 		struct slice key = state_other_key(route, keys[i], &r->scratch);
 
 		if (key.n > 0) {
-			r->keys[r->n++] = (struct asked_key){key, &stakes[i]};
+			r->keys[r->n++] =
+			    (struct asked_key){key, &stakes[i], 0};
 		}
 	}
 	if (r->n == 0) {

@@ -8,6 +8,9 @@
  *   open intents --> one batch, every key of it is read at both stores
  *     --> resume: FOLLOW      --> reconcile: WATCH, then the scan
  *
+ * If the source has a history, and the route resumes, the batch leaves the
+ * writing to the replay (replay.h).
+ *
  * A delete that waits in quarantine has an intent, too (unchecked.h). The batch
  * only saves that again, and asks neither store.
  *
@@ -17,6 +20,7 @@
 #include <stdlib.h>
 
 #include "agent/route/route_int.h"
+#include "agent/write/apply/replay.h"
 #include "agent/write/apply/unchecked.h"
 #include "agent/write/reread.h"
 #include "agent/write/reverse.h"
@@ -220,10 +224,12 @@ static void recovered(struct route *r)
 
 void route_begin_recover(struct route *r)
 {
+	bool resumes = r->p.follow && !r->restart.reconciles;
 	struct batch *b;
 	size_t n_reads;
 
 	unchecked_clear(&r->env); /* they are among those that were loaded */
+	r->env.open.replay_to = 0;
 	if (shared_is(&r->env)) {
 		queue_handed_keys(r);
 	} else if (r->load.n_rereads > 0) {
@@ -239,6 +245,9 @@ void route_begin_recover(struct route *r)
 	 */
 	b->stays_whole = !r->env.pos.cp.hold.reconciling;
 	n_reads = choose_reads(&r->env, b);
+	if (resumes) {
+		replay_expect(&r->env, b);
+	}
 	if (n_reads > 0) {
 		LOG_INFO("checking unconfirmed writes of the last run",
 			 LOG_S("route", r->p.conf->name),
@@ -246,8 +255,7 @@ void route_begin_recover(struct route *r)
 	}
 	/* A scan does not know of open writes, so all of them must be settled
 	 * before it. Otherwise those that need time may wait in the park. */
-	r->recover.park =
-	    r->p.follow && !r->restart.reconciles ? &r->follow.park : NULL;
+	r->recover.park = resumes ? &r->follow.park : NULL;
 	apply_start(&r->recover, b);
 }
 

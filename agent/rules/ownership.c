@@ -96,7 +96,7 @@ static const struct state_stake *find_later(struct state_stakes stakes,
 }
 
 /* The stake that explains why the target lacks the key, if no client has
- * deleted it. A later route's leased copy may have expired. */
+ * deleted it. Another route's leased copy may have expired. */
 static const struct state_stake *explain_absence(struct state_stakes stakes)
 {
 	const struct state_stake *s = find_stake(stakes, STAKE_HANDED, NULL);
@@ -107,7 +107,7 @@ static const struct state_stake *explain_absence(struct state_stakes stakes)
 	for (size_t i = 0; s == NULL && i < stakes.n; i++) {
 		const struct state_stake *at = &stakes.at[i];
 
-		if (at->rank == RANK_LATER && at->is_leased &&
+		if (at->rank != RANK_SELF && at->is_leased &&
 		    (at->kind == STAKE_OWNS || at->kind == STAKE_PUTS)) {
 			s = at;
 		}

@@ -214,6 +214,9 @@ bool shared_is_saved_write(const struct route_env *env,
 	if (!stake_is_open_write(stake)) {
 		return false;
 	}
+	if (stake->is_over) {
+		return true; /* its route may not have loaded it yet */
+	}
 	writer = stake->rank == RANK_SELF ? env : find_other(env, stake->route);
 	for (size_t i = 0; writer != NULL && i < writer->open.n_intents; i++) {
 		if (writer->open.intents[i].id == stake->intent_id) {

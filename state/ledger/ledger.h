@@ -112,9 +112,8 @@ static inline bool state_row_is_ours(const struct state_row *row)
 	       state_row_is_stale(row);
 }
 
-/* Use these setters, because a change can affect the row's kind. A STALE
- * row that is left with neither index nor version becomes a CLAIM. A CLAIM that
- * gets an index becomes STALE. */
+/* Use these setters, because a change can affect the row's kind. A CLAIM that
+ * gets an index or a version becomes STALE. */
 
 /* Does nothing if the row has this base kind already. For example, an
  * OVERRIDDEN row that is set to YIELDED stays OVERRIDDEN. */

@@ -1,15 +1,14 @@
 /* row.c: changes one ledger row in memory. */
 #include "state/state_int.h"
 
-/* A STALE row that has lost both its index and its version can only be told by
- * its hash, like a claim. */
+/* A claim has neither an index nor a version. */
 static void update_claim(struct state_row *row)
 {
 	bool has_numbers = row->source_index != 0 || row->version_a != 0 ||
 			   row->version_b != 0;
 
-	if (row->kind == STATE_ROW_STALE || row->kind == STATE_ROW_CLAIM) {
-		row->kind = has_numbers ? STATE_ROW_STALE : STATE_ROW_CLAIM;
+	if (row->kind == STATE_ROW_CLAIM && has_numbers) {
+		row->kind = STATE_ROW_STALE;
 	}
 }
 
@@ -17,7 +16,6 @@ void state_row_set_base_kind(struct state_row *row, enum state_row_kind kind)
 {
 	if (kind != state_row_base_kind(row)) {
 		row->kind = kind;
-		update_claim(row);
 	}
 }
 
@@ -29,7 +27,9 @@ void state_row_set_index(struct state_row *row, uint64_t source_index)
 
 void state_row_set_version(struct state_row *row, uint64_t a, uint64_t b)
 {
-	row->kind = state_row_base_kind(row);
+	if (row->kind != STATE_ROW_CLAIM) {
+		row->kind = state_row_base_kind(row);
+	}
 	row->version_a = a;
 	row->version_b = b;
 	row->revived_index = 0;

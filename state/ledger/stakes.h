@@ -48,6 +48,7 @@ struct state_stake {
 	bool is_leased;	     /* OWNS, PUTS: the value may have expired */
 	bool is_excluded;    /* HANDED: see state_intent */
 	bool is_overridden;  /* WAITS: for a route, not a client */
+	bool is_over;	     /* PUTS: its route's row is of a later change */
 	int64_t intent_id;   /* 0 for a row */
 	uint64_t version_a, version_b; /* OWNS, HANDED: of the target's key */
 	/* Set by the agent: the hash may include attributes that the route

@@ -172,15 +172,24 @@ bool revived_may_be(const struct route_env *env,
 	       removed_copy(&env->revived, target->key) != NULL;
 }
 
+/* A client may have created a key of that name since the restore. It must not
+ * become ours if the route could then replace it against `conflict`, or delete
+ * it without a release. */
+static bool name_is_enough(const struct route_env *env, bool is_skipped)
+{
+	return env->history.target != HISTORY_SAME && !is_skipped &&
+	       env->conf->conflict == CONF_SOURCE_WINS;
+}
+
 bool revived_is(const struct route_env *env, const struct store_pair *target,
-		const struct state_row *row)
+		const struct state_row *row, bool is_skipped)
 {
 	const struct revived *v = &env->revived;
 
 	if (!revived_may_be(env, target, row)) {
 		return false;
 	}
-	if (env->history.target != HISTORY_SAME &&
+	if (name_is_enough(env, is_skipped) &&
 	    key_table_has(&v->deleted.keys, target->key)) {
 		return true;
 	}

@@ -4,9 +4,9 @@
  * from a backup, the key would count as foreign, and stay for good. So every
  * comparison consults the state's list of deletes. A key that only the target
  * has is revived if it is the copy that was deleted, or an older one. If the
- * target is known to be restored, its name is enough. Such a key is mirrored
- * again, and its delete waits for a person, because somebody else may have
- * written it since.
+ * target is known to be restored, its name is usually enough. Such a key is
+ * mirrored again, and its delete waits for a person, because somebody else may
+ * have written it since.
  *
  * In a pair, such a key would be copied into the intact store. So if the store
  * that is not preferred went back, the route that reads it consults the lists
@@ -62,9 +62,10 @@ bool revived_is_copy(const struct route_env *env,
 		     const struct store_pair *target);
 
 /* Has a restore brought back this key, which the source lacks? `target` and
- * `row` may be NULL. */
+ * `row` may be NULL. `is_skipped`: the source has it, with a lease that the
+ * route leaves out. */
 bool revived_is(const struct route_env *env, const struct store_pair *target,
-		const struct state_row *row);
+		const struct state_row *row, bool is_skipped);
 
 /* Might it be, once its value is known? */
 bool revived_may_be(const struct route_env *env,

@@ -77,6 +77,16 @@ static bool target_is_free(const struct follow *f)
 		!f->lane[0]->stopped);
 }
 
+/* Does the open batch lack the rest of a transaction, or of the last run's open
+ * writes (agent/write/apply/replay.h)? */
+static bool awaits_more(const struct follow *f)
+{
+	bool pulls = f->watch != NULL && !f->paused && !f->no_pulls;
+
+	return f->in_transaction ||
+	       (pulls && f->moved_to < f->env->open.replay_to);
+}
+
 /* Should the open batch be sealed although it has room? Yes if it has changes
  * and the lane is free. An empty one is sealed, too, when its only purpose is
  * to move the checkpoint. */
@@ -84,8 +94,8 @@ static bool open_is_due(const struct follow *f)
 {
 	uint64_t moved;
 
-	if (f->in_transaction) {
-		return false; /* the rest of the transaction will come */
+	if (awaits_more(f)) {
+		return false;
 	}
 	if (f->open != NULL && f->open->n > 0) {
 		return true;
@@ -164,7 +174,7 @@ static const struct batch *peek_batch(const struct follow *f)
 	if (!list_empty(&f->sealed)) {
 		return kv_container_of(f->sealed.next, struct batch, link);
 	}
-	return f->in_transaction ? NULL : f->open;
+	return awaits_more(f) ? NULL : f->open;
 }
 
 void follow_maybe_write(struct follow *f)

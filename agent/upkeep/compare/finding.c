@@ -107,10 +107,11 @@ bool key_view_is_calm(const struct key_view *before, const struct key_view *now)
 /* Does the row stay as it is, whatever happens at the source? Then its index
  * says nothing. */
 static bool ignores_source(const struct conf_route *conf,
-			   const struct state_row *row)
+			   const struct state_row *row, struct sighting seen)
 {
 	if (state_row_is_yielded(row)) {
 		return conf->conflict == CONF_TARGET_WINS &&
+		       seen.as != SEEN_HIDDEN &&
 		       row->kind != STATE_ROW_OVERRIDDEN;
 	}
 	if (row->kind == STATE_ROW_LEFT) {
@@ -157,7 +158,7 @@ static bool lacks_source(const struct conf_route *conf,
 	const struct state_row *row = &state->row;
 	struct sighting seen = view->source;
 
-	if (view->is_same_directory || ignores_source(conf, row) ||
+	if (view->is_same_directory || ignores_source(conf, row, seen) ||
 	    (state->quarantined != NULL &&
 	     is_explained(state->quarantined, seen))) {
 		return false;

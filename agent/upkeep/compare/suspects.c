@@ -88,16 +88,6 @@ static int load_lists(struct suspects *s, struct suspect *x)
 	return rv;
 }
 
-static bool has_intent(const struct state_stakes *stakes)
-{
-	for (size_t i = 0; i < stakes->n; i++) {
-		if (stakes->at[i].intent_id != 0) {
-			return true;
-		}
-	}
-	return false;
-}
-
 /* Either route of a pair may leave a key to the other one, as an intent. */
 static int note_reverse_intents(struct suspects *s)
 {
@@ -134,7 +124,8 @@ static void look_up_work(void *ctx)
 	rv = state_stakes(s->u->env->state, &s->routes, keys, n,
 			  &s->state_arena, stakes, &s->job_err);
 	for (size_t i = 0; i < n && rv == KV_OK; i++) {
-		open[i].has_open_write = has_intent(&stakes[i]);
+		open[i].stakes = stakes[i];
+		open[i].has_open_write = false;
 		rv = load_lists(s, &open[i]);
 	}
 	if (rv == KV_OK && s->reverse_route != 0) {
@@ -149,6 +140,19 @@ static bool has_moved(const struct state_row *a, const struct state_row *b)
 	       a->version_a != b->version_a || a->version_b != b->version_b;
 }
 
+/* An intent may outlast the result of its write. A route that has nothing to
+ * save keeps it for good. */
+static bool has_intent(const struct route_env *env, struct state_stakes stakes)
+{
+	for (size_t i = 0; i < stakes.n; i++) {
+		if (stakes.at[i].intent_id != 0 &&
+		    !shared_is_saved_write(env, &stakes.at[i])) {
+			return true;
+		}
+	}
+	return false;
+}
+
 /* The row of a parked key lags behind the stream's position. The stream drops
  * the puts of a key that the reverse route contests or doubts, and rereads it
  * later. */
@@ -161,7 +165,8 @@ static bool is_with_stream(const struct suspects *s, const struct suspect *x)
 	if (parked != NULL && parked->relevance != ITEM_BLANK) {
 		return true;
 	}
-	if (x->has_open_write || has_moved(&x->row, &x->state.row)) {
+	if (x->has_open_write || has_intent(s->u->env, x->stakes) ||
+	    has_moved(&x->row, &x->state.row)) {
 		return true;
 	}
 	return reverse_has_contested(s->u->env, x->key) ||

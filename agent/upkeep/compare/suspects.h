@@ -32,7 +32,8 @@ struct suspect {
 	unsigned calm_reads; /* in a row */
 	/* Of the last lookup. */
 	struct key_state state;
-	bool has_open_write;
+	struct state_stakes stakes;
+	bool has_open_write; /* of the reverse route */
 	enum key_finding finding;
 };
 

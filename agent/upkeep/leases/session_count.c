@@ -26,8 +26,12 @@ static void finish(struct session_count *c)
 		session_set(s, c->rows[i].key, SESSION_ON);
 	}
 	for (size_t i = 0; i < c->n_intents; i++) {
-		if (c->intents[i].leased) {
-			reserve(s, c->intents[i].key);
+		struct slice key = c->intents[i].key;
+
+		/* Nothing would settle the intent of an excluded key. */
+		if (c->intents[i].leased &&
+		    env_source_key(c->u->env, key, &c->arena).n > 0) {
+			reserve(s, key);
 		}
 	}
 	if (session_is_overfull(s)) {

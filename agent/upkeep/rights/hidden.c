@@ -113,11 +113,15 @@ static struct slice name_to_read(struct hidden_keys *h,
 /* ---- reading its keys ---- */
 
 /* `pair` NULL: the store lacks the key. */
-static bool must_stay(const struct state_quarantined *q,
+static bool must_stay(const struct conf_route *conf,
+		      const struct state_quarantined *q,
 		      const struct store_pair *pair)
 {
-	return pair != NULL && (pair->unreadable || state_is_unfit(q->cause) ||
-				q->cause == STATE_CAUSE_STRANDED);
+	if (pair == NULL) {
+		return false;
+	}
+	return pair->unreadable || q->cause == STATE_CAUSE_STRANDED ||
+	       (state_is_unfit(q->cause) && !filter_skips(conf, pair->leased));
 }
 
 static void hand_over_readable(struct hidden_keys *h)
@@ -134,7 +138,7 @@ static void hand_over_readable(struct hidden_keys *h)
 			continue;
 		}
 		pair = named_find(&h->read, key);
-		if (must_stay(&h->entries[i], pair)) {
+		if (must_stay(env->conf, &h->entries[i], pair)) {
 			continue;
 		}
 		if (h->entries[i].cause == STATE_CAUSE_STRANDED) {

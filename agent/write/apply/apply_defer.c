@@ -43,21 +43,21 @@ static bool is_waiting(const struct apply *a, const struct batch_item *it)
  * `to`. */
 static void move_waiting(struct apply *a, struct batch *to)
 {
-	size_t n = 0;
+	size_t n = 0; /* changes that are late because of this */
 	uint64_t n_logged;
 
 	for (size_t i = 0; i < a->batch->n; i++) {
 		struct batch_item *it = &a->batch->items[i];
 
 		if (is_waiting(a, it)) {
+			n += it->awaits_replay ? 0 : 1;
 			batch_copy_item(to, it);
 			batch_item_blank(it);
-			n++;
 		}
 	}
 	move_ids(a->batch, to);
 	a->parked = true;
-	if (n < a->batch->n && !a->batch->is_split) {
+	if (n > 0 && n < a->batch->n && !a->batch->is_split) {
 		splits_count(a, "a key is deferred");
 	}
 	n_logged = env_log_due(a->env, &a->env->logged.waits, n);
@@ -156,6 +156,7 @@ static void leave_change(const struct apply *park, struct batch_item *parked,
 		parked->why = it->why;
 	}
 	parked->created = KV_MAX(parked->created, it->created);
+	parked->awaits_replay = false;
 	if (parked->step == ITEM_WRITE) {
 		parked->wait_until_ms = apply_wait_until(park, parked);
 		parked->step = ITEM_WAIT;

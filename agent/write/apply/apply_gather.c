@@ -231,9 +231,13 @@ static bool has_tried_put(const struct batch_item *it)
 	return false;
 }
 
+/* If the key has returned and gone again, its new delete is judged by itself.
+ */
 static bool ends_hold(const struct batch_item *it)
 {
-	return it->hold == HOLD_END &&
+	bool has_returned = it->hold == HOLD_KEEP && has_tried_put(it);
+
+	return (it->hold == HOLD_END || has_returned) &&
 	       (it->relevance == ITEM_RELEVANT ||
 		it->relevance == ITEM_EXCLUDED || it->released);
 }
@@ -436,6 +440,7 @@ void gather_batch(struct apply *a, struct state_commit *c)
 	for (size_t i = 0; i < b->n; i++) {
 		if (b->items[i].step == ITEM_DONE) {
 			unchecked_note_delete(a->env, b, &b->items[i]);
+			unchecked_keep_open(&b->items[i]);
 			apply_session_record_use(a->env, &b->items[i]);
 			gather_item(a, &b->items[i], &g, c);
 		}

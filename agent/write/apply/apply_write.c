@@ -10,6 +10,7 @@
 #include "agent/context/position.h"
 #include "agent/rules/filter.h"
 #include "agent/write/apply/apply_int.h"
+#include "agent/write/apply/by_row.h"
 #include "agent/write/apply/decide.h"
 #include "agent/write/apply/open_writes.h"
 #include "agent/write/apply/splits.h"
@@ -220,12 +221,13 @@ static bool op_result(struct apply *a, struct batch_item *it,
 	case KV_KEY_MODIFIED:
 	case KV_KEY_EXISTS:
 	case KV_KEY_NOT_FOUND:
-		/* Somebody has changed the key, so both stores are read. If
+		/* Somebody has changed the key, or a late write of ours has. If
 		 * source and target are one tree, the source's own change did
 		 * it: check that too. */
 		ends_question(a->env->marks, a->env->pos.cp.source_index);
 		apply_read_instead(
 		    a, it, "the target's key is not as the write expected");
+		it->reads_target_only = by_row_trusts_change(a->env, it);
 		if (tries_note_lost_race(a->env, it)) {
 			apply_refuse(a, it, STATE_CAUSE_CONTESTED,
 				     CONTESTED_REASON);
@@ -248,6 +250,7 @@ static bool op_result(struct apply *a, struct batch_item *it,
 	case KV_UNKNOWN_OUTCOME:
 		tries_note_unanswered(it, a->write.settled);
 		it->step = ITEM_READ;
+		it->reads_target_only = by_row_trusts_change(a->env, it);
 		decision_log_item(a->env, it,
 				  "the outcome of the write is unknown");
 		return false;

@@ -286,11 +286,18 @@ static bool is_reported(const struct route_env *env,
 	       it->created != CREATED_UNKNOWN;
 }
 
-static bool has_earlier_write(const struct route_env *env,
+/* The target alone shows what became of a write without an answer, except in a
+ * pair, where the reverse route may have copied it. */
+static bool has_unclear_write(const struct route_env *env,
 			      const struct batch_item *it)
 {
-	return it->tries.earlier != WRITES_ANSWERED ||
-	       it->tries.n_intents > 0 || is_unchecked(env, it);
+	if (is_unchecked(env, it)) {
+		return true;
+	}
+	if (it->tries.earlier == WRITES_ANSWERED) {
+		return it->tries.n_intents > 0;
+	}
+	return env->pair.active;
 }
 
 static bool may_follow_loss(const struct route_env *env,
@@ -305,7 +312,7 @@ bool by_row_trusts_change(const struct route_env *env,
 			  const struct batch_item *it)
 {
 	return is_reported(env, it) && !is_refused(env, it) &&
-	       !has_earlier_write(env, it) && !may_follow_loss(env, it);
+	       !has_unclear_write(env, it) && !may_follow_loss(env, it);
 }
 
 /* ---- actions ---- */
@@ -479,7 +486,7 @@ static const struct rule exceptions[] = {
     {"an earlier write has yet to be checked",
      is_unchecked,                 read_both},
     {"an earlier write got no response",
-     depends_on_open_write,        read_both},
+     depends_on_open_write,        read_target},
     {"the key cannot be copied",
      is_refused,                   by_row_quarantine},
     {"the key has a lease that its copy cannot get",

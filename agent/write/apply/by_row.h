@@ -10,7 +10,7 @@ void by_row_decide(struct route_env *env, struct batch_item *it);
 
 /* May the item's change stand for the source in the step READ? The source's
  * present value may belong to a later transaction, with which the watch will
- * report it. Ask only for a change that has just got its row. */
+ * report it. Ask only for an item that has its row. */
 bool by_row_trusts_change(const struct route_env *env,
 			  const struct batch_item *it);
 

@@ -1,6 +1,8 @@
 /* splits.c: notices and counts the transactions that are split. */
 #include "agent/write/apply/splits.h"
 
+#include "agent/rules/ownership.h"
+
 bool splits_sees_transactions(const struct route_env *env)
 {
 	const struct store_caps *caps = store_capabilities(env->source);
@@ -57,6 +59,10 @@ static bool is_missing(const struct route_env *env, const struct batch_item *it)
 
 	if (it->step != ITEM_DONE || it->relevance == ITEM_BLANK) {
 		return true;
+	}
+	/* The key is absent until the next route has put its value. */
+	if (it->wrote && it->is_delete) {
+		return ownership_next(it->shared.stakes, false) != 0;
 	}
 	if (it->wrote || it->relevance != ITEM_RELEVANT ||
 	    row->kind == STATE_ROW_OVERRIDDEN) {

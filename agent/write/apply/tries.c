@@ -164,6 +164,15 @@ void tries_forget_indexes(struct batch_item *it)
 	}
 }
 
+void tries_raise_indexes(struct batch_item *it, uint64_t index)
+{
+	for (size_t i = 0; i < it->tries.n_intents; i++) {
+		struct state_intent *in = &it->tries.intents[i];
+
+		in->source_index = KV_MAX(in->source_index, index);
+	}
+}
+
 void tries_forget_intents(struct batch_item *it)
 {
 	it->tries.n_intents = 0;
@@ -267,6 +276,22 @@ void tries_count_delete(struct route_env *env, const struct batch_item *it,
 	}
 }
 
+/* For the fuse, an open intent is enough. One for a foreign key has a version
+ * as its guard if there was a key to delete. */
+static bool may_have_deleted(const struct batch_item *it,
+			     const struct state_row *row)
+{
+	for (size_t i = 0; i < it->tries.n_intents; i++) {
+		const struct state_intent *in = &it->tries.intents[i];
+
+		if (in->is_delete &&
+		    (in->versioned || reconcile_row_is_at_both(row))) {
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Was a delete of ours carried out although its answer was lost? READ takes
  * that for true if the target lacks the key. This does for such a delete what
  * count_written() does for one that is answered. */
@@ -294,11 +319,9 @@ void tries_judge_delete(struct route_env *env, struct batch_item *it,
 		it->tries.is_exempt =
 		    target->directory && delete_may_be_exempt(env, row);
 	}
-	/* For the fuse, an open intent to delete a key of ours is enough. */
 	if (gone_unanswered && delete_is_inferred(it->why) &&
-	    !it->tries.counted_delete && reconcile_row_is_at_both(row) &&
-	    intents_have_delete(it->tries.intents, it->tries.n_intents)) {
-		tries_count_delete(env, it, true);
+	    !it->tries.counted_delete && may_have_deleted(it, row)) {
+		tries_count_delete(env, it, reconcile_row_is_at_both(row));
 		it->tries.counted_delete = true;
 	}
 }

@@ -96,6 +96,8 @@ bool tries_intent_is_over(const struct state_intent *intent,
 void tries_forget_overtaken(struct batch_item *it);
 /* The source may have another history: sets the indexes of the intents to 0. */
 void tries_forget_indexes(struct batch_item *it);
+/* Raises the lower ones to `index`. */
+void tries_raise_indexes(struct batch_item *it, uint64_t index);
 /* No write of ours was done: forgets all intents. */
 void tries_forget_intents(struct batch_item *it);
 

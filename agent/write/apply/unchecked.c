@@ -169,6 +169,14 @@ bool unchecked_is_new(const struct batch_item *it)
 	       it->tries.check == TRIES_UNCHECKED && it->tries.n_intents > 0;
 }
 
+/* The intents of a doubted source have lost their indexes. */
+void unchecked_keep_open(struct batch_item *it)
+{
+	if (unchecked_is_new(it)) {
+		tries_raise_indexes(it, it->row.source_index);
+	}
+}
+
 static void remember(struct route_env *env, const struct batch_item *it)
 {
 	struct env_unchecked *all = &env->open.unchecked;

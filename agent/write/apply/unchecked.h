@@ -44,6 +44,9 @@ void unchecked_note_delete(const struct route_env *env, struct batch *b,
 /* Has the item intents that must be saved for a later check? */
 bool unchecked_is_new(const struct batch_item *it);
 
+/* Before a save: keeps the item's row from showing that those are over. */
+void unchecked_keep_open(struct batch_item *it);
+
 /* The batch is saved, and its new unchecked intents are open under `id`. */
 void unchecked_note_saved(struct route_env *env, const struct batch *b,
 			  int64_t id);

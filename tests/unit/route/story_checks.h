@@ -290,6 +290,7 @@ static const char *value_of(const char *name)
 	NUMBER("stores.kept_equal", PART(counts)->kept_equal)
 	NUMBER("stores.guards_failed", PART(counts)->guards_failed)
 	NUMBER("stores.unknown_done", PART(counts)->unknown_done)
+	NUMBER("stores.unknown_never", PART(counts)->unknown_never)
 	NUMBER("stores.unknown_later", PART(counts)->unknown_later)
 	return status_value(name);
 }

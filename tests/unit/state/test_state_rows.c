@@ -121,18 +121,23 @@ static void special_rows_count_as_their_base_kind(void **state KV_UNUSED)
 	world_tear_down(&w);
 }
 
-static void a_stale_row_without_numbers_is_a_claim(void **state KV_UNUSED)
+static void only_a_row_without_numbers_stays_a_claim(void **state KV_UNUSED)
 {
 	struct state_row row = rows[STALE];
 
 	state_row_forget_version(&row);
-	assert_int_equal(row.kind, STATE_ROW_CLAIM);
-	state_row_set_base_kind(&row, STATE_ROW_STALE);
+	state_row_set_index(&row, 0);
+	assert_int_equal(row.kind, STATE_ROW_STALE);
+
+	row = rows[CLAIM];
+	state_row_forget_version(&row);
 	assert_int_equal(row.kind, STATE_ROW_CLAIM);
 	state_row_set_index(&row, 4);
 	assert_int_equal(row.kind, STATE_ROW_STALE);
-	state_row_set_index(&row, 0);
-	assert_int_equal(row.kind, STATE_ROW_CLAIM);
+
+	row = rows[CLAIM];
+	state_row_set_version(&row, 1, 2);
+	assert_int_equal(row.kind, STATE_ROW_STALE);
 }
 
 static void a_special_kind_outlasts_a_new_index(void **state KV_UNUSED)
@@ -157,7 +162,7 @@ int main(void)
 	    cmocka_unit_test(the_file_keeps_its_format),
 	    cmocka_unit_test(the_journal_keeps_its_format),
 	    cmocka_unit_test(special_rows_count_as_their_base_kind),
-	    cmocka_unit_test(a_stale_row_without_numbers_is_a_claim),
+	    cmocka_unit_test(only_a_row_without_numbers_stays_a_claim),
 	    cmocka_unit_test(a_special_kind_outlasts_a_new_index),
 	};
 

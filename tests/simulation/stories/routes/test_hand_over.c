@@ -97,12 +97,35 @@ static void a_repeated_delete_saves_an_equal_value(void **state KV_UNUSED)
 	AWAIT(has(west, "/app/k", "same"));
 }
 
+/* The second route's put is over, but its intent stays for a while. */
+static void an_intent_that_is_over_claims_no_value(void **state KV_UNUSED)
+{
+	put(east, "/low/own", "1");
+	begin_mirror(THREE_ROUTES("", ""));
+	run(host_a, "wait cfg", 0, "");
+	run(host_a, "wait low", 0, "");
+	lose_write_and_pause("cfg", "same", FATE_NEVER);
+	erase(east, "/cfg/k");
+	run(host_a, "ctl resume cfg", 0, "");
+	run(host_a, "wait cfg", 0, "");
+	run(host_a, "ctl pause cfg", 0, "");
+	lose_write_and_pause("app", "same", FATE_DONE);
+	kill_agent(host_a);
+	erase(east, "/app/k");
+	start_agent(host_a);
+	pass_time(10 * SECONDS);
+	run(host_a, "ctl resume app", 0, "");
+	run(host_a, "ctl resume cfg", 0, "");
+	AWAIT(has(west, "/app/k", NULL));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	    STORY(a_new_filter_does_not_skip_the_next_route),
 	    STORY(an_equal_open_put_does_not_supersede_a_value),
 	    STORY(a_repeated_delete_saves_an_equal_value),
+	    STORY(an_intent_that_is_over_claims_no_value),
 	};
 
 	story_take_arguments(argc, argv);

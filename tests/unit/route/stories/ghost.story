@@ -138,9 +138,9 @@ lab; two_keys; target delete /k; source delete /k
 settle; expect why_deleted:/k = none
 
 == a delete whose answer was lost keeps its reason when a change ends the wait
-lab; two_keys; source delete /k; lose_answer later
+lab relists; two_keys; source delete /k; lose_answer later
 source put /k one; ghosts_land; expect /k = none
-source delete /k; settle; expect why_deleted:/k = 'reported by the source'
+source delete /k; settle; expect why_deleted:/k = 'absent at the source'
 
 == a key that is deleted, put and deleted in one batch counts twice towards max_delete
 lab relists; source put /third one; set max_delete 2; two_keys
@@ -197,3 +197,15 @@ expect log:'checking unconfirmed' = 1 and quarantine = 1 and /k = one
 lab; two_keys; source put /k two; crash_in_write done
 source put /k a_value_that_is_too_long_for_the_target; start; wait 1m
 expect log:'checking unconfirmed' = 1 and quarantine = 1 and /k = two
+
+== the intent of a ghost hides no edit while the route is idle
+lab; two_keys; source put /new one; lose_answer done; settle
+target put /new theirs; wait 3m
+expect /new = theirs and health = needs_person
+
+== a foreign key's delete counts although its answer is lost
+lab relists; set delete all; set max_delete 3; target put /theirs0..1 1
+source put /k one; target set fate done; target set lost_write 1000
+start; until count:/theirs = 0; target set lost_write 0; settle
+target put /theirs2..3 1; reconcile
+wait 5s; expect count:/theirs = 2 and phase = HELD

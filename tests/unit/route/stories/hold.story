@@ -82,3 +82,16 @@ expect held contains 'target was restored'
 expect foreign = 1 and counters.conflicts = 0
 stop; start; holds 2 20
 release; expect count:/old/ = 18 and /theirs = 1
+
+define wipe_after_delete
+source put /k0..4 1; start; settle; source delete /k0; settle; stop
+target replace; target put /pad00..19 1; target put /k0 theirs
+
+== a client's key is not taken for the copy of a key that is now leased
+set leases skip; wipe_after_delete; source put /k0 1^; start; settle
+set reconciled 0; reconcile; until reconciled = 1; settle
+expect /k0 = theirs and phase = FOLLOWING
+
+== a client's key after a wipe still wins with target-wins
+set conflict target-wins; wipe_after_delete; start; until reconciled = 1; wait 5s
+source put /k0 2; wait 5s; expect /k0 = theirs

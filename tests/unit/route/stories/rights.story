@@ -228,3 +228,40 @@ wait 1m; target show; expect_deleted
 == their retries do not fill the state
 delete_behind_acl 0; wait 2m; let before = state.intents; wait 30m
 expect state.intents = $before
+
+== a hidden copy that a wipe has removed is no conflict
+lab; target set denies_keys 1; target set told_deletes 0
+set conflict stop; mirror; crash
+target replace; target hide /app/; start; until quarantine = 2; settle
+target show; wait 2m; expect /app/a = 1 and counters.conflicts = 0
+
+== a hidden copy stays ours although both stores were restored
+vary steps 0..40
+lab; target set denies_keys 1; target set told_deletes 0
+set rollback follow; set max_delete 100%; mirror
+let source_backup = source.index; let backup = target.index
+source put /open 2; settle; crash
+target restore $backup; source restore $source_backup; source delete /app/a
+start; until phase = RECONCILING; step $steps; target hide /app/; wait 10s
+target show; wait 2m; expect /app/a = none and foreign = 0
+
+== a hidden write stays ours although the source was doubted meanwhile
+lab; target set denies_keys 1; target set told_deletes 0
+set rollback follow; mirror
+target set fate done; target set holds_writes 1; source put /app/a 2
+let writes = target.held_writes; until target.held_writes > $writes; crash
+target set holds_writes 0; target hide /app/
+source put /app/a 3; source put /app/b 3; source put /open 3; source compact
+start; until quarantine = 2; wait 1m; crash
+target show; start; wait 2m; expect /app/a = 3 and counters.conflicts = 0
+
+== a key that the target has won is listed once the source denies it
+zookeeper_source; set conflict target-wins; target put /app/a theirs; mirror
+source hide /app/; source begin; source put /app/a 2; source deny /app/a
+source commit; wait 10s; source show; wait 3m; expect quarantine = 1
+
+== a key with a refused name leaves the quarantine when it gets a skipped lease
+set relists 1; source set resumable 1; source set denies_keys 1; source set only_newer 1; set leases skip
+source put /app/a! 1; mirror
+expect quarantine = 1; source hide /app/; source delete /app/a!
+source put /app/a! 1^; wait 10s; source show; wait 5m; expect quarantine = 0

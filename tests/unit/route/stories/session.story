@@ -81,3 +81,10 @@ source put /l10 1^; wait 5s; expect /l10 = none
 room_for 320; source put /l10..99 1^; start; wait 5s
 source delete /l10..44; wait 1m
 expect count:/l = 40 and quarantine = 15 and counters.reconciles = 1
+
+== the open put of a key that is excluded later takes no room
+lab leases; target set session_limit 16; source put /p 1; start; settle
+target set fate never; target set holds_writes 1; source put /l10 1^
+let writes = target.held_writes; until target.held_writes > $writes; crash
+target set holds_writes 0; set exclude /l10; source put /l11..12 1^; start
+wait 1m; expect count:/l = 2 and quarantine = 0; set exclude nothing

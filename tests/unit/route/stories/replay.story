@@ -1,0 +1,60 @@
+# After a write without an answer, the target still goes only through states
+# that the source had. Each release adds a key, and points /current at it.
+
+define release N
+source begin; source put /release/$1 data; source put /current $1; source commit
+
+define mirror
+lab; target set write_timeout 10s; release 10; start; settle
+
+define later_releases
+release 12; release 13; release 14; release 15; release 16; release 17
+release 18; release 19; release 20; release 21; release 22; release 23
+
+define crash_in_write FATE
+target set fate $1; target set holds_writes 1
+let writes = target.held_writes; until target.held_writes > $writes
+expect state.intents > 0; crash
+target set holds_writes 0; target set latency 2
+
+define arrives_in_order
+let since = now; until /current = 23; expect count:/release/ = 14
+expect now < $since+2s
+settle; expect counters.splits = 0 and counters.conflicts = 0
+
+define kill FATE
+mirror; release 11; crash_in_write $1; later_releases; start; arrives_in_order
+
+== the agent is killed during a write that is done
+kill done
+
+== the agent is killed during a write that is lost
+kill never
+
+== the agent is killed during a write that lands late
+kill later
+
+== a key that is gone by the start still appears with its transaction
+mirror; release 11; crash_in_write never; later_releases
+source delete /release/11; start; until /current != 10; expect /release/11 = data
+until /release/11 = none; settle; expect /current = 23
+
+== the agent is killed again before the replay has passed the open write
+mirror; release 11; crash_in_write never; later_releases; start
+crash_in_write done; start; arrives_in_order
+
+define lose_answer FATE
+mirror; target set fate $1; target set lost_write 1000; release 11
+let lost = stores.unknown_$1; until stores.unknown_$1 > $lost
+target set lost_write 0; later_releases; until /current = 23
+expect count:/release/ = 14
+
+== only the answer is lost
+lose_answer done
+
+== only the write is lost
+lose_answer never
+
+== a client's value is still a conflict
+mirror; release 11; crash_in_write done; target put /current theirs
+later_releases; start; settle; expect /current = 23 and counters.conflicts = 1
