@@ -27,7 +27,7 @@ struct fake_lease *fake_lease_new(struct fake_world *w, uint64_t ttl_ms)
 	struct fake_lease *l = region_alloc(w->region, sizeof *l);
 
 	*l = (struct fake_lease){.w = w, .ttl_ms = ttl_ms, .next = w->leases};
-	l->id = w->leases == NULL ? 1 : w->leases->id + 1;
+	l->id = (w->leases == NULL ? w->leases_after : w->leases->id) + 1;
 	l->event.fire = expire;
 	l->event.what = "lease";
 	list_init(&l->event.link);

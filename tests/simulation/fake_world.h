@@ -296,6 +296,7 @@ struct fake_world {
 	uint64_t lock_lease; /* of that lock */
 
 	struct fake_lease *leases; /* the youngest first */
+	uint64_t leases_after;	   /* their IDs are above it */
 	uint64_t outage_until_ms;
 	/* While the server is out of reach, a request fails only after this
 	 * time. */

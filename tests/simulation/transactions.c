@@ -31,7 +31,8 @@ static void change_somehow(struct transactions *t,
 {
 	struct fake_world *w = t->source;
 	const struct slice *old = value_at(w, key->name, w->index);
-	bool may_delete = t->hands_over || key->fallback.n == 0;
+	bool may_delete =
+	    !t->only_puts && (t->hands_over || key->fallback.n == 0);
 
 	if (old != NULL && may_delete && sim_chance(t->rand, 1, 2)) {
 		fake_delete(w, key->name, FAKE_OWNER);

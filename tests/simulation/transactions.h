@@ -22,8 +22,9 @@ struct transactions {
 	struct sim_rand *rand;
 	struct transaction_key keys[TRANSACTION_KEYS];
 	size_t n_keys;
-	size_t most;	    /* keys in a transaction: from 2 to n_keys */
-	bool hands_over;    /* keys with a fallback are deleted, too */
+	size_t most;	 /* keys in a transaction: from 2 to n_keys */
+	bool hands_over; /* keys with a fallback are deleted, too */
+	bool only_puts;
 	bool never_deletes; /* the route has `delete: never` */
 	/* May be NULL. Is called for each change, within its transaction. */
 	void (*changed)(struct fake_world *source, struct slice key);

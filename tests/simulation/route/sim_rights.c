@@ -157,6 +157,21 @@ static bool has_arrived(struct sim *sim)
 	       check_quarantine(sim, why, sizeof why);
 }
 
+/* Rounds without a pause can use up the steps of one wait before its time. */
+static bool arrives_in_time(struct sim *sim)
+{
+	uint64_t end = sim->sched.now_ms + ARRIVES_MS;
+
+	for (uint64_t began = 0; began < sim->sched.now_ms;) {
+		began = sim->sched.now_ms;
+		if (began <= end &&
+		    sim_run_until(sim, has_arrived, end - began)) {
+			return true;
+		}
+	}
+	return false;
+}
+
 void rights_check_day(struct sim *sim)
 {
 	const struct state_counters *counters = &sim->agent.status.counters;
@@ -175,7 +190,7 @@ void rights_check_day(struct sim *sim)
 		run_fail("hidden keys have caused a comparison");
 	}
 	show(sim, w);
-	if (sim_run_until(sim, has_arrived, ARRIVES_MS)) {
+	if (arrives_in_time(sim)) {
 		sim->counts->rights_regained++;
 	} else if (!run_failed()) {
 		if (check_mirror(sim, false, why, sizeof why)) {

@@ -58,6 +58,24 @@ void sim_session_check_write(const struct sim *sim, const struct fake_key *key)
 	}
 }
 
+bool sim_session_may_refuse(const struct sim *sim, const struct fake_rev *r)
+{
+	uint32_t limit = sim->target.kind.session_limit;
+	uint64_t bytes = 0;
+
+	if (limit == 0 || !r->present || !fake_is_leased(r->value)) {
+		return false;
+	}
+	for (size_t i = 0; i < sim->source.n_keys; i++) {
+		const struct fake_key *k = sim->source.keys[i];
+
+		if (check_was_ever_leased(k)) {
+			bytes += 4 + sim->target_prefix_n + k->key.n;
+		}
+	}
+	return bytes > limit;
+}
+
 void sim_session_raise_limit(struct sim *sim)
 {
 	if (sim->target.kind.session_limit == 0) {

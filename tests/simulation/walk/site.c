@@ -333,6 +333,9 @@ static void init_world(struct site *s, enum site_world i, uint64_t seed)
 
 	fake_world_init(w, names[i], &s->clock, &s->region);
 	sim_rand_init(&w->rand, seed, 10 + (uint64_t)i);
+	/* As at real servers, a client that reaches another store under the
+	 * same name cannot renew a lease there by chance. */
+	w->leases_after = 1000000 * (uint64_t)i;
 	w->kind =
 	    (struct fake_kind){.caps = {.atomic = true,
 					.told_deletes = true,
