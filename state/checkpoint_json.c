@@ -29,6 +29,7 @@ static const struct member members[] = {
     MEMBER("lacks_leased", lacks_leased),
     MEMBER("has_former_filters", has_former_filters),
     MEMBER("widened_at", widened_at),
+    MEMBER("met_before", counters.met_before),
     MEMBER("source_history", source.history),
     MEMBER("source_address", source.address),
     MEMBER("source_index", source_index),

@@ -99,11 +99,6 @@ char *saved_file_scratch(const char *state)
 	return kv_asprintf("%s" SCRATCH "%016" PRIx64 ".sqlite", state, random);
 }
 
-bool saved_file_is_scratch(const char *path)
-{
-	return strstr(path_name(path), SCRATCH) != NULL;
-}
-
 bool saved_file_has_name(const char *path)
 {
 	const char *middle = strstr(path_name(path), MIDDLE);

@@ -49,7 +49,6 @@ char *saved_file_pattern(const char *state, const char *route) KV_MUSTCHECK;
 /* The path of a file that this process needs only for a while, for kv_free. It
  * is named like such a file, but is never listed. */
 char *saved_file_scratch(const char *state) KV_MUSTCHECK;
-bool saved_file_is_scratch(const char *path);
 
 /* Removes those that a killed process has left, and that are older than that.
  */

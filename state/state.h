@@ -155,7 +155,16 @@ struct state_counters {
 #define X(name, help) uint64_t name;
 	STATE_COUNTER_MAP(X)
 #undef X
+	/* state_keys_met() when new filters last left out every key; or 0. */
+	uint64_t met_before;
 };
+
+/* How often the route has met a key of the source. Deletes do not count,
+ * because `delete: all` also deletes keys that the source never had. */
+static inline uint64_t state_keys_met(const struct state_counters *c)
+{
+	return c->puts + c->adopted + c->conflicts + c->released;
+}
 
 /* What is known of a store's history, compared with the one that the ledger was
  * made with. A greater value overrides a smaller one. The numbers are saved. */

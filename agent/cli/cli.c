@@ -167,6 +167,8 @@ static const struct cli_option own_options[] = {
 	 "delete: also delete all keys below KEY"},
 	{"format", 0, "FORMAT", STORE, KIND_TEXT, AT(format),
 	 "tree: with `consul`, print what `consul kv import` reads"},
+	{"allow-empty", 0, NULL, STORE, KIND_FLAG, AT(allow_empty),
+	 "tree --format: exit with 0 even if there are no keys"},
 	{"index", 0, "N", STORE, KIND_COUNT, AT(index),
 	 "watch, history: begin with the changes after this index"},
 	{"count", 0, "N", STORE, KIND_COUNT, AT(count),
@@ -188,7 +190,8 @@ static const struct cli_option own_options[] = {
 	{"timeout", 0, "TIME", SYNC | INSPECT | DIFF | UNDELETE, KIND_TIME, AT(timeout_ms),
 	 "fail after this long without progress (default 30s)"},
 	{"timeout", 0, "TIME", STORE, KIND_TIME, AT(timeout_ms),
-	 "fail after this long without progress (default 30s)"},
+	 "fail after this long without progress (default 30s); lock: how long "
+	 "to wait for the lock"},
 	{"timeout", 0, "TIME", STATUS | CTL | FAILOVER | REFILL, KIND_TIME, AT(timeout_ms),
 	 "how long to wait for the agent's answer (default 30s)"},
 	{"timeout", 0, "TIME", HEALTH, KIND_TIME, AT(timeout_ms),

@@ -66,6 +66,7 @@ struct cli_args {
 	bool owned;
 	bool repair;
 	bool recursive;
+	bool allow_empty;
 	bool try_only;
 	bool at_key;
 	bool ready;

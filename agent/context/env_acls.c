@@ -31,7 +31,8 @@ void env_limit_acls(struct route_env *env, struct env_acls limits)
 	limits.rules.inherits_if_tighter =
 	    env->pos.cp.acls.are_lacking || is_from_file;
 	if (is_way_back) {
-		store_limit_way_back(env->source, env->target, &limits.rules);
+		store_limit_way_back(env->source, env->target, limits.is_wiped,
+				     &limits.rules);
 	}
 	env->acls = limits;
 	store_set_acl_rules(env->target, &env->acls.rules);

@@ -497,6 +497,7 @@ void seed_start(struct seed *s, bool dry)
 	s->stopped = false;
 	s->stop_reason[0] = '\0';
 	s->scanned = 0;
+	s->has_released = false;
 	s->at_target = 0;
 	s->extra = s->names = s->met = 0;
 	s->unowned[0] = '\0';

@@ -113,6 +113,7 @@ struct seed {
 
 	/* Counters of this pass, in keys. */
 	uint64_t scanned;
+	bool has_released; /* a key that the filters now leave out */
 	uint64_t
 	    at_target; /* of these, keys of the route that the target has */
 	/* The first keys that only the target has, and that are not mirrored or

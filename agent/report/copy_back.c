@@ -27,11 +27,12 @@ bool copy_back_loses_acls(const struct store *source)
 	       !store_copies_acls(source) && store_has_login(source);
 }
 
-/* The copies of a route that drops ACLs may be open, and its source may be open
- * on purpose. */
+/* A ZooKeeper's copies of a route that drops ACLs may be open, and its source
+ * may be open on purpose. */
 static char *uri_of_source(const struct agent_route *r)
 {
-	if (copy_back_loses_acls(r->source)) {
+	if (copy_back_loses_acls(r->source) &&
+	    store_has_counters(r->target, r->target)) {
 		return command_with_option(r->conf.source, "inherit_acls",
 					   "yes");
 	}

@@ -480,6 +480,10 @@ static void end_reconcile(struct route *r)
 	    r->env.history.target != HISTORY_SAME) {
 		verifier_outdate(&r->verify);
 	}
+	if (r->seed.has_released && r->held.source_empty) {
+		position_edit_counters(&r->env)->met_before =
+		    state_keys_met(&cp->counters);
+	}
 	/* The run is known only if the source has not restarted during the
 	 * scan. */
 	env_reconciled(

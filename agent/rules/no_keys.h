@@ -1,6 +1,7 @@
-/* no_keys.h: recognizes a route that has never had a key. Its prefix is
- * probably mistyped. A single pass refuses it, and an agent warns, because the
- * keys may still come. */
+/* no_keys.h: recognizes a route that has never had a key, or none since new
+ * filters have left out all its keys. Its prefix or a pattern is probably
+ * mistyped. A single pass refuses it, and an agent warns, because the keys may
+ * still come. */
 #ifndef KV_NO_KEYS_H
 #define KV_NO_KEYS_H
 
@@ -18,11 +19,10 @@
 	"it, and see \"The agent is lost\" in the manual's page "             \
 	"reference/disaster-recovery.md"
 
-/* `keys`: those that are mirrored, yielded or in quarantine. Deletes do not
- * count, because `delete: all` also deletes keys that the source never had. */
+/* `keys`: those that are mirrored, yielded or in quarantine. */
 static inline bool has_had_keys(const struct state_counters *c, uint64_t keys)
 {
-	return keys + c->puts + c->adopted + c->conflicts + c->released > 0;
+	return keys > 0 || state_keys_met(c) > c->met_before;
 }
 
 /* A reverse route reads a tree that a switch has chosen, so it is not mistyped.

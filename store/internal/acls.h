@@ -70,10 +70,17 @@ struct store_acl_rules {
 	bool closes_heirs;
 };
 
-/* Sets closes_heirs and no_open_prefix, for keys that go back to the store
- * `to`. A login protects them at `from`, which lacks their former ACLs. */
+/* A reason for no_public_heirs. */
+#define STORE_FORMER_ACL_UNKNOWN                                           \
+	"its former ACL is unknown, and its parent's is open; create the " \
+	"parent with a protected ACL, or accept the open one with "        \
+	"inherit_acls=yes in ZooKeeper's URI"
+
+/* Sets the rules for keys that go back to the store `to`. A login protects them
+ * at `from`, which lacks their former ACLs. `has_lost_keys`: a new znode is
+ * probably one that `to` had before, and not an application's new key. */
 void store_limit_way_back(const struct store *from, const struct store *to,
-			  struct store_acl_rules *rules);
+			  bool has_lost_keys, struct store_acl_rules *rules);
 
 /* The rules are read at each write, and must outlive the writes. NULL: none. */
 void store_set_acl_rules(struct store *st, const struct store_acl_rules *rules);

@@ -60,7 +60,17 @@ static enum store_kept kept_by_manifests(const struct store *server,
 	return kept;
 }
 
-enum direction { TO_FILE, FOLLOWS_FILE, RESTORES_FILE };
+/* The first two write to the file. Only the first can be part of a pair. */
+enum direction { FEEDS_FILE, BACKS_UP, FOLLOWS_FILE, RESTORES_FILE };
+
+/* Without the ACLs, a restore would open protected znodes. So they go also into
+ * a file that has not asked for attributes. */
+static bool needs_acls(const struct store *server, const struct store *file)
+{
+	return kept_by_backup(server) == STORE_KEPT_ACLS &&
+	       store_has_login(server) &&
+	       !store_says(file, "attributes", "drop");
+}
 
 static enum store_kept choose(const struct store *server,
 			      const struct store_peek *peek,
@@ -76,7 +86,8 @@ static enum store_kept choose(const struct store *server,
 		return STORE_KEPT_NONE;
 	}
 	/* The two routes of a pair must agree from the start. */
-	if (direction == TO_FILE || peek->n_manifests == 0) {
+	if (direction == FEEDS_FILE || direction == BACKS_UP ||
+	    peek->n_manifests == 0) {
 		return kept_by_backup(server);
 	}
 	return kept_by_manifests(server, peek);
@@ -109,6 +120,9 @@ static int set_flags(struct end *server, struct end *file,
 		return KV_OK;
 	}
 	rv = store_peek(file->st, &peek, err);
+	if (direction == BACKS_UP && needs_acls(server->st, file->st)) {
+		peek.accepts_attrs = true;
+	}
 	kept = choose(server->st, &peek, direction);
 	store_peek_free(&peek);
 	server->flags = file->flags = store_flags_to_keep(kept);
@@ -153,7 +167,8 @@ int store_backup_flags(const struct store_registry *r, const char *source,
 		choose_acls(&from, &to, (*target_flags & STORE_WAY_BACK) != 0);
 	}
 	if (are_valid && store_keeps_backups(to.st)) {
-		rv = set_flags(&from, &to, TO_FILE, err);
+		rv =
+		    set_flags(&from, &to, is_once ? BACKS_UP : FEEDS_FILE, err);
 		to.flags |= STORE_AS_TARGET;
 	}
 	if (are_valid && rv == KV_OK && store_keeps_backups(from.st)) {

@@ -54,7 +54,7 @@ static void end_scan(struct left_out *b)
 		return;
 	}
 	if (c->args->format != NULL) {
-		code = export_end(&c->exported, &c->out, code);
+		code = export_end(&c->exported, c->args, &c->out, code);
 	}
 	call_end(c, code);
 }

@@ -116,7 +116,8 @@ void export_pair(struct store_export *e, struct out *out,
 	print_entry(out, p);
 }
 
-int export_end(const struct store_export *e, struct out *out, int code)
+int export_end(const struct store_export *e, const struct cli_args *args,
+	       struct out *out, int code)
 {
 	if (code != CLI_OK || e->refused > 0) {
 		return cli_complain(
@@ -125,5 +126,11 @@ int export_end(const struct store_export *e, struct out *out, int code)
 		    "is left unfinished");
 	}
 	out_text(out, e->printed == 0 ? "[]\n" : "\n]\n");
+	if (e->printed == 0 && !args->allow_empty) {
+		return cli_complain(CLI_DIFFERENT,
+				    "store tree: the export has no keys; check "
+				    "the prefix and its permissions, or accept "
+				    "that with --allow-empty");
+	}
 	return CLI_OK;
 }

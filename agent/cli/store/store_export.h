@@ -20,6 +20,7 @@ void export_pair(struct store_export *e, struct out *out,
 		 const struct store_pair *p);
 /* Returns the exit code, which was `code` so far. Only a complete export gets
  * its closing bracket, so no program reads a partial one. */
-int export_end(const struct store_export *e, struct out *out, int code);
+int export_end(const struct store_export *e, const struct cli_args *args,
+	       struct out *out, int code);
 
 #endif /* KV_STORE_EXPORT_H */

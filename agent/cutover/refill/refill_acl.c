@@ -14,7 +14,7 @@ void refill_limit_acls(struct refill *f)
 	f->acls.rules.inherits_if_tighter =
 	    !store_keeps_backups(f->target) &&
 	    (acls->are_lacking || !state_acl_is_set(acls->prefix));
-	store_limit_way_back(f->target, f->live->source, &f->acls.rules);
+	store_limit_way_back(f->target, f->live->source, true, &f->acls.rules);
 	store_set_acl_rules(f->source, &f->acls.rules);
 }
 

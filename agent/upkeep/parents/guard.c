@@ -59,21 +59,31 @@ static bool lacks_acls(const struct guard *g)
 	return must_guess_acls(g) && file_keeps(g, STORE_KEPT_ZNODES);
 }
 
-/* For `undelete`: a copy at another kind of store may be that of a secret. */
-static void close_deleted_values(const struct guard *g,
-				 struct store_acl_rules *rules)
+/* A value that was saved without its ACL may be a secret. */
+static void close_saved_values(const struct guard *g,
+			       struct store_acl_rules *rules)
 {
-	const char *path = store_uri(g->u->env->source)->path;
-
-	if (must_guess_acls(g) && path != NULL && saved_file_is_scratch(path) &&
+	if (must_guess_acls(g) && is_saved_file(g->u->env->source) &&
 	    !file_keeps(g, STORE_KEPT_ACLS)) {
 		rules->closes_heirs = true;
-		rules->no_public_heirs =
-		    "its former ACL is unknown, and its parent's is open; "
-		    "create the parent with a protected ACL, or accept the "
-		    "open "
-		    "one with inherit_acls=yes in ZooKeeper's URI";
+		rules->no_public_heirs = STORE_FORMER_ACL_UNKNOWN;
 	}
+}
+
+/* A root always has /zookeeper, and `others` more that are no keys. */
+static bool is_tree_empty(const struct store *st, uint64_t others)
+{
+	return store_prefix_node(st).children <=
+	       (store_uri(st)->prefix_n == 0 ? 1 + others : 0);
+}
+
+/* Its root also has the marks. The keys that were refused for that reason tell
+ * a later run from one whose applications have emptied the tree. */
+static bool is_old_store_wiped(const struct route_env *env)
+{
+	return is_tree_empty(env->target, 1) &&
+	       (env->rejoins || env_has_replaced_store(env) ||
+		env->lists.quarantine > 0);
 }
 
 /* May the ACLs in the source's file name a login that has been revoked? In an
@@ -84,7 +94,6 @@ static bool doubts_logins(const struct guard *g,
 {
 	const struct route_env *env = g->u->env;
 	const struct restore *restore = g->restore;
-	uint64_t servers_own = store_uri(env->target)->prefix_n == 0 ? 1 : 0;
 
 	if (!env->conf->is_once || store_uri(env->source)->path == NULL ||
 	    store_says(env->target, "acls", "copy")) {
@@ -93,7 +102,7 @@ static bool doubts_logins(const struct guard *g,
 	if (is_saved_file(env->source)) {
 		return true;
 	}
-	if (store_prefix_node(env->target).children <= servers_own) {
+	if (is_tree_empty(env->target, 0)) {
 		return false;
 	}
 	return !restore->result.has_file || restore->file.undoes_after != 0 ||
@@ -108,7 +117,8 @@ static void limit_acls(struct guard *g, const struct parent_acls_result *result)
 
 	limits.rules.no_public_heirs = g->access.no_public_heirs;
 	limits.rules.no_open_copies = g->access.no_open_copies;
-	close_deleted_values(g, &limits.rules);
+	limits.is_wiped = is_old_store_wiped(env);
+	close_saved_values(g, &limits.rules);
 	if (result->is_prefix_open) {
 		limits.rules.no_creates = "the target's prefix is open, and "
 					  "the source's is not; see the "

@@ -53,6 +53,21 @@ key_is sqlite:standby.db /a 1 || fail "the target's key was deleted"
 check "both options" delete_all --allow-empty --max-delete 100%
 equal "the target" '' "$("$KVMIRROR" store list sqlite:standby.db)"
 
+note "a job that has had keys gets a filter that matches none"
+typo_job() { "$KVMIRROR" sync sqlite:live.db sqlite:narrowed.db "$@"; }
+check "before" typo_job
+for night in 1 2; do
+	refuse "night $night" 1 typo_job --include '/confgi/**'
+	said "$WARNING"
+done
+key_is sqlite:narrowed.db /config/a 1 || fail "the copy was deleted"
+check "the right filter" typo_job --include '/config/**'
+
+note "an export without keys"
+refuse "a mistyped prefix" 1 "$KVMIRROR" store tree "$TYPO" --format consul
+said "--allow-empty"
+check "accepted" "$KVMIRROR" store tree "$TYPO" --format consul --allow-empty
+
 note "a source that has become empty is not mistyped"
 QUEUE='sqlite:live.db?prefix=/queue'
 put_key "$QUEUE" /job 1

@@ -13,6 +13,7 @@
 #define BEAT_MS 300
 #define ROUND_TRIPS 40
 #define ENDS_MS 10000
+#define RECONCILE_MS 60000
 
 static bool one_in(struct duo *d, uint64_t n)
 {
@@ -117,6 +118,21 @@ static void check_others_arrive(struct duo *d)
 	}
 }
 
+/* It copies nothing meanwhile, and takes long at a slow store. */
+static void await_reconcile(struct duo *d, struct route *r)
+{
+	uint64_t end_ms = d->sched.now_ms + RECONCILE_MS;
+	struct route_status before, s;
+
+	route_status(r, &before);
+	route_reconcile(r);
+	do {
+		duo_run_for(d, 10);
+		route_status(r, &s);
+	} while (!run_failed() && s.reconciled_ms == before.reconciled_ms &&
+		 d->sched.now_ms < end_ms);
+}
+
 bool duo_contest_day(struct duo *d)
 {
 	size_t side = (size_t)sim_below(&d->contest_rand, 2);
@@ -141,7 +157,7 @@ bool duo_contest_day(struct duo *d)
 		change(d, 1 - side, hot);
 	}
 	if (one_in(d, 3)) {
-		route_reconcile(duo_route(d, 1 - side));
+		await_reconcile(d, duo_route(d, 1 - side));
 	}
 	if (!is_equal_by(d, hot, d->sched.now_ms + ENDS_MS)) {
 		run_fail("a key differs although its contest is over");

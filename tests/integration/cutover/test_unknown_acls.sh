@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# test_unknown_acls.sh: a znode that comes back without its ACL is not created
+# below an open parent, and a backup of a protected ZooKeeper has its ACLs.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need_zk
+need_etcd
+need jq
+zk_start z
+etcd_start e
+etcd_auth e
+cd "$T" || exit 1
+export ZK=app:example PASSWORD=rootpw
+ZK_LOGIN[z]=$ZK
+UNKNOWN='former ACL is unknown'
+
+at() { printf '%s\n' "$@" | zk_do z || fail "zkhand: $*"; }
+acl_at() { at "acls $1" | sed -n "s|^$1 ||p"; }
+zk() { echo "$(zk_uri z "$1")?digest=env:ZK"; }
+kv() { "$KVMIRROR" "$@" -c app.yaml; }
+route_shows() { kv status "$1" --json | jq -e ".routes[0] | $2"; }
+
+note "a backup into a file that no route has created"
+at "put /old/secret 1" "closeoff /old/secret"
+put_key sqlite:old.db /other 1
+check "backup" "$KVMIRROR" sync "$(zk /old)" sqlite:old.db
+check "restore" "$KVMIRROR" sync sqlite:old.db "$(zk /restored)" --include /secret
+equal "the ACL" digest:31 "$(acl_at /restored/secret)"
+
+note "a saved file without ACLs"
+SAVED=app.db-saved-app-20270101T000000.000Z-replaced.sqlite
+put_key "sqlite:$SAVED" /secret 1
+at "put /saved/other 1"
+refuse "sync" 1 "$KVMIRROR" sync "sqlite:$SAVED" "$(zk /saved)"
+said "$UNKNOWN"
+refuse "the znode" 1 "$KVMIRROR" store get "$(zk /saved)" /secret
+at "closeoff /saved"
+check "below a protected parent" "$KVMIRROR" sync "sqlite:$SAVED" "$(zk /saved)"
+equal "the ACL" digest:31 "$(acl_at /saved/secret)"
+
+# wipe: leaves an empty, open prefix.
+wipe() {
+	zk_kill z
+	rm -r data-z/version-2
+	cp -a empty data-z/version-2
+	zk_restart z
+}
+at "put /app/k 1" "del /app/k"
+cp -a data-z/version-2 empty
+at "put /app/secret 1" "closeoff /app/secret"
+cat >app.yaml <<-END
+	state: app.db
+	routes:
+	- name: app
+	  source: "$(zk /app)"
+	  target: "$(etcd_uri e /app)?user=root&password=env:PASSWORD"
+END
+agent_start agent run -c app.yaml
+check "wait" kv wait app
+
+note "a refill from etcd"
+wipe
+await 60 route_shows app '.hold != null'
+refuse "below an open prefix" 1 kv refill app
+said "$UNKNOWN"
+refuse "the znode" 1 "$KVMIRROR" store get "$(zk /app)" /secret
+at "closeoff /app"
+check "below a protected prefix" kv refill app
+equal "the ACL" digest:31 "$(acl_at /app/secret)"
+check "wait" kv wait app
+
+note "a rejoin from etcd"
+zk_kill z
+check "failover" kv failover app --force
+zk_restart z
+wipe
+kv failover app --rejoin
+await 60 route_shows app-back ".health.reason // \"\" | contains(\"$UNKNOWN\")"
+refuse "the znode" 1 "$KVMIRROR" store get "$(zk /app)" /secret
+at "closeoff /app"
+await 60 route_shows app-back '.quarantine == 0'
+equal "the ACL" digest:31 "$(acl_at /app/secret)"
+echo PASS

@@ -1,0 +1,67 @@
+#!/usr/bin/env bash
+# test_etcd_space.sh: an etcd target that nobody compacts is noticed long before
+# it is full, also with TLS and a user who has only a prefix.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need_etcd
+need jq
+cd "$T" || exit 1
+export PASSWORD=mpw
+ADVICE=--auto-compaction-retention
+
+kv() { "$KVMIRROR" "$@" -c app.yaml; }
+route_shows() { kv status --json | jq -e ".routes[0] | $1"; }
+revision() { ectl "$1" get / -w json | jq .header.revision; }
+
+# rewrite TIMES: each time, the target's history grows by half a MiB.
+rewrite() {
+	for _ in $(seq "$1"); do
+		head -c 524288 /dev/urandom | "$KVMIRROR" store put sqlite:app.db /k - >/dev/null
+		check "wait" kv wait app
+	done
+}
+
+# fills_up SERVER OPTIONS: the options are those of its URI.
+fills_up() {
+	local target
+	target="$(etcd_uri "$1" /m)?$2"
+
+	cat >app.yaml <<-END
+		state: $1.state
+		routes:
+		- {name: app, source: 'sqlite:app.db', target: '$target'}
+	END
+	put_key sqlite:app.db /k 1
+	agent_start agent run -c app.yaml
+	check "wait" kv wait app
+	check "a new target" route_shows '.space_reason == null'
+
+	note "$1: a small target gets a warning"
+	rewrite 6
+	await 70 route_shows '.space_reason | strings | contains("never been compacted")'
+	check "its health" route_shows '.health.level == "fine"'
+	"$KVMIRROR" inspect sqlite:app.db "$target" >inspect.out 2>&1
+	check "inspect" grep -qe "$ADVICE" inspect.out
+
+	note "$1: at half of its quota, the route is degraded"
+	rewrite 12
+	await 70 route_shows '.health.level == "degraded"'
+	check "the reason" route_shows ".health.reason | contains(\"16.8 MB\") and contains(\"$ADVICE\")"
+	check "the target accepts writes" ectl "$1" put /other 1
+	check "kvmirror has compacted nothing" ectl "$1" get / --rev 1
+
+	note "$1: the warning ends when the target is compacted"
+	check "compact" ectl "$1" compact --physical "$(revision "$1")"
+	rewrite 2
+	await 70 route_shows '.space_reason == null and .health.level == "fine"'
+	stop_agent
+}
+
+use_etcd 3.4
+etcd_start plain --quota-backend-bytes $((16 << 20))
+fills_up plain ''
+
+use_etcd 3.5
+etcd_start secure --tls --quota-backend-bytes $((16 << 20))
+etcd_auth secure
+fills_up secure "ca=$T/certs/ca.pem&user=m&password=env:PASSWORD"
+echo PASS
