@@ -38,6 +38,7 @@ static void ended_cb(void *ctx)
 		(void)kv_fail(&pass->err, KV_BROKEN, "%s",
 			      st.held != NULL ? st.held : st.error.text);
 	}
+	pass->quarantine = st.quarantine;
 	pass->source_index = st.end_index;
 	pass->target_index =
 	    route_env_of(pass->route->route)->pos.cp.target_index;

@@ -113,7 +113,7 @@ static const struct cutover_stage rejoin_stages[] = {
     {CUTOVER_DRAIN,  POLLS,  NULL,                   rejoin_await_client},
     {CUTOVER_DRAIN,  AWAITS, NULL,                   cutover_recheck_settings},
     {CUTOVER_DRAIN,  AWAITS, NULL,                   cutover_check_team},
-    {CUTOVER_DRAIN,  QUEUES, rejoin_begin_copy,      cutover_check_pass},
+    {CUTOVER_DRAIN,  QUEUES, rejoin_begin_copy,      rejoin_check_copy},
     {CUTOVER_SWITCH, AWAITS, rejoin_begin_switch,    cutover_check_switch},
 };
 

@@ -306,6 +306,19 @@ void rejoin_begin_copy(struct cutover *c)
 	cutover_begin_pass(c, &conf, false);
 }
 
+enum cutover_result rejoin_check_copy(struct cutover *c)
+{
+	uint64_t n = c->pass.quarantine;
+
+	cutover_find(c, FINDING_UNMIRRORED, n,
+		     "%" PRIu64
+		     " %s not copied to the old store; see `kvmirror "
+		     "status %s%s --list quarantine`",
+		     n, plural(n, "key is", "keys are"), ROUTE_WORD(c->st.to),
+		     c->options);
+	return cutover_check_pass(c);
+}
+
 /* Like that of --finish, the mark moves no writers. It has the lowest
  * generation that replaces the failover's, so it outranks no later command if
  * it arrives late. */

@@ -73,7 +73,8 @@ zk_kill z
 check "failover" kv failover app --force
 zk_restart z
 wipe
-kv failover app --rejoin
+check "rejoin" kv failover app --rejoin
+said "1 key is not copied"
 await 60 route_shows app-back ".health.reason // \"\" | contains(\"$UNKNOWN\")"
 refuse "the znode" 1 "$KVMIRROR" store get "$(zk /app)" /secret
 at "closeoff /app"
