@@ -13,6 +13,8 @@ struct superseded_route env_superseded(const struct route_env *env)
 	return (struct superseded_route){
 	    .has_no_history = store_capabilities(env->source)->local_indexes,
 	    .was_in_doubt = env->pos.cp.doubt.released != 0,
+	    .holds_nothing = env->lists.held == 0 &&
+			     env->pos.cp.hold.cause == STATE_HOLD_NONE,
 	    .replaces_replay = env->fuse.replaces_replay,
 	    .shares_target = env->shared.n_others > 0,
 	    .never_deletes = env->conf->delete_policy == CONF_DELETE_NEVER};

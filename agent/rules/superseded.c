@@ -145,6 +145,14 @@ static bool is_value_of_intent(struct superseded_route route,
 	return false;
 }
 
+/* After a change of the filters, an open put may be from before its key was
+ * excluded, when the value stopped being ours. */
+static bool may_be_excluded(struct superseded_route route,
+			    const struct reconcile_in *in)
+{
+	return in->is_settings_pass && !route.replaces_replay;
+}
+
 static bool may_have_gone_back(struct superseded_route route,
 			       const struct reconcile_in *in)
 {
@@ -176,12 +184,7 @@ static bool is_outdated_copy(struct superseded_route route,
 	if (state_row_is_stale(in->row) && is_value_of_row(in)) {
 		return false;
 	}
-	/* After a change of the filters, an open put may be from before its key
-	 * was excluded, when the value stopped being ours. */
-	if (in->is_settings_pass && !route.replaces_replay) {
-		return false;
-	}
-	return is_value_of_intent(route, in);
+	return !may_be_excluded(route, in) && is_value_of_intent(route, in);
 }
 
 /* Does the value only equal the route's copy or its open put? Sources that
@@ -209,17 +212,31 @@ bool superseded(struct superseded_route route, const struct reconcile_in *in,
 	       !may_be_other_routes(route, in);
 }
 
-/* Is a doubt about the source's history the only reason to save the value? */
-static bool is_merely_doubted(struct superseded_route route,
-			      const struct reconcile_in *in,
-			      const struct reconcile_out *out)
+/* Is the value the route's own, and does nothing suggest that the source has
+ * lost it? Only the proof is missing: the source's history is doubted, or the
+ * key's later changes were quarantined. */
+static bool is_probably_outdated(struct superseded_route route,
+				 const struct reconcile_in *in,
+				 const struct reconcile_out *out)
 {
-	if (!reconcile_doubts_source(in) || reconcile_has_new_store(in) ||
-	    out->conflict || route.was_in_doubt) {
+	const struct state_row *row = in->row;
+
+	if (reconcile_has_new_store(in) || out->conflict ||
+	    route.was_in_doubt) {
 		return false;
 	}
-	return in->row != NULL && is_value_of_row(in) &&
-	       (in->row->kind == STATE_ROW_OWNED || is_kept(route, in->row));
+	if (!state_row_is_ours(row) || !is_value_of_row(in)) {
+		return reconcile_doubts_source(in) &&
+		       !may_be_excluded(route, in) && !route.shares_target &&
+		       reconcile_shows_open_put(in);
+	}
+	if (reconcile_doubts_source(in) &&
+	    (row->kind == STATE_ROW_OWNED || is_kept(route, row))) {
+		return true;
+	}
+	return row->kind == STATE_ROW_STALE && route.holds_nothing &&
+	       is_of_this_history(route, row->source_index) &&
+	       !may_be_other_routes(route, in);
 }
 
 /* Our copy of a short leased key that is gone: nobody should bring a dead lock
@@ -243,7 +260,7 @@ enum save_need superseded_save_need(struct superseded_route route,
 		return may_be_lost ? SAVE_ROUTINE : SAVE_NOT;
 	}
 	if (is_outdated_copy(route, in, out) ||
-	    is_merely_doubted(route, in, out) || is_ended_lease(in)) {
+	    is_probably_outdated(route, in, out) || is_ended_lease(in)) {
 		return SAVE_ROUTINE;
 	}
 	return SAVE_REQUIRED;

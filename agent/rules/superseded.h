@@ -27,6 +27,8 @@ struct superseded_route {
 	/* Its reconcile only replaces a replay, and no setting has changed. */
 	bool replaces_replay;
 	bool shares_target; /* other routes write the same keys */
+	/* No delete waits for a person, or has been released by one. */
+	bool holds_nothing;
 };
 
 /* A change that the watch has reported. */

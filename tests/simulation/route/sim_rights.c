@@ -79,7 +79,8 @@ static struct fake_world *pick_store(struct sim *sim)
 	return p->target_hides ? &sim->target : NULL;
 }
 
-/* Once a round has listed the source, nothing is withheld any more. */
+/* Once a round has listed the source, only quarantined keys are still withheld.
+ * Those are retried by name. */
 static void note_round(struct sim *sim)
 {
 	const struct route *route = sim->agent.route;
@@ -94,7 +95,10 @@ static void note_round(struct sim *sim)
 		return;
 	}
 	for (size_t i = 0; i < sim->n_keys; i++) {
-		sim->keys[i].withheld = false;
+		struct sim_key *k = &sim->keys[i];
+
+		k->withheld =
+		    k->withheld && check_is_quarantined(sim, k, false);
 	}
 }
 

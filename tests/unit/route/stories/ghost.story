@@ -173,8 +173,8 @@ start; until /new = none; expect log:'applying the held deletes' = 0
 == a held delete that is allowed while its key waits for a ghost is applied later
 lab relists; set max_delete 0; two_keys; source delete /k; until phase = HELD
 source put /k two; crash_in_write never; source delete /k
-set max_delete 1; start; wait 1m
-expect /k = none and log:'applying the held deletes' = 1
+start; wait 1m; expect /k = one and held_keys = 1
+crash; set max_delete 1; start; wait 1m; expect /k = none and held_keys = 0
 
 == a skipped key that loses its lease arrives with the rest of its transaction
 set leases skip; two_keys; source put /k two^; lose_answer done
