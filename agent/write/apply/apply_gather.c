@@ -236,10 +236,10 @@ static bool has_tried_put(const struct batch_item *it)
 static bool ends_hold(const struct batch_item *it)
 {
 	bool has_returned = it->hold == HOLD_KEEP && has_tried_put(it);
+	bool is_decided = it->relevance == ITEM_RELEVANT ||
+			  it->relevance == ITEM_EXCLUDED || it->released;
 
-	return (it->hold == HOLD_END || has_returned) &&
-	       (it->relevance == ITEM_RELEVANT ||
-		it->relevance == ITEM_EXCLUDED || it->released);
+	return is_decided && (it->hold == HOLD_END || has_returned);
 }
 
 /* Adds the key to the list of deletes that wait for a person, or drops it. */

@@ -1,4 +1,4 @@
-/* etcd_space.c: store_space().
+/* etcd_space.c: finds out how full an etcd is, for store_space().
  *
  *   Status --> /metrics, for what that lacks --> Range at the first revision
  *

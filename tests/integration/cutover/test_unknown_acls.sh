@@ -13,40 +13,40 @@ export ZK=app:example PASSWORD=rootpw
 ZK_LOGIN[z]=$ZK
 UNKNOWN='former ACL is unknown'
 
-at() { printf '%s\n' "$@" | zk_do z || fail "zkhand: $*"; }
-acl_at() { at "acls $1" | sed -n "s|^$1 ||p"; }
+as_app() { printf '%s\n' "$@" | zk_do z || fail "zkhand: $*"; }
+acl_of_znode() { as_app "acls $1" | sed -n "s|^$1 ||p"; }
 zk() { echo "$(zk_uri z "$1")?digest=env:ZK"; }
-kv() { "$KVMIRROR" "$@" -c app.yaml; }
-route_shows() { kv status "$1" --json | jq -e ".routes[0] | $2"; }
+kv_app() { "$KVMIRROR" "$@" -c app.yaml; }
+status_of_route() { kv_app status "$1" --json | jq -e ".routes[0] | $2"; }
 
 note "a backup into a file that no route has created"
-at "put /old/secret 1" "closeoff /old/secret"
+as_app "put /old/secret 1" "closeoff /old/secret"
 put_key sqlite:old.db /other 1
 check "backup" "$KVMIRROR" sync "$(zk /old)" sqlite:old.db
 check "restore" "$KVMIRROR" sync sqlite:old.db "$(zk /restored)" --include /secret
-equal "the ACL" digest:31 "$(acl_at /restored/secret)"
+equal "the ACL" digest:31 "$(acl_of_znode /restored/secret)"
 
 note "a saved file without ACLs"
 SAVED=app.db-saved-app-20270101T000000.000Z-replaced.sqlite
 put_key "sqlite:$SAVED" /secret 1
-at "put /saved/other 1"
+as_app "put /saved/other 1"
 refuse "sync" 1 "$KVMIRROR" sync "sqlite:$SAVED" "$(zk /saved)"
 said "$UNKNOWN"
 refuse "the znode" 1 "$KVMIRROR" store get "$(zk /saved)" /secret
-at "closeoff /saved"
+as_app "closeoff /saved"
 check "below a protected parent" "$KVMIRROR" sync "sqlite:$SAVED" "$(zk /saved)"
-equal "the ACL" digest:31 "$(acl_at /saved/secret)"
+equal "the ACL" digest:31 "$(acl_of_znode /saved/secret)"
 
 # wipe: leaves an empty, open prefix.
-wipe() {
+wipe_zk() {
 	zk_kill z
 	rm -r data-z/version-2
 	cp -a empty data-z/version-2
 	zk_restart z
 }
-at "put /app/k 1" "del /app/k"
+as_app "put /app/k 1" "del /app/k"
 cp -a data-z/version-2 empty
-at "put /app/secret 1" "closeoff /app/secret"
+as_app "put /app/secret 1" "closeoff /app/secret"
 cat >app.yaml <<-END
 	state: app.db
 	routes:
@@ -55,29 +55,29 @@ cat >app.yaml <<-END
 	  target: "$(etcd_uri e /app)?user=root&password=env:PASSWORD"
 END
 agent_start agent run -c app.yaml
-check "wait" kv wait app
+check "wait" kv_app wait app
 
 note "a refill from etcd"
-wipe
-await 60 route_shows app '.hold != null'
-refuse "below an open prefix" 1 kv refill app
+wipe_zk
+await 60 status_of_route app '.hold != null'
+refuse "below an open prefix" 1 kv_app refill app
 said "$UNKNOWN"
 refuse "the znode" 1 "$KVMIRROR" store get "$(zk /app)" /secret
-at "closeoff /app"
-check "below a protected prefix" kv refill app
-equal "the ACL" digest:31 "$(acl_at /app/secret)"
-check "wait" kv wait app
+as_app "closeoff /app"
+check "below a protected prefix" kv_app refill app
+equal "the ACL" digest:31 "$(acl_of_znode /app/secret)"
+check "wait" kv_app wait app
 
 note "a rejoin from etcd"
 zk_kill z
-check "failover" kv failover app --force
+check "failover" kv_app failover app --force
 zk_restart z
-wipe
-check "rejoin" kv failover app --rejoin
+wipe_zk
+check "rejoin" kv_app failover app --rejoin
 said "1 key is not copied"
-await 60 route_shows app-back ".health.reason // \"\" | contains(\"$UNKNOWN\")"
+await 60 status_of_route app-back ".health.reason // \"\" | contains(\"$UNKNOWN\")"
 refuse "the znode" 1 "$KVMIRROR" store get "$(zk /app)" /secret
-at "closeoff /app"
-await 60 route_shows app-back '.quarantine == 0'
-equal "the ACL" digest:31 "$(acl_at /app/secret)"
+as_app "closeoff /app"
+await 60 status_of_route app-back '.quarantine == 0'
+equal "the ACL" digest:31 "$(acl_of_znode /app/secret)"
 echo PASS

@@ -8,15 +8,15 @@ cd "$T" || exit 1
 export PASSWORD=mpw
 ADVICE=--auto-compaction-retention
 
-kv() { "$KVMIRROR" "$@" -c app.yaml; }
-route_shows() { kv status --json | jq -e ".routes[0] | $1"; }
+kv_standby() { "$KVMIRROR" "$@" -c app.yaml; }
+standby_shows() { kv_standby status --json | jq -e ".routes[0] | $1"; }
 revision() { ectl "$1" get / -w json | jq .header.revision; }
 
 # rewrite TIMES: each time, the target's history grows by half a MiB.
 rewrite() {
 	for _ in $(seq "$1"); do
 		head -c 524288 /dev/urandom | "$KVMIRROR" store put sqlite:app.db /k - >/dev/null
-		check "wait" kv wait app
+		check "wait" kv_standby wait app
 	done
 }
 
@@ -32,27 +32,27 @@ fills_up() {
 	END
 	put_key sqlite:app.db /k 1
 	agent_start agent run -c app.yaml
-	check "wait" kv wait app
-	check "a new target" route_shows '.space_reason == null'
+	check "wait" kv_standby wait app
+	check "a new target" standby_shows '.space_reason == null'
 
 	note "$1: a small target gets a warning"
 	rewrite 6
-	await 70 route_shows '.space_reason | strings | contains("never been compacted")'
-	check "its health" route_shows '.health.level == "fine"'
+	await 70 standby_shows '.space_reason | strings | contains("never been compacted")'
+	check "its health" standby_shows '.health.level == "fine"'
 	"$KVMIRROR" inspect sqlite:app.db "$target" >inspect.out 2>&1
 	check "inspect" grep -qe "$ADVICE" inspect.out
 
 	note "$1: at half of its quota, the route is degraded"
 	rewrite 12
-	await 70 route_shows '.health.level == "degraded"'
-	check "the reason" route_shows ".health.reason | contains(\"16.8 MB\") and contains(\"$ADVICE\")"
+	await 70 standby_shows '.health.level == "degraded"'
+	check "the reason" standby_shows ".health.reason | contains(\"16.8 MB\") and contains(\"$ADVICE\")"
 	check "the target accepts writes" ectl "$1" put /other 1
 	check "kvmirror has compacted nothing" ectl "$1" get / --rev 1
 
 	note "$1: the warning ends when the target is compacted"
 	check "compact" ectl "$1" compact --physical "$(revision "$1")"
 	rewrite 2
-	await 70 route_shows '.space_reason == null and .health.level == "fine"'
+	await 70 standby_shows '.space_reason == null and .health.level == "fine"'
 	stop_agent
 }
 
