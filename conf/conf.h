@@ -154,6 +154,9 @@ struct conf_route {
 	/* Not a setting: `sync -c` makes one pass over the route, by the rules
 	 * of `run`. */
 	bool is_file_pass;
+	/* Not a setting: a route of the file has the opposite kinds of store.
+	 */
+	bool may_be_paired;
 };
 
 /* Are its settings keys in a file, and not options? Advice has to spell them

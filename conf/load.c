@@ -505,6 +505,23 @@ static void walk(struct load *l, enum place place, const struct node *map)
 	}
 }
 
+/* Two letters tell the kind of store, with or without TLS. */
+static bool is_same_kind(const char *a, const char *b)
+{
+	return a != NULL && b != NULL && strncasecmp(a, b, 2) == 0;
+}
+
+static bool has_opposite_route(const struct conf *c, const struct conf_route *r)
+{
+	for (size_t i = 0; i < c->n_routes; i++) {
+		if (is_same_kind(c->routes[i].source, r->target) &&
+		    is_same_kind(c->routes[i].target, r->source)) {
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Reads the whole file, or only `state`. */
 static int load(struct load *l, bool only_state, struct conf **out,
 		struct kv_err *err)
@@ -535,6 +552,8 @@ static int load(struct load *l, bool only_state, struct conf **out,
 	for (size_t i = 0; i < l->conf->n_routes; i++) {
 		l->conf->routes[i].ha_ttl_ms = (uint32_t)l->ha_ttl_ms;
 		l->conf->routes[i].ha_priority = l->ha_priority;
+		l->conf->routes[i].may_be_paired =
+		    has_opposite_route(l->conf, &l->conf->routes[i]);
 	}
 	tree_clear(&l->tree);
 	kv_free(l->text);

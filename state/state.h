@@ -209,6 +209,8 @@ struct state_acls {
 	uint64_t parents;
 	/* On the way back: the primary was filled without its ACLs. */
 	bool are_lacking;
+	/* Likewise: the old store has lost znodes, and not all are back. */
+	bool was_wiped;
 };
 
 /* A parent whose counter of sequential names has changed lately. */

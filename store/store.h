@@ -164,7 +164,9 @@ enum store_flag {
 	 *     lack leases, and a put needs `unbind` to take a key off one. */
 	STORE_MIRRORS_LEASES = 1 << 22,
 	/* With STORE_LEASES: etcd looks up the TTL of each lease. */
-	STORE_LEASE_TTLS = 1 << 23
+	STORE_LEASE_TTLS = 1 << 23,
+	/* Another mirror may copy from this target back to the source. */
+	STORE_READ_BACK = 1 << 24
 };
 
 /* Opens the store that `uri` names. Free it with store_close(). This does not

@@ -21,6 +21,19 @@ struct acl_policy env_acl_policy(const struct route_env *env)
 	return policy;
 }
 
+/* A rejoin has put the keys that both stores have into the ledger. */
+static bool is_old_store_wiped(const struct route_env *env)
+{
+	bool is_unsettled = env->rejoins || !env->pos.cp.complete ||
+			    env->lists.classes[STATE_CLASS_DENIED] > 0;
+
+	if (env->pos.cp.acls.was_wiped && is_unsettled) {
+		return true;
+	}
+	return env->history.target == HISTORY_REPLACED ||
+	       (env->rejoins && env->lists.keys == 0);
+}
+
 void env_limit_acls(struct route_env *env, struct env_acls limits)
 {
 	bool is_way_back = env_acl_policy(env).never_opens;
@@ -31,11 +44,23 @@ void env_limit_acls(struct route_env *env, struct env_acls limits)
 	limits.rules.inherits_if_tighter =
 	    env->pos.cp.acls.are_lacking || is_from_file;
 	if (is_way_back) {
-		store_limit_way_back(env->source, env->target, limits.is_wiped,
+		bool is_wiped = is_old_store_wiped(env);
+
+		position_edit_acls(env)->was_wiped = is_wiped;
+		store_limit_way_back(env->source, env->target, is_wiped,
 				     &limits.rules);
 	}
 	env->acls = limits;
 	store_set_acl_rules(env->target, &env->acls.rules);
+}
+
+void env_note_lost_znode(struct route_env *env)
+{
+	position_edit_acls(env)->was_wiped = true;
+	if (env_acl_policy(env).never_opens) {
+		store_limit_way_back(env->source, env->target, true,
+				     &env->acls.rules);
+	}
 }
 
 void env_note_acl(struct route_env *env, const struct acl_decision *d)

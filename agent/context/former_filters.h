@@ -20,7 +20,8 @@ struct route_env;
 struct former_filters {
 	struct conf_route *confs; /* only `include` and `exclude` are set */
 	size_t n, cap;
-	bool is_first; /* no comparison has ended with this ledger */
+	uint64_t resumed_at; /* the checkpoint's index at the start */
+	bool is_first;	     /* no comparison has ended with this ledger */
 };
 
 /* Returns a new element of `confs` to fill in. */

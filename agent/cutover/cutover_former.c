@@ -26,6 +26,7 @@ static void load_work(void *ctx)
 	err->status = state_summary_of(st, f->name, &arena, &s, err);
 	if (err->status == KV_OK && s != NULL) {
 		f->dropped = s->checkpoint.dropped;
+		f->target_index = s->checkpoint.target_index;
 		f->ran_without_escape =
 		    s->keys > 0 && !fingerprint_escapes(s->stores);
 		err->status =

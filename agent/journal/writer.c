@@ -16,6 +16,7 @@
 #include "store/base/job.h"
 #include "store/base/log.h"
 
+#define TERM_STEPS 997
 #define SOON_MS 250
 #define RETRY_MAX_MS 2000
 #define UNSWEPT_MIN 256
@@ -529,7 +530,13 @@ void journal_init(struct journal *j, const struct journal_place *place,
 }
 
 /* A term is a time, so that it is also above those of a journal that was wiped.
- */
+ * After a clock that was ahead, the step varies: a restore may have lost the
+ * next term, and an agent that has seen it must not take this one for it. */
+static uint64_t next_term(uint64_t last, uint64_t wall_ms)
+{
+	return wall_ms > last ? wall_ms : last + 1 + wall_ms % TERM_STEPS;
+}
+
 void journal_open(struct journal *j, struct journal_lock lock,
 		  const struct journal_found *found)
 {
@@ -537,7 +544,7 @@ void journal_open(struct journal *j, struct journal_lock lock,
 	j->stage = JOURNAL_OPEN;
 	j->lock = lock;
 	j->was_loaded = found->loaded;
-	j->term = KV_MAX(sched_wall(j->place->sched), found->term + 1);
+	j->term = next_term(found->term, sched_wall(j->place->sched));
 	j->tip = found->tip;
 	if (!found->loaded) {
 		j->tip.journal =

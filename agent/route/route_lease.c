@@ -86,6 +86,7 @@ int leases_open_flags(const struct store_registry *registry,
 	flags->target |=
 	    both | STORE_PURGES_OWN_PARENTS |
 	    (conf->way_back ? STORE_WAY_BACK : 0) |
+	    (conf->may_be_paired ? STORE_READ_BACK : 0) |
 	    (target.some_data || target.no_ephemerals ? STORE_HIDDEN : 0);
 	if (rv != KV_OK) {
 		return rv;

@@ -14,6 +14,9 @@
  * compacted cannot shrink by itself. */
 #define LOW_UNCOMPACTED 50
 #define LOW 80
+/* The quota applies to the file, whose free pages may be too scattered to use.
+ */
+#define LOW_FILE 90
 /* It asks at least so often while it writes as much as the quota. */
 #define LOOKS_IN_QUOTA 50
 #define KEY_OVERHEAD 64
@@ -52,6 +55,15 @@ bool space_judge(const struct store_use *use, char text[KV_ERR_TEXT_MAX])
 			       "compact it more often with "
 			       "--auto-compaction-retention, or raise "
 			       "--quota-backend-bytes",
+			       bytes, quota);
+		is_low = true;
+	} else if (percent >= LOW_UNCOMPACTED && use->quota != 0 &&
+		   use->file_bytes >= use->quota / 100 * LOW_FILE) {
+		(void)snprintf(text, KV_ERR_TEXT_MAX,
+			       "the target uses %s, but its file has almost "
+			       "reached the quota of %s, at which it refuses "
+			       "all writes; compact it and run `etcdctl "
+			       "defrag`, or raise --quota-backend-bytes",
 			       bytes, quota);
 		is_low = true;
 	}

@@ -92,15 +92,18 @@ void store_set_acl_rules(struct store *st, const struct store_acl_rules *rules)
 void store_limit_way_back(const struct store *from, const struct store *to,
 			  bool has_lost_keys, struct store_acl_rules *rules)
 {
-	if (!store_has_login(from) || store_copies_acls(to) ||
-	    store_says(from, "acls", "open")) {
+	bool is_other_kind = strcmp(store_backend(from), "zookeeper") != 0;
+
+	if (store_copies_acls(to) || store_says(from, "acls", "open")) {
 		return;
 	}
-	rules->closes_heirs = strcmp(store_backend(from), "zookeeper") != 0 &&
-			      !store_inherits_acls(to);
-	if (has_lost_keys && rules->closes_heirs && store_must_guess_acls(to)) {
+	if (has_lost_keys && is_other_kind && store_must_guess_acls(to)) {
 		rules->no_public_heirs = STORE_FORMER_ACL_UNKNOWN;
 	}
+	if (!store_has_login(from)) {
+		return;
+	}
+	rules->closes_heirs = is_other_kind && !store_inherits_acls(to);
 	if (store_has_login(to)) {
 		rules->no_open_prefix =
 		    "everybody could read the keys below it; create it with "

@@ -76,8 +76,8 @@ struct store_acl_rules {
 	"parent with a protected ACL, or accept the open one with "        \
 	"inherit_acls=yes in ZooKeeper's URI"
 
-/* Sets the rules for keys that go back to the store `to`. A login protects them
- * at `from`, which lacks their former ACLs. `has_lost_keys`: a new znode is
+/* Sets the rules for keys that go back to the store `to`. `from` may
+ * lack their former ACLs. `has_lost_keys`: a new znode is
  * probably one that `to` had before, and not an application's new key. */
 void store_limit_way_back(const struct store *from, const struct store *to,
 			  bool has_lost_keys, struct store_acl_rules *rules);

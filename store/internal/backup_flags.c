@@ -60,7 +60,8 @@ static enum store_kept kept_by_manifests(const struct store *server,
 	return kept;
 }
 
-/* The first two write to the file. Only the first can be part of a pair. */
+/* The first two write to the file. Only the first has a route in the other
+ * direction, which must agree. */
 enum direction { FEEDS_FILE, BACKS_UP, FOLLOWS_FILE, RESTORES_FILE };
 
 /* Without the ACLs, a restore would open protected znodes. So they go also into
@@ -158,6 +159,8 @@ int store_backup_flags(const struct store_registry *r, const char *source,
 	/* store_open() will say what is wrong with a URI. */
 	bool are_valid = store_name(r, source, &from.st, NULL) == KV_OK &&
 			 store_name(r, target, &to.st, NULL) == KV_OK;
+	bool is_read_back =
+	    (*target_flags & (STORE_WAY_BACK | STORE_READ_BACK)) != 0;
 	int rv = KV_OK;
 
 	if (are_valid && share_flags(from.st, to.st)) {
@@ -167,8 +170,8 @@ int store_backup_flags(const struct store_registry *r, const char *source,
 		choose_acls(&from, &to, (*target_flags & STORE_WAY_BACK) != 0);
 	}
 	if (are_valid && store_keeps_backups(to.st)) {
-		rv =
-		    set_flags(&from, &to, is_once ? BACKS_UP : FEEDS_FILE, err);
+		rv = set_flags(&from, &to, is_read_back ? FEEDS_FILE : BACKS_UP,
+			       err);
 		to.flags |= STORE_AS_TARGET;
 	}
 	if (are_valid && rv == KV_OK && store_keeps_backups(from.st)) {

@@ -10,7 +10,9 @@
 
 struct store_use {
 	uint64_t bytes;	     /* of the whole server; 0: unknown */
-	uint64_t quota;	     /* at which it refuses writes; 0: unknown */
+	uint64_t file_bytes; /* likewise, with the free pages */
+	uint64_t
+	    quota; /* for its file, at which it refuses writes; 0: unknown */
 	bool is_uncompacted; /* it still has every value that it ever had */
 };
 

@@ -276,6 +276,7 @@ void rejoin_begin_save(struct cutover *c)
 		adopt_clear(c->adopt);
 		c->adopt->overwrites = true;
 		c->adopt->rescue = c->rescue;
+		c->adopt->copied_until = c->former.target_index;
 		c->adopt->unfit = &c->former.unfit;
 		cutover_begin_pass(c, &conf, true);
 	}

@@ -73,6 +73,9 @@ struct adopt {
 	struct key_table *carried;
 	bool overwrites;       /* before a rejoin or --forget */
 	struct rescue *rescue; /* NULL in their previews */
+	/* In a rejoin: the primary's keys up to this index may be copies of the
+	 * old store's. 0: not known. */
+	uint64_t copied_until;
 	struct adopt_replaced replaced;
 	struct unfit *unfit;	/* in a rejoin and on the way back; or NULL */
 	struct adopt_keys kept; /* the values that stay for that reason */

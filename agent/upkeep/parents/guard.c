@@ -70,22 +70,6 @@ static void close_saved_values(const struct guard *g,
 	}
 }
 
-/* A root always has /zookeeper, and `others` more that are no keys. */
-static bool is_tree_empty(const struct store *st, uint64_t others)
-{
-	return store_prefix_node(st).children <=
-	       (store_uri(st)->prefix_n == 0 ? 1 + others : 0);
-}
-
-/* Its root also has the marks. The keys that were refused for that reason tell
- * a later run from one whose applications have emptied the tree. */
-static bool is_old_store_wiped(const struct route_env *env)
-{
-	return is_tree_empty(env->target, 1) &&
-	       (env->rejoins || env_has_replaced_store(env) ||
-		env->lists.quarantine > 0);
-}
-
 /* May the ACLs in the source's file name a login that has been revoked? In an
  * empty tree, and where the prefix has kept its logins, nothing suggests that.
  * But the prefix is no evidence for keys that were deleted long ago. */
@@ -94,6 +78,7 @@ static bool doubts_logins(const struct guard *g,
 {
 	const struct route_env *env = g->u->env;
 	const struct restore *restore = g->restore;
+	uint64_t servers_own = store_uri(env->target)->prefix_n == 0 ? 1 : 0;
 
 	if (!env->conf->is_once || store_uri(env->source)->path == NULL ||
 	    store_says(env->target, "acls", "copy")) {
@@ -102,7 +87,7 @@ static bool doubts_logins(const struct guard *g,
 	if (is_saved_file(env->source)) {
 		return true;
 	}
-	if (is_tree_empty(env->target, 0)) {
+	if (store_prefix_node(env->target).children <= servers_own) {
 		return false;
 	}
 	return !restore->result.has_file || restore->file.undoes_after != 0 ||
@@ -117,7 +102,6 @@ static void limit_acls(struct guard *g, const struct parent_acls_result *result)
 
 	limits.rules.no_public_heirs = g->access.no_public_heirs;
 	limits.rules.no_open_copies = g->access.no_open_copies;
-	limits.is_wiped = is_old_store_wiped(env);
 	close_saved_values(g, &limits.rules);
 	if (result->is_prefix_open) {
 		limits.rules.no_creates = "the target's prefix is open, and "

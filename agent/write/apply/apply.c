@@ -26,8 +26,10 @@
 #include "agent/context/position.h"
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/open_writes.h"
+#include "agent/write/apply/replay.h"
 #include "agent/write/apply/splits.h"
 #include "agent/write/new_mark.h"
+#include "agent/write/shared.h"
 
 static void run_step(struct sched_task *task)
 {
@@ -174,6 +176,42 @@ static void wait_start(struct apply *a, uint64_t most_ms)
 	if (a->events->only_waits != NULL) {
 		a->events->only_waits(a);
 	}
+}
+
+/* If a reported delete has to wait, so do the changes with it and after it.
+ * Otherwise the target would go through states that the source never had. The
+ * copy of a lock may stay for that long, because leases end at odd times
+ * anyway. Returns until when, or 0. */
+static uint64_t batch_waits_until(const struct apply *a)
+{
+	uint64_t until = 0;
+
+	if (a->park == NULL || a->park == a || shared_is(a->env) ||
+	    !replay_has_history(a->env)) {
+		return 0;
+	}
+	for (size_t i = 0; i < a->batch->n; i++) {
+		const struct batch_item *it = &a->batch->items[i];
+
+		if (it->step == ITEM_WRITE && it->is_delete &&
+		    it->why == DELETE_REPORTED && !it->row.leased) {
+			until = KV_MAX(until, apply_wait_until(a, it));
+		}
+	}
+	return until;
+}
+
+static void hold_batch(struct apply *a, uint64_t until_ms)
+{
+	if (env_log_due(a->env, &a->env->logged.waits, 1) > 0) {
+		LOG_INFO("changes wait, because an earlier write may still be "
+			 "applied",
+			 LOG_S("route", a->env->conf->name));
+	}
+	a->timer.fire = wait_is_over;
+	sched_timer_start(a->env->sched, &a->timer,
+			  until_ms -
+			      KV_MIN(until_ms, sched_now(a->env->sched)));
 }
 
 /* All items that are left have to wait: in the park if there is one, else here.
@@ -343,6 +381,7 @@ static void start_step(struct apply *a)
 	size_t n[ITEM_DONE + 1] = {0};
 	size_t ready = 0;
 	bool needs_look = marks_have_expired(a);
+	uint64_t held_until = batch_waits_until(a);
 
 	a->has_checked_marks = false;
 	if (!apply_has_leases(a)) {
@@ -367,6 +406,8 @@ static void start_step(struct apply *a)
 		apply_save_conflicts(a);
 	} else if (reads_first(a, n[ITEM_READ], ready)) {
 		apply_read_start(a);
+	} else if (held_until != 0) {
+		hold_batch(a, held_until);
 	} else if (ready > 0 && needs_look) {
 		marks_start(a);
 	} else if (ready > 0) {

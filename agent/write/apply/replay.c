@@ -3,7 +3,7 @@
 
 #include "agent/write/apply/decide.h"
 
-static bool has_history(const struct route_env *env)
+bool replay_has_history(const struct route_env *env)
 {
 	return store_capabilities(env->source)->told_deletes &&
 	       env_has_current_indexes(env) && !env->pair.active;
@@ -23,7 +23,7 @@ static bool is_replayed(const struct batch_item *it)
 
 void replay_expect(struct route_env *env, struct batch *b)
 {
-	for (size_t i = 0; has_history(env) && i < b->n; i++) {
+	for (size_t i = 0; replay_has_history(env) && i < b->n; i++) {
 		struct batch_item *it = &b->items[i];
 
 		it->awaits_replay = is_replayed(it);
@@ -97,7 +97,7 @@ static bool is_overtaken(const struct route_env *env,
 {
 	return in->maybe_done && in->target.present &&
 	       !decide_target_is_as_saved(in) && copied > in->source.index &&
-	       has_history(env);
+	       replay_has_history(env);
 }
 
 bool replay_takes(const struct route_env *env, struct batch_item *it,

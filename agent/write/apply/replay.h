@@ -17,6 +17,9 @@
 
 #include "agent/write/apply/batch.h"
 
+/* Does the watch report every change, in an order that the route can keep? */
+bool replay_has_history(const struct route_env *env);
+
 /* Call this for the recovered batch of a route that resumes its watch. */
 void replay_expect(struct route_env *env, struct batch *b);
 

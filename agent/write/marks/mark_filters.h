@@ -21,8 +21,9 @@ void mark_filters_clear(struct mark_filters *f);
 
 /* The member "filters" for `mark`, or NULL if it needs none. A mark that
  * repeats the switch of `f` keeps its filters; any other gets those of `conf`,
- * which may be NULL. */
+ * which may be NULL. `other` is of the other store. */
 json_t *mark_filters_format(const struct mark_filters *f,
+			    const struct mark_filters *other,
 			    const struct mark *mark,
 			    const struct conf_route *conf);
 

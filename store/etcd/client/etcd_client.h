@@ -48,7 +48,8 @@ struct etcd_space {
 	/* The connections whose server has denied its status, and was asked for
 	 * its metrics; or 0. */
 	uint64_t denied_epoch, metrics_epoch;
-	bool has_metrics; /* it has shown them */
+	uint64_t metrics_ms; /* when it was last asked for them */
+	uint64_t quota;	     /* which they have shown, or 0 */
 };
 
 struct etcd_client {

@@ -6,6 +6,7 @@
 
 #define REQUEST "GET /metrics HTTP/1.0\r\n\r\n"
 #define BYTES_NAME "etcd_mvcc_db_total_size_in_use_in_bytes "
+#define FILE_NAME "etcd_mvcc_db_total_size_in_bytes "
 #define QUOTA_NAME "etcd_server_quota_backend_bytes "
 #define NUMBER_MAX 1e18
 
@@ -37,6 +38,7 @@ static void on_data(void *ctx, const uint8_t *p, size_t n)
 			m->line[m->n] = '\0';
 			m->n = 0;
 			take_number(m->line, BYTES_NAME, &m->bytes);
+			take_number(m->line, FILE_NAME, &m->file_bytes);
 			take_number(m->line, QUOTA_NAME, &m->quota);
 		} else if (m->n + 1 < sizeof m->line) {
 			m->line[m->n++] = (char)p[i];

@@ -10,7 +10,8 @@
 /* The caller fills it with zeros, and sets `done`. */
 struct etcd_metrics {
 	void (*done)(struct etcd_metrics *m);
-	uint64_t bytes, quota; /* out; 0: the server has not shown it */
+	uint64_t bytes, file_bytes,
+	    quota; /* out; 0: the server has not shown it */
 
 	/* private */
 	struct wire *wire; /* NULL once it is being closed */

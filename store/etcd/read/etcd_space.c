@@ -7,6 +7,9 @@
 #include "store/etcd/client/etcd_impl.h"
 #include "store/etcd/client/etcd_metrics.h"
 
+/* After a server has not shown its metrics. */
+#define RETRY_MS 300000
+
 struct look {
 	struct store_space *req;
 	struct etcd *e;
@@ -73,9 +76,12 @@ static void metrics_read(struct etcd_metrics *m)
 		return;
 	}
 	shared->metrics_epoch = l->e->client->epoch;
-	shared->has_metrics = m->quota != 0;
-	use->quota = m->quota;
-	use->bytes = use->bytes != 0 ? use->bytes : m->bytes;
+	shared->metrics_ms = sched_now(l->e->client->sched);
+	shared->quota = use->quota = m->quota;
+	if (use->bytes == 0) {
+		use->bytes = m->bytes;
+		use->file_bytes = m->file_bytes;
+	}
 	read_past(l);
 }
 
@@ -85,12 +91,16 @@ static void complete_status(struct look *l)
 	const struct etcd_client *c = l->e->client;
 	struct store_use *use = &l->req->use;
 	bool has_asked = c->space.metrics_epoch == c->epoch;
-	bool lacks_quota = use->quota == 0 && use->bytes >= STORE_SPACE_SMALL;
+	bool has_failed = has_asked && c->space.quota == 0 &&
+			  sched_now(c->sched) - c->space.metrics_ms < RETRY_MS;
+	bool needs_metrics;
 
-	if (lacks_quota && has_asked) {
-		use->quota = c->space.use.quota;
-	} else if (lacks_quota ||
-		   (use->bytes == 0 && (!has_asked || c->space.has_metrics))) {
+	if (use->quota == 0 && has_asked) {
+		use->quota = c->space.quota;
+	}
+	needs_metrics = use->bytes == 0 ||
+			(use->quota == 0 && use->bytes >= STORE_SPACE_SMALL);
+	if (needs_metrics && !has_failed) {
 		l->metrics.done = metrics_read;
 		l->reads_metrics = etcd_metrics_start(&l->metrics, c);
 	}
@@ -112,6 +122,7 @@ static void status_read(struct etcd_call *call)
 	if (status == KV_OK) {
 		/* Free pages of the file are used again before it grows. */
 		use->bytes = (uint64_t)KV_MAX(m->db_size_in_use, 0);
+		use->file_bytes = (uint64_t)KV_MAX(m->db_size, 0);
 		use->quota = (uint64_t)KV_MAX(m->db_size_quota, 0);
 	}
 	arena_free(&arena);

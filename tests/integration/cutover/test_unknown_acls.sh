@@ -26,6 +26,12 @@ check "backup" "$KVMIRROR" sync "$(zk /old)" sqlite:old.db
 check "restore" "$KVMIRROR" sync sqlite:old.db "$(zk /restored)" --include /secret
 equal "the ACL" digest:31 "$(acl_of_znode /restored/secret)"
 
+echo "routes: [{name: job, source: '$(zk /old)', target: 'sqlite:job.db'}]" >job.yaml
+put_key sqlite:job.db /other 1
+check "a job" "$KVMIRROR" sync -c job.yaml
+check "restore" "$KVMIRROR" sync sqlite:job.db "$(zk /of-job)" --include /secret
+equal "the ACL" digest:31 "$(acl_of_znode /of-job/secret)"
+
 note "a saved file without ACLs"
 SAVED=app.db-saved-app-20270101T000000.000Z-replaced.sqlite
 put_key "sqlite:$SAVED" /secret 1
@@ -46,7 +52,7 @@ wipe_zk() {
 }
 as_app "put /app/k 1" "del /app/k"
 cp -a data-z/version-2 empty
-as_app "put /app/secret 1" "closeoff /app/secret"
+as_app "put /app/"{secret,same}" 1" "closeoff /app/secret"
 cat >app.yaml <<-END
 	state: app.db
 	routes:
@@ -73,11 +79,22 @@ zk_kill z
 check "failover" kv_app failover app --force
 zk_restart z
 wipe_zk
+as_app "put /app/same 1"
 check "rejoin" kv_app failover app --rejoin
 said "1 key is not copied"
-await 60 status_of_route app-back ".health.reason // \"\" | contains(\"$UNKNOWN\")"
+await 60 status_of_route app-back '.quarantine == 1'
+stop_agent
+rm agent.log
+agent_start agent run -c app.yaml
+await 60 grep -q "$UNKNOWN" agent.log
 refuse "the znode" 1 "$KVMIRROR" store get "$(zk /app)" /secret
 as_app "closeoff /app"
 await 60 status_of_route app-back '.quarantine == 0'
 equal "the ACL" digest:31 "$(acl_of_znode /app/secret)"
+
+note "a reverse route finds a znode missing"
+as_app "del /app/secret" "openup /app"
+kv_app ctl reconcile app-back
+await 60 status_of_route app-back '.quarantine == 1'
+refuse "the znode" 1 "$KVMIRROR" store get "$(zk /app)" /secret
 echo PASS

@@ -11,12 +11,14 @@ ADVICE=--auto-compaction-retention
 kv_standby() { "$KVMIRROR" "$@" -c app.yaml; }
 standby_shows() { kv_standby status --json | jq -e ".routes[0] | $1"; }
 revision() { ectl "$1" get / -w json | jq .header.revision; }
+names_quota() { standby_shows '.health.reason | strings | contains("quota of 16.8 MB")'; }
 
-# rewrite TIMES: each time, the target's history grows by half a MiB.
+# rewrite TIMES: each time, the target's history grows by half a MiB. Larger values
+# would leave gaps in its file.
 rewrite() {
-	for _ in $(seq "$1"); do
-		head -c 524288 /dev/urandom | "$KVMIRROR" store put sqlite:app.db /k - >/dev/null
-		check "wait" kv_standby wait app
+	for _ in $(seq $((4 * $1))); do
+		head -c 131072 /dev/urandom | "$KVMIRROR" store put sqlite:app.db /k - >/dev/null
+		check "wait" kv_standby wait app --timeout 60s
 	done
 }
 
@@ -50,9 +52,18 @@ fills_up() {
 	check "kvmirror has compacted nothing" ectl "$1" get / --rev 1
 
 	note "$1: the warning ends when the target is compacted"
+	put_key sqlite:app.db /k 2
+	check "wait" kv_standby wait app
 	check "compact" ectl "$1" compact --physical "$(revision "$1")"
-	rewrite 2
+	check "defrag" ectl "$1" defrag
+	rewrite 1
 	await 70 standby_shows '.space_reason == null and .health.level == "fine"'
+
+	note "$1: it is degraded again if one compaction was all"
+	for _ in {1..26}; do
+		names_quota >/dev/null || rewrite 1
+	done
+	await 70 names_quota
 	stop_agent
 }
 

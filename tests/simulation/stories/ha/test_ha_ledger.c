@@ -429,12 +429,41 @@ a_standby_follows_a_term_with_an_earlier_clock(void **state KV_UNUSED)
 	AWAIT(has(west, "/app/of_a", NULL));
 }
 
+/* host_a's clock is behind the last term both times that it takes the lead. */
+static void a_lost_term_is_not_repeated(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	host_b->clock_ahead_ms = 3600 * SECONDS;
+	begin_mirror(HA APP);
+	kill_agent(host_a);
+	start_agent(host_b);
+	mirrors_from(host_b, "app", east);
+	start_agent(host_a);
+	pass_time(6 * TTL);
+	backup = west->index;
+	run(host_a, "ctl pause app", 0, "");
+	pass_time(6 * TTL);
+	kill_agent(host_b);
+	kill_agent(host_a);
+	lose_state(host_a);
+	fake_restore(west, backup, false);
+	start_agent(host_a);
+	pass_time(6 * TTL);
+	start_agent(host_b);
+	pass_time(12 * TTL);
+	put(east, "/app/late", "1");
+	pass_time(6 * TTL);
+	assert_true(has(west, "/app/late", NULL));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
 	    STORY(a_late_ledger_brings_its_deletes),
 	    STORY(claims_survive_a_restart),
 	    STORY(a_standby_follows_a_term_with_an_earlier_clock),
+	    STORY(a_lost_term_is_not_repeated),
 	    STORY(a_ledger_survives_a_backup_without_journal),
 	    STORY(a_file_without_ha_survives_a_restore),
 	    STORY(a_ledger_survives_an_older_one),

@@ -293,6 +293,25 @@ static void a_tree_stays_at_the_switch_back(void **state KV_UNUSED)
 	expect_kept_at_target();
 }
 
+static void the_others_switch_twice(const char *narrow)
+{
+	go_back_without_tree(narrow, "app");
+	run(host_a, "cutover app", 0, "");
+	run(host_a, "cutover app --back", 0, "");
+	reload(host_a, APP);
+	expect_kept_at_target();
+}
+
+static void an_excluded_tree_stays_twice(void **state KV_UNUSED)
+{
+	the_others_switch_twice(APP_WITH(EXCLUDE));
+}
+
+static void a_tree_outside_the_include_stays_twice(void **state KV_UNUSED)
+{
+	the_others_switch_twice(APP_WITH("include: ['/*']"));
+}
+
 static void another_name_has_switched_back(void **state KV_UNUSED)
 {
 	go_back_without_tree(SHOP(EXCLUDE), "shop");
@@ -337,6 +356,17 @@ static void a_tree_that_moved_back_is_copied(void **state KV_UNUSED)
 	put(east, LIVE, "newer");
 	reload(host_a, APP);
 	AWAIT(has(west, LIVE, "newer"));
+}
+
+static void a_key_that_is_mirrored_again_is_repaired(void **state KV_UNUSED)
+{
+	put(east, "/app/in/equal", "1");
+	go_back_without_tree(APP_WITH(EXCLUDE), "app");
+	reload(host_a, APP);
+	run(host_a, "wait app", 0, "");
+	put(west, "/app/in/equal", "edited");
+	run(host_a, "ctl reconcile app", 0, "");
+	AWAIT(has(west, "/app/in/equal", "1"));
 }
 
 /* The manual's way to copy such a tree on purpose. */
@@ -398,10 +428,13 @@ int main(int argc, char **argv)
 	    STORY(the_older_file_has_another_name),
 	    STORY(the_state_file_is_lost_too),
 	    STORY(a_tree_stays_at_the_switch_back),
+	    STORY(an_excluded_tree_stays_twice),
+	    STORY(a_tree_outside_the_include_stays_twice),
 	    STORY(another_name_has_switched_back),
 	    STORY(another_name_has_made_both_switches),
 	    STORY(a_tree_that_never_moved_is_copied),
 	    STORY(a_tree_that_moved_back_is_copied),
+	    STORY(a_key_that_is_mirrored_again_is_repaired),
 	    STORY(a_plain_sync_copies_the_tree),
 	    STORY(an_older_mark_has_only_its_excludes),
 	};

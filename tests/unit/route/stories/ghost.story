@@ -37,7 +37,7 @@ lab; two_keys; source put /new one; crash_in_write done; expect /new = one
 source delete /new; start; soon /new = none
 settle; expect created:/new = 1
 
-== a delete waits for a ghost, and other keys do not
+== a delete of a missing key waits for a ghost, and other keys do not
 lab; two_keys; source put /new one; crash_with_ghost; expect /new = none
 source delete /new; source put /other two; start; soon /other = two
 source put /k two; soon /k = two

@@ -58,3 +58,23 @@ lose_answer never
 == a client's value is still a conflict
 mirror; release 11; crash_in_write done; target put /current theirs
 later_releases; start; settle; expect /current = 23 and counters.conflicts = 1
+
+== a source that has lost the change of the open write went back
+mirror; let backup = source.index
+release 11; release 12; release 13; crash_in_write done
+source restore $backup; set rollback follow; start; wait 1m; expect /current = 10
+source put /other 1; until /other = 1
+
+define job_moves FAULT
+lab; target set write_timeout 10s; source put /todo 1; start; settle
+source begin; source put /doing 1; source delete /todo; source commit
+$1; until /doing = 1
+source begin; source put /done 1; source delete /doing; source commit
+source put /after 1; until /done = 1; expect /doing = none
+until /after = 1; settle; expect counters.splits = 0
+
+define restart
+crash_in_write never; start
+
+== a delete that waits for the killed agent's put keeps its transaction and the order
+job_moves restart
