@@ -1,4 +1,6 @@
 /* test_ha_ledger.c: a journal and a state file that know different keys. */
+#include <stdlib.h>
+
 #include "../story.h"
 
 #define TTL (10 * SECONDS)
@@ -429,10 +431,26 @@ a_standby_follows_a_term_with_an_earlier_clock(void **state KV_UNUSED)
 	AWAIT(has(west, "/app/of_a", NULL));
 }
 
+static uint64_t newest_term(void)
+{
+	uint64_t newest = 0;
+
+	for (size_t i = 0; i < west->n_keys; i++) {
+		const struct fake_key *k = west->keys[i];
+		const char *log = memmem(k->key.p, k->key.n, "/log/", 5);
+
+		/* The term follows a letter, and ends with a hyphen. */
+		if (log != NULL && fake_now(k)->present) {
+			newest = KV_MAX(newest, strtoull(log + 6, NULL, 16));
+		}
+	}
+	return newest;
+}
+
 /* host_a's clock is behind the last term both times that it takes the lead. */
 static void a_lost_term_is_not_repeated(void **state KV_UNUSED)
 {
-	uint64_t backup;
+	uint64_t backup, lost;
 
 	host_b->clock_ahead_ms = 3600 * SECONDS;
 	begin_mirror(HA APP);
@@ -444,12 +462,14 @@ static void a_lost_term_is_not_repeated(void **state KV_UNUSED)
 	backup = west->index;
 	run(host_a, "ctl pause app", 0, "");
 	pass_time(6 * TTL);
+	lost = newest_term();
 	kill_agent(host_b);
 	kill_agent(host_a);
 	lose_state(host_a);
 	fake_restore(west, backup, false);
 	start_agent(host_a);
 	pass_time(6 * TTL);
+	assert_int_not_equal(newest_term(), lost);
 	start_agent(host_b);
 	pass_time(12 * TTL);
 	put(east, "/app/late", "1");
