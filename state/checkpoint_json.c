@@ -103,6 +103,7 @@ static const struct member members[] = {
     MEMBER("parent_acls", acls.parents),
     MEMBER("lacks_acls", acls.are_lacking),
     MEMBER("was_wiped", acls.was_wiped),
+    MEMBER("copied_until", acls.copied_until),
     MEMBER("witness_0", witnesses[0].key),
     MEMBER("witness_0_index", witnesses[0].index),
     MEMBER("witness_0_counter", witnesses[0].counter),

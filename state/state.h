@@ -209,8 +209,10 @@ struct state_acls {
 	uint64_t parents;
 	/* On the way back: the primary was filled without its ACLs. */
 	bool are_lacking;
-	/* Likewise: the old store has lost znodes, and not all are back. */
+	/* Likewise: the old store was wiped, and not all keys are back. */
 	bool was_wiped;
+	/* Likewise: the primary's index at the switch, or a later one; or 0. */
+	uint64_t copied_until;
 };
 
 /* A parent whose counter of sequential names has changed lately. */

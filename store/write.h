@@ -43,6 +43,9 @@ struct store_op {
 	/* [in] put with STORE_GUARD_VERSION: the key keeps its ACL, whichever
 	 * `attrs` have. */
 	bool keeps_acl;
+	/* [in] put: the store may have had the key before, with an ACL that the
+	 * writer does not know. */
+	bool comes_back;
 	/* [in] 0, or with STORE_GUARD_VERSION the store_pair.acl_stamp that the
 	 * key must still have. out: its stamp, if the write has changed that.
 	 */

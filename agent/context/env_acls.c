@@ -24,8 +24,8 @@ struct acl_policy env_acl_policy(const struct route_env *env)
 /* A rejoin has put the keys that both stores have into the ledger. */
 static bool is_old_store_wiped(const struct route_env *env)
 {
-	bool is_unsettled = env->rejoins || !env->pos.cp.complete ||
-			    env->lists.classes[STATE_CLASS_DENIED] > 0;
+	bool is_unsettled =
+	    !env->pos.cp.complete || env->lists.classes[STATE_CLASS_DENIED] > 0;
 
 	if (env->pos.cp.acls.was_wiped && is_unsettled) {
 		return true;
@@ -45,8 +45,14 @@ void env_limit_acls(struct route_env *env, struct env_acls limits)
 	    env->pos.cp.acls.are_lacking || is_from_file;
 	if (is_way_back) {
 		bool is_wiped = is_old_store_wiped(env);
+		struct state_acls *acls = position_edit_acls(env);
 
-		position_edit_acls(env)->was_wiped = is_wiped;
+		acls->was_wiped = is_wiped;
+		if (acls->copied_until == 0) {
+			acls->copied_until = env->pos.cp.index != 0
+						 ? env->pos.cp.index
+						 : env->pos.cp.source_index;
+		}
 		store_limit_way_back(env->source, env->target, is_wiped,
 				     &limits.rules);
 	}
@@ -54,13 +60,11 @@ void env_limit_acls(struct route_env *env, struct env_acls limits)
 	store_set_acl_rules(env->target, &env->acls.rules);
 }
 
-void env_note_lost_znode(struct route_env *env)
+bool env_is_new_key(const struct route_env *env, uint64_t created)
 {
-	position_edit_acls(env)->was_wiped = true;
-	if (env_acl_policy(env).never_opens) {
-		store_limit_way_back(env->source, env->target, true,
-				     &env->acls.rules);
-	}
+	uint64_t copied_until = env->pos.cp.acls.copied_until;
+
+	return copied_until != 0 && created > copied_until;
 }
 
 void env_note_acl(struct route_env *env, const struct acl_decision *d)

@@ -23,6 +23,7 @@ void position_reset_source(struct route_env *env)
 	PRE(env_doubts_source(env));
 	p->private_cp.index = 0;
 	p->private_cp.source_index = 0;
+	p->private_cp.acls.copied_until = 0;
 	p->private_cp.complete = false;
 	p->saved = 0;
 	p->reached = 0;

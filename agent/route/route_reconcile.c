@@ -20,6 +20,7 @@
 #include "agent/context/position.h"
 #include "agent/context/text/scheme.h"
 #include "agent/context/text/topic.h"
+#include "agent/read/switch/adopt.h"
 #include "agent/route/env_life.h"
 #include "agent/route/identity/fingerprint.h"
 #include "agent/route/route_int.h"
@@ -479,6 +480,10 @@ static void end_reconcile(struct route *r)
 	if (r->env.history.source == HISTORY_REPLACED ||
 	    r->env.history.target != HISTORY_SAME) {
 		verifier_outdate(&r->verify);
+	}
+	if (r->env.adopt != NULL && r->env.adopt->copied_until != 0) {
+		position_edit_acls(&r->env)->copied_until =
+		    r->env.adopt->copied_until;
 	}
 	if (r->seed.has_released && r->held.source_empty) {
 		position_edit_counters(&r->env)->met_before =

@@ -90,7 +90,8 @@ static void asked_cb(struct store_space *req)
 	struct space_watch *w = kv_container_of(req, struct space_watch, req);
 	bool was_low = w->is_low;
 
-	if (!scope_end(&w->asking) || req->err.status != KV_OK) {
+	if (!scope_end(&w->asking) || req->err.status != KV_OK ||
+	    req->use.bytes == 0) {
 		return;
 	}
 	w->use = req->use;

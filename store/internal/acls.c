@@ -97,8 +97,11 @@ void store_limit_way_back(const struct store *from, const struct store *to,
 	if (store_copies_acls(to) || store_says(from, "acls", "open")) {
 		return;
 	}
-	if (has_lost_keys && is_other_kind && store_must_guess_acls(to)) {
-		rules->no_public_heirs = STORE_FORMER_ACL_UNKNOWN;
+	if (is_other_kind && store_must_guess_acls(to)) {
+		rules->no_public_returns = STORE_FORMER_ACL_UNKNOWN;
+	}
+	if (has_lost_keys && rules->no_public_returns != NULL) {
+		rules->no_public_heirs = rules->no_public_returns;
 	}
 	if (!store_has_login(from)) {
 		return;

@@ -56,6 +56,7 @@ struct store_acl_rules {
 	const char *no_other_logins;
 	/* Why no key may inherit an ACL that lets everybody read; or NULL. */
 	const char *no_public_heirs;
+	const char *no_public_returns; /* the same, for store_op.comes_back */
 	/* Why no key may be put whose znode has the open ACL; or NULL. It costs
 	 * a request for each key that exists. Copied ACLs do not need it. */
 	const char *no_open_copies;
@@ -77,8 +78,8 @@ struct store_acl_rules {
 	"inherit_acls=yes in ZooKeeper's URI"
 
 /* Sets the rules for keys that go back to the store `to`. `from` may
- * lack their former ACLs. `has_lost_keys`: a new znode is
- * probably one that `to` had before, and not an application's new key. */
+ * lack their former ACLs. `has_lost_keys`: any new znode, or its parent, may be
+ * one that `to` had before. */
 void store_limit_way_back(const struct store *from, const struct store *to,
 			  bool has_lost_keys, struct store_acl_rules *rules);
 

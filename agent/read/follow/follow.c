@@ -110,7 +110,10 @@ bool follow_is_idle(const struct follow *f)
 
 bool follow_only_waits(const struct follow *f)
 {
-	return f->n_busy == 0 && apply_only_waits(&f->park) && lane_has_all(f);
+	if (f->n_busy > 0) {
+		return apply_is_held(f->lane[0]);
+	}
+	return apply_only_waits(&f->park) && lane_has_all(f);
 }
 
 bool follow_is_idle_but_for_parked(const struct follow *f)

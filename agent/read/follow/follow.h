@@ -171,7 +171,7 @@ void follow_go_live(struct follow *f);
 
 /* All is saved, and no key is parked. */
 bool follow_is_idle(const struct follow *f);
-/* Only parked keys are left, and they are just waiting for their time. */
+/* What is left is just waiting for its time: parked keys, or a held batch. */
 bool follow_only_waits(const struct follow *f);
 /* All but parked keys are saved, whether or not there are any. In addition, no
  * transaction or re-list is incomplete. */

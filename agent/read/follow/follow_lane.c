@@ -284,29 +284,30 @@ static void on_aborted(struct apply *a)
 	follow_step(f);
 }
 
-static const struct apply_events apply_events = {.written = on_written,
-						 .saved = on_saved,
-						 .trouble = on_trouble,
-						 .aborted = on_aborted,
-						 .advanced = on_advanced};
-
-static void on_park_written(struct apply *a)
-{
-	(void)a;
-}
-
-static void on_park_waits(struct apply *a)
+static void on_only_waits(struct apply *a)
 {
 	struct follow *f = a->ctx;
 
 	sched_post(f->env->sched, &f->task);
 }
 
+static const struct apply_events apply_events = {.written = on_written,
+						 .saved = on_saved,
+						 .trouble = on_trouble,
+						 .aborted = on_aborted,
+						 .advanced = on_advanced,
+						 .only_waits = on_only_waits};
+
+static void on_park_written(struct apply *a)
+{
+	(void)a;
+}
+
 static const struct apply_events park_events = {.written = on_park_written,
 						.saved = on_saved,
 						.trouble = on_trouble,
 						.aborted = on_aborted,
-						.only_waits = on_park_waits};
+						.only_waits = on_only_waits};
 
 static void add_lane(struct follow *f)
 {

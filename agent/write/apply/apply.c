@@ -201,6 +201,11 @@ static uint64_t batch_waits_until(const struct apply *a)
 	return until;
 }
 
+bool apply_is_held(const struct apply *a)
+{
+	return apply_only_waits(a) && batch_waits_until(a) != 0;
+}
+
 static void hold_batch(struct apply *a, uint64_t until_ms)
 {
 	if (env_log_due(a->env, &a->env->logged.waits, 1) > 0) {
@@ -212,6 +217,9 @@ static void hold_batch(struct apply *a, uint64_t until_ms)
 	sched_timer_start(a->env->sched, &a->timer,
 			  until_ms -
 			      KV_MIN(until_ms, sched_now(a->env->sched)));
+	if (a->events->only_waits != NULL) {
+		a->events->only_waits(a);
+	}
 }
 
 /* All items that are left have to wait: in the park if there is one, else here.

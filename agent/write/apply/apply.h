@@ -284,6 +284,8 @@ bool apply_may_start_behind(struct apply *last, size_t n_ops, size_t bytes,
 /* Does the apply only wait for a time? Then keys may be added to its batch, and
  * taken out. */
 bool apply_only_waits(const struct apply *a);
+/* Does its whole batch wait for an earlier write, and so the later batches? */
+bool apply_is_held(const struct apply *a);
 
 /* Call this before batch `b` starts. Where the park still works on one of its
  * keys, the key is either taken back into `b`, which has the newer change, or

@@ -60,7 +60,7 @@ static void move_waiting(struct apply *a, struct batch *to)
 	if (n > 0 && n < a->batch->n && !a->batch->is_split) {
 		splits_count(a, "a key is deferred");
 	}
-	n_logged = env_log_due(a->env, &a->env->logged.waits, n);
+	n_logged = n == 0 ? 0 : env_log_due(a->env, &a->env->logged.waits, n);
 	if (n_logged > 0) {
 		LOG_INFO("keys are deferred, because earlier writes may still "
 			 "be applied",

@@ -250,7 +250,9 @@ static bool op_result(struct apply *a, struct batch_item *it,
 	case KV_UNKNOWN_OUTCOME:
 		tries_note_unanswered(it, a->write.settled);
 		it->step = ITEM_READ;
-		it->reads_target_only = by_row_trusts_change(a->env, it);
+		/* A shared key may have changed hands meanwhile. */
+		it->reads_target_only =
+		    !shared_is(a->env) && by_row_trusts_change(a->env, it);
 		decision_log_item(a->env, it,
 				  "the outcome of the write is unknown");
 		return false;
@@ -504,6 +506,8 @@ static void op_fill(const struct route_env *env, struct store_op *op,
 		op->acl_stamp = it->acl.target_stamp;
 	}
 	ERGO(it->content.lacks_acl, op->keeps_acl);
+	/* An empty znode has no secret, and may be a container. */
+	op->comes_back = !it->is_new_key && op->value.n > 0 && !op->leased;
 	op->unbind = it->unbind;
 	op->purge_from = unmirrored_parents(env, it);
 	/* The backend sets the status of each operation that it tries. */

@@ -572,10 +572,22 @@ static void note_age(const struct route_env *env, struct batch_item *it)
 	}
 }
 
+/* Not every watch tells when a key was created. An old key without a copy is in
+ * quarantine, whose retry reads the source. */
+static bool is_new_key(const struct route_env *env, const struct batch_item *it)
+{
+	if (it->created == 0) {
+		return env->lists.classes[STATE_CLASS_DENIED] == 0;
+	}
+	return it->created != CREATED_UNKNOWN &&
+	       env_is_new_key(env, it->created);
+}
+
 void by_row_decide(struct route_env *env, struct batch_item *it)
 {
 	const struct rule *rule;
 
+	it->is_new_key = is_new_key(env, it);
 	note_age(env, it);
 	rule = find_rule(exceptions, KV_COUNT(exceptions), env, it);
 	if (rule == NULL && it->is_delete) {

@@ -56,11 +56,6 @@ bool decide_target_is_as_saved(const struct reconcile_in *in);
 void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
 		     const struct reconcile_out *out);
 
-/* Calls env_note_lost_znode() if the key shows such a loss. `copied_until`: see
- * struct adopt. */
-void decide_note_loss(struct route_env *env, const struct decide_read *read,
-		      uint64_t copied_until);
-
 /* Was a mirrored key created again? After a loss of many keys, that counts even
  * if it has a lease: an application may write its default under a lock. */
 bool decide_has_returned(const struct reconcile_in *in);

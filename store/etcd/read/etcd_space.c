@@ -75,9 +75,12 @@ static void metrics_read(struct etcd_metrics *m)
 		end_look(l);
 		return;
 	}
+	if (m->quota != 0 || shared->metrics_epoch != l->e->client->epoch) {
+		shared->quota = m->quota;
+	}
 	shared->metrics_epoch = l->e->client->epoch;
 	shared->metrics_ms = sched_now(l->e->client->sched);
-	shared->quota = use->quota = m->quota;
+	use->quota = shared->quota;
 	if (use->bytes == 0) {
 		use->bytes = m->bytes;
 		use->file_bytes = m->file_bytes;

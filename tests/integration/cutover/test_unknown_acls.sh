@@ -97,4 +97,6 @@ as_app "del /app/secret" "openup /app"
 kv_app ctl reconcile app-back
 await 60 status_of_route app-back '.quarantine == 1'
 refuse "the znode" 1 "$KVMIRROR" store get "$(zk /app)" /secret
+check "a new key" ectl e put /app/new 1
+await 60 "$KVMIRROR" store get "$(zk /app)" /new
 echo PASS

@@ -78,3 +78,7 @@ crash_in_write never; start
 
 == a delete that waits for the killed agent's put keeps its transaction and the order
 job_moves restart
+
+== the agent stops without waiting for that put
+mirror; source put /job 1; restart; until /job = 1; source delete /job
+until log:'changes wait' = 1; let asked = now; stop; expect now < $asked+1s
