@@ -94,7 +94,8 @@ void store_limit_way_back(const struct store *from, const struct store *to,
 {
 	bool is_other_kind = strcmp(store_backend(from), "zookeeper") != 0;
 
-	if (store_copies_acls(to) || store_says(from, "acls", "open")) {
+	if (!store_has_login(from) || store_copies_acls(to) ||
+	    store_says(from, "acls", "open")) {
 		return;
 	}
 	if (is_other_kind && store_must_guess_acls(to)) {
@@ -102,9 +103,6 @@ void store_limit_way_back(const struct store *from, const struct store *to,
 	}
 	if (has_lost_keys && rules->no_public_returns != NULL) {
 		rules->no_public_heirs = rules->no_public_returns;
-	}
-	if (!store_has_login(from)) {
-		return;
 	}
 	rules->closes_heirs = is_other_kind && !store_inherits_acls(to);
 	if (store_has_login(to)) {

@@ -77,9 +77,9 @@ struct store_acl_rules {
 	"parent with a protected ACL, or accept the open one with "        \
 	"inherit_acls=yes in ZooKeeper's URI"
 
-/* Sets the rules for keys that go back to the store `to`. `from` may
- * lack their former ACLs. `has_lost_keys`: any new znode, or its parent, may be
- * one that `to` had before. */
+/* Sets the rules for keys that go back to the store `to`. A login protects them
+ * at `from`, which lacks their former ACLs. `has_lost_keys`: any new znode, or
+ * its parent, may be one that `to` had before. */
 void store_limit_way_back(const struct store *from, const struct store *to,
 			  bool has_lost_keys, struct store_acl_rules *rules);
 

@@ -241,6 +241,9 @@ int restore_open(struct restore *r, const struct conf_route *conf,
 	r->file.with_parents = store_kept_has_parents(store_kept(source));
 	rv = store_peek(source, &r->file, err);
 	if (u->path != NULL && saved_file_has_name(u->path)) {
+		r->has_saved_acls =
+		    r->file.n_manifests > 0 &&
+		    r->file.manifests[0].kept == STORE_KEPT_ACLS;
 		r->file.n_manifests = 0; /* it only names the kind of attrs */
 	}
 	drop_replaced_manifests(&r->file);

@@ -64,7 +64,7 @@ static void close_saved_values(const struct guard *g,
 			       struct store_acl_rules *rules)
 {
 	if (must_guess_acls(g) && is_saved_file(g->u->env->source) &&
-	    !file_keeps(g, STORE_KEPT_ACLS)) {
+	    !g->restore->has_saved_acls) {
 		rules->closes_heirs = true;
 		rules->no_public_heirs = STORE_FORMER_ACL_UNKNOWN;
 	}

@@ -41,8 +41,8 @@ play_script "${BACKUP[@]}" 2
 cp app-*.age good.age
 refuse "clear text in the backup" 1 grep -e password -e "$(printf hunter2 | base64)" good.age
 check "the loss" ectl e del --prefix /app/
-play_script "${BACKUP[@]}" 2
-equal "backups after one of the empty store" 2 "$(count_backups)"
+block_fails 2
+equal "backups after a run on the empty store" 1 "$(count_backups)"
 head -c -20 good.age >damaged.age
 FILE=damaged.age block_fails 3
 equal "what a damaged backup restores" '' "$(tree_at /app)"
@@ -52,7 +52,7 @@ equal "the restored keys" "$before" "$(tree_at /app)"
 note "a failed run makes no backup"
 check "a name that the format cannot hold" ectl e put /app/a//b value
 block_fails 2
-equal "backups" 2 "$(count_backups)"
+equal "backups" 1 "$(count_backups)"
 check "delete" ectl e del /app/a//b
 
 note "a new prefix, while an application writes"
