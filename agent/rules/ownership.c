@@ -95,6 +95,22 @@ static const struct state_stake *find_later(struct state_stakes stakes,
 	return NULL;
 }
 
+static bool is_leased_copy(const struct state_stake *s)
+{
+	return s->is_leased && (s->kind == STAKE_OWNS || s->kind == STAKE_PUTS);
+}
+
+bool ownership_may_have_expired(struct state_stakes stakes)
+{
+	for (size_t i = 0; i < stakes.n; i++) {
+		if (stakes.at[i].rank == RANK_SELF &&
+		    is_leased_copy(&stakes.at[i])) {
+			return true;
+		}
+	}
+	return false;
+}
+
 /* The stake that explains why the target lacks the key, if no client has
  * deleted it. Another route's leased copy may have expired. */
 static const struct state_stake *explain_absence(struct state_stakes stakes)
@@ -107,8 +123,7 @@ static const struct state_stake *explain_absence(struct state_stakes stakes)
 	for (size_t i = 0; s == NULL && i < stakes.n; i++) {
 		const struct state_stake *at = &stakes.at[i];
 
-		if (at->rank != RANK_SELF && at->is_leased &&
-		    (at->kind == STAKE_OWNS || at->kind == STAKE_PUTS)) {
+		if (at->rank != RANK_SELF && is_leased_copy(at)) {
 			s = at;
 		}
 	}

@@ -119,6 +119,28 @@ static void an_intent_that_is_over_claims_no_value(void **state KV_UNUSED)
 	AWAIT(has(west, "/app/k", NULL));
 }
 
+/* The routes change places while a put of the first is open, so the other one
+ * keeps its row. The put's lease ends before either has read the key. */
+static void
+an_expired_copy_is_no_conflict_after_a_reorder(void **state KV_UNUSED)
+{
+	put(east, "/cfg/k", "plain");
+	begin_mirror("routes:\n" SHARER("app", ", conflict: stop")
+			 SHARER("cfg", ", conflict: stop"));
+	run(host_a, "wait cfg", 0, "");
+	run(host_a, "ctl pause cfg", 0, "");
+	lose_write_and_pause("app", "lock^", FATE_DONE);
+	reload(host_a, "routes:\n" SHARER("cfg", ", conflict: stop")
+			   SHARER("app", ", conflict: stop"));
+	fake_lease_end(west->leases);
+	assert_true(has(west, "/app/k", NULL));
+
+	run(host_a, "ctl resume app", 0, "");
+	pass_time(60 * SECONDS);
+	run(host_a, "ctl resume cfg", 0, "");
+	AWAIT(has(west, "/app/k", "plain"));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -126,6 +148,7 @@ int main(int argc, char **argv)
 	    STORY(an_equal_open_put_does_not_supersede_a_value),
 	    STORY(a_repeated_delete_saves_an_equal_value),
 	    STORY(an_intent_that_is_over_claims_no_value),
+	    STORY(an_expired_copy_is_no_conflict_after_a_reorder),
 	};
 
 	story_take_arguments(argc, argv);
