@@ -249,14 +249,21 @@ static bool is_retried(const struct route_env *env, const struct batch_item *it)
 	       env_rights_hide(env, it->source_key);
 }
 
-static bool came_without_watch(const struct batch_item *it)
+static bool came_without_watch(const struct apply *a,
+			       const struct batch_item *it)
 {
+	/* The watch goes on while a key waits in the park, so it may have
+	 * passed what was read there. */
+	if (a->role == ROLE_SETTLES && it->read_index != 0) {
+		return true;
+	}
 	return it->why == DELETE_FOUND || it->why == DELETE_GIVEN ||
 	       share_was_other_routes(it->shared.share);
 }
 
-void reverse_note_unreported(struct route_env *env, const struct batch_item *it)
+void reverse_note_unreported(const struct apply *a, const struct batch_item *it)
 {
+	struct route_env *env = a->env;
 	struct route_env *reverse = env->pair.reverse;
 	struct state_row row;
 
@@ -272,7 +279,7 @@ void reverse_note_unreported(struct route_env *env, const struct batch_item *it)
 		unreported_add(&env->unreported, it->key, it->source_key,
 			       changed_at(it));
 	} else if (env->watch.relists && it->row.kind == STATE_ROW_OWNED &&
-		   came_without_watch(it)) {
+		   came_without_watch(a, it)) {
 		unreported_add(&env->unreported, it->key, it->source_key,
 			       it->read_index);
 	}

@@ -97,7 +97,7 @@ bool reverse_needs_tombstones(const struct route_env *env);
 
 /* Call this for each item whose row was saved. Notes the key for either route
  * whose watch may miss its delete (context/keys/unreported_deletes.h). */
-void reverse_note_unreported(struct route_env *env,
+void reverse_note_unreported(const struct apply *a,
 			     const struct batch_item *it);
 
 /* Has the reverse route already checked later changes of its source against the

@@ -181,7 +181,7 @@ static void note_saved(struct apply *a)
 		if (s->cp.hold.reconciling && lets_key_go(it)) {
 			env->counts.let_go++;
 		}
-		reverse_note_unreported(env, it);
+		reverse_note_unreported(a, it);
 		if (env->way_back.row_saved != NULL) {
 			env->way_back.row_saved(env->way_back.row_saved_ctx,
 						it->key);

@@ -23,16 +23,16 @@ void __wrap_reverse_hand_over(struct route_env *env, struct batch *b)
 	}
 }
 
-void __real_reverse_note_unreported(struct route_env *env,
+void __real_reverse_note_unreported(const struct apply *a,
 				    const struct batch_item *it);
-void __wrap_reverse_note_unreported(struct route_env *env,
+void __wrap_reverse_note_unreported(const struct apply *a,
 				    const struct batch_item *it);
 
-void __wrap_reverse_note_unreported(struct route_env *env,
+void __wrap_reverse_note_unreported(const struct apply *a,
 				    const struct batch_item *it)
 {
 	if (planted != DUO_PLANT_blind_watch) {
-		__real_reverse_note_unreported(env, it);
+		__real_reverse_note_unreported(a, it);
 	}
 }
 

@@ -142,9 +142,10 @@ static void do_lab(const char *variant)
 {
 	struct lab_kind kind = {.told = true, .atomic = true, .at = true};
 
-	if (is(variant, "relists")) {
+	if (is(variant, "relists") || is(variant, "relists_leases")) {
 		kind.told = false;
 		kind.at = false;
+		kind.leases = is(variant, "relists_leases");
 	} else if (is(variant, "leases")) {
 		kind.leases = true;
 	} else if (!is(variant, "")) {

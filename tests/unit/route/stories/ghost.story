@@ -163,6 +163,11 @@ source put /k three; crash_with_ghost
 source put /k four; start; ghosts_land; expect /k != three
 settle; expect /k = four
 
+== a deferred key does not stay if the source deletes it before its first listing
+lab relists_leases; two_keys; source put /new one; crash_in_write never
+source put /new two^; start; until log:'keys are deferred' = 1; source delete /new
+source put /other two; wait 20s; expect /new = none and log:'did not report' = 0
+
 == a released delete that waits for a ghost is not retried after a restart
 lab relists; set max_delete 0; two_keys
 source put /new one; lose_answer later; settle
