@@ -36,7 +36,8 @@ void replay_expect(struct route_env *env, struct batch *b)
 }
 
 /* The newest open delete that may explain why the target lacks the key, or
- * `index`. A delete without a copy was never sent. */
+ * `index`. A delete without a copy was never sent. A leased put may have been
+ * done and have expired, so no older value may follow it. */
 static uint64_t absent_since(const struct batch_item *it, uint64_t index)
 {
 	bool has_copy = state_row_is_ours(&it->row);
@@ -46,6 +47,9 @@ static uint64_t absent_since(const struct batch_item *it, uint64_t index)
 
 		if (!in->is_delete) {
 			has_copy = true;
+			if (in->leased && in->source_index > index) {
+				index = in->source_index - 1;
+			}
 		} else if (has_copy) {
 			index = KV_MAX(index, in->source_index);
 		}

@@ -82,3 +82,9 @@ job_moves restart
 == the agent stops without waiting for that put
 mirror; source put /job 1; restart; until /job = 1; source delete /job
 until log:'changes wait' = 1; let asked = now; stop; expect now < $asked+1s
+
+== an older value does not follow a leased put that was done, and has expired
+lab leases; target set write_timeout 10s; source put /a 1; start; settle
+ctl pause; source put /k 1^; source put /a 2; source put /k 2^; ctl resume
+crash_in_write done; expect /k = 2^; target end_lease; target set max_ops 1
+start; until /k != none; expect /k = 2^
