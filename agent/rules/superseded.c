@@ -212,6 +212,18 @@ bool superseded(struct superseded_route route, const struct reconcile_in *in,
 	       !may_be_other_routes(route, in);
 }
 
+/* Can the stale row be that of a held delete? Not if the source has had the key
+ * all along. */
+static bool may_be_held(struct superseded_route route,
+			const struct reconcile_in *in)
+{
+	uint64_t index = in->row->source_index;
+	bool has_lived_on =
+	    IN(1, in->source_created, index) && in->source.index > index;
+
+	return !route.holds_nothing && !has_lived_on;
+}
+
 /* Is the value the route's own, and does nothing suggest that the source has
  * lost it? Only the proof is missing: the source's history is doubted, or the
  * key's later changes were quarantined. */
@@ -234,7 +246,7 @@ static bool is_probably_outdated(struct superseded_route route,
 	    (row->kind == STATE_ROW_OWNED || is_kept(route, row))) {
 		return true;
 	}
-	return row->kind == STATE_ROW_STALE && route.holds_nothing &&
+	return row->kind == STATE_ROW_STALE && !may_be_held(route, in) &&
 	       is_of_this_history(route, row->source_index) &&
 	       !may_be_other_routes(route, in);
 }

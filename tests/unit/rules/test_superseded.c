@@ -211,6 +211,22 @@ static void set_up_put(struct key *k, uint64_t created)
 	k->in.source_created = created;
 }
 
+/* Its later values were quarantined, and the route holds other deletes. */
+static void a_key_that_lived_on_was_not_held(void **state KV_UNUSED)
+{
+	struct key k;
+
+	set_up_put(&k, 5);
+	k.row.kind = STATE_ROW_STALE;
+	assert_int_equal(need_of(&k, false), SAVE_ROUTINE);
+	k.in.source_created = 6;
+	assert_int_equal(need_of(&k, false), SAVE_REQUIRED);
+	k.in.source_created = 0;
+	assert_int_equal(need_of(&k, false), SAVE_REQUIRED);
+	k.in.source_created = k.in.source.index = 4; /* it was restored */
+	assert_int_equal(need_of(&k, false), SAVE_REQUIRED);
+}
+
 static void a_recreated_key_supersedes_nothing(void **state KV_UNUSED)
 {
 	struct key k;
@@ -278,6 +294,7 @@ int main(void)
 	    cmocka_unit_test(an_equal_intent_supersedes_no_held_value),
 	    cmocka_unit_test(only_a_later_change_supersedes),
 	    cmocka_unit_test(a_save_is_routine_without_a_finding),
+	    cmocka_unit_test(a_key_that_lived_on_was_not_held),
 	    cmocka_unit_test(a_recreated_key_supersedes_nothing),
 	    cmocka_unit_test(leased_keys_and_files_are_exempt),
 	    cmocka_unit_test(an_open_put_dates_the_copy),
