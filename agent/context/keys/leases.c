@@ -96,7 +96,7 @@ void leases_forget(struct route_leases *l, uint64_t id)
 	slice_map_remove(&l->table, key_of(&id));
 }
 
-void leases_doubt_copies(struct route_leases *l)
+static void ask_for_check(struct route_leases *l)
 {
 	bool can_vanish = l->policy.holder == HOLDER_SESSION ||
 			  l->policy.holder == HOLDER_NAMED_LEASE;
@@ -105,6 +105,12 @@ void leases_doubt_copies(struct route_leases *l)
 		l->doubts_copies = true;
 		wake_upkeep(l);
 	}
+}
+
+void leases_doubt_copies(struct route_leases *l)
+{
+	l->doubts++;
+	ask_for_check(l);
 }
 
 bool leases_try_others(struct route_leases *l)
@@ -129,12 +135,16 @@ void leases_note_lost(struct route_leases *l, uint64_t id)
 	}
 }
 
-void leases_note_row(struct route_leases *l, const struct state_row *row)
+void leases_note_row(struct route_leases *l, const struct state_row *row,
+		     uint64_t doubts)
 {
 	if (!state_row_is_ours(row) || !row->leased) {
 		return;
 	}
 	l->has_copies = true;
+	if (doubts != l->doubts) {
+		ask_for_check(l); /* the last one could not see this row */
+	}
 	if (l->policy.holder == HOLDER_NAMED_LEASE && row->lease.id != 0) {
 		leases_add(l, row->lease)->is_saved = true;
 	}

@@ -49,6 +49,7 @@ struct route_leases {
 	struct list waits;
 	bool has_copies;    /* the ledger may have leased rows */
 	bool doubts_copies; /* some of these may have vanished */
+	uint64_t doubts;    /* how often copies may have vanished */
 	bool must_move;	    /* all of them are to be read again */
 	uint64_t left_out;  /* short keys, by the last single pass */
 };
@@ -70,7 +71,9 @@ void leases_note_not_granted(struct route_leases *l, struct route_lease *entry);
 void leases_renew_soon(struct route_leases *l, struct route_lease *entry);
 /* The target lacks the lease, and so its keys. */
 void leases_note_lost(struct route_leases *l, uint64_t id);
-void leases_note_row(struct route_leases *l, const struct state_row *row);
+/* The row has been saved by a batch that began when l->doubts was `doubts`. */
+void leases_note_row(struct route_leases *l, const struct state_row *row,
+		     uint64_t doubts);
 void leases_doubt_copies(struct route_leases *l);
 /* A target that has originals has denied a request that used leases. True: the
  * copies move to other leases, which may help. */

@@ -489,6 +489,7 @@ void apply_start(struct apply *a, struct batch *b)
 	a->limit = UINT32_MAX;
 	a->n_writes = 0;
 	a->n_raced = 0;
+	a->lease_doubts = a->env->leases.doubts;
 	a->ends.is_trial = false;
 	a->write.n_ops = 0;
 	apply_step(a);

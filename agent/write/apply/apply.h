@@ -220,7 +220,8 @@ struct apply {
 	size_t *op_items; /* ops[i] is for items[op_items[i]] */
 	uint32_t limit; /* operations in a write; halved when the target finds a
 			   write too large */
-	unsigned n_writes; /* that were sent for the batch */
+	unsigned n_writes;     /* that were sent for the batch */
+	uint64_t lease_doubts; /* route_leases.doubts when it began */
 	/* Of those, the ones in which a further key lost a race after its READ.
 	 */
 	unsigned n_raced;

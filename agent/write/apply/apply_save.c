@@ -175,7 +175,7 @@ static void note_saved(struct apply *a)
 		if (it->step != ITEM_DONE || !it->has_row) {
 			continue;
 		}
-		leases_note_row(&env->leases, &it->row);
+		leases_note_row(&env->leases, &it->row, a->lease_doubts);
 		/* A changed setting takes effect in a reconcile. At other
 		 * times, a lock may leave and return without end. */
 		if (s->cp.hold.reconciling && lets_key_go(it)) {

@@ -133,3 +133,9 @@ set leases skip; source put /k 1; source put /p 1; start; settle; let backup = t
 source put /k 2^; source put /p 2; settle; expect /k = none; stop
 target restore $backup; start; wait 1m; reconcile; wait 1m
 expect /k = none and /p = 2 and foreign = 0
+
+== a copy that vanishes before its batch is saved is written again
+set leases keep; target set atomic 0; source put /p 1; start; settle
+target put /l2 theirs; source begin; source put /l1 1^; source put /l2 2^; source commit
+until /l1 = 1^; target end_lease; until /l2 = 2^
+let since = now; until /l1 = 1^; expect now < $since+2s
