@@ -190,6 +190,10 @@ static enum key_finding judge_source(const struct key_view *view,
 	if (view->source.as == SEEN_ABSENT) {
 		is_change = !state_row_is_yielded(row);
 	}
+	/* Another route may have overridden a row whose index was ignored. */
+	if (row->kind == STATE_ROW_OVERRIDDEN) {
+		is_change = false;
+	}
 	if (!is_change || view->is_apart || stores_agree(view)) {
 		return FINDING_UPKEEP;
 	}

@@ -141,6 +141,25 @@ an_expired_copy_is_no_conflict_after_a_reorder(void **state KV_UNUSED)
 	AWAIT(has(west, "/app/k", "plain"));
 }
 
+/* A route ignores its source's changes while a client has the key. */
+static void an_overridden_row_shows_no_missed_change(void **state KV_UNUSED)
+{
+	put(east, "/cfg/k", "1");
+	begin_mirror("routes:\n" SHARER("app", "")
+			 SHARER("cfg", ", conflict: target-wins"));
+	run(host_a, "wait cfg", 0, "");
+	put(west, "/app/k", "client");
+	put(east, "/cfg/k", "2");
+	run(host_a, "wait cfg", 0, "");
+	put(east, "/cfg/k", "3");
+	run(host_a, "wait cfg", 0, "");
+	put(east, "/app/k", "first");
+	AWAIT(has(west, "/app/k", "first"));
+
+	pass_time(120 * SECONDS);
+	run(host_a, "status cfg --json", 0, "\"repaired\":null");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -149,6 +168,7 @@ int main(int argc, char **argv)
 	    STORY(a_repeated_delete_saves_an_equal_value),
 	    STORY(an_intent_that_is_over_claims_no_value),
 	    STORY(an_expired_copy_is_no_conflict_after_a_reorder),
+	    STORY(an_overridden_row_shows_no_missed_change),
 	};
 
 	story_take_arguments(argc, argv);
