@@ -100,11 +100,13 @@ static bool is_leased_copy(const struct state_stake *s)
 	return s->is_leased && (s->kind == STAKE_OWNS || s->kind == STAKE_PUTS);
 }
 
-bool ownership_may_have_expired(struct state_stakes stakes)
+bool ownership_explains_absence(struct state_stakes stakes)
 {
 	for (size_t i = 0; i < stakes.n; i++) {
-		if (stakes.at[i].rank == RANK_SELF &&
-		    is_leased_copy(&stakes.at[i])) {
+		const struct state_stake *s = &stakes.at[i];
+
+		if (s->rank == RANK_SELF &&
+		    (is_leased_copy(s) || s->kind == STAKE_DELETES)) {
 			return true;
 		}
 	}

@@ -19,8 +19,9 @@ bool ownership_is_outranked(struct state_stakes stakes);
 bool ownership_is_responsible(struct state_stakes stakes);
 /* Has another route handed the key to this one? */
 bool ownership_is_handed(struct state_stakes stakes);
-/* Does this route have a leased copy of the key, or an open put of one? */
-bool ownership_may_have_expired(struct state_stakes stakes);
+/* May this route be why the target lacks the key? It has an open delete, or a
+ * leased copy, which may have expired. */
+bool ownership_explains_absence(struct state_stakes stakes);
 /* Do routes wait for an owner that no longer exists? */
 bool ownership_is_abandoned(struct state_stakes stakes);
 

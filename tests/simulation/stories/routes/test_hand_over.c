@@ -160,6 +160,23 @@ static void an_overridden_row_shows_no_missed_change(void **state KV_UNUSED)
 	run(host_a, "status cfg --json", 0, "\"repaired\":null");
 }
 
+/* A comparison that continues after a kill spares edits of the target. */
+static void a_paused_routes_open_put_is_no_drift(void **state KV_UNUSED)
+{
+	put(east, "/cfg/k", "second");
+	begin_mirror("routes:\n" SHARER("app", "") SHARER("cfg", ""));
+	run(host_a, "wait cfg", 0, "");
+	lose_write_and_pause("app", "first", FATE_DONE);
+	refuse(west, FAKE_READS, "/app/k", KV_NOT_REACHABLE);
+	reload(host_a, "routes:\n" SHARER("cfg", "") SHARER("app", ""));
+	pass_time(SECONDS);
+	kill_agent(host_a);
+	repair(west);
+	start_agent(host_a);
+	pass_time(30 * SECONDS);
+	assert_true(has(west, "/app/k", "second"));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -169,6 +186,7 @@ int main(int argc, char **argv)
 	    STORY(an_intent_that_is_over_claims_no_value),
 	    STORY(an_expired_copy_is_no_conflict_after_a_reorder),
 	    STORY(an_overridden_row_shows_no_missed_change),
+	    STORY(a_paused_routes_open_put_is_no_drift),
 	};
 
 	story_take_arguments(argc, argv);
