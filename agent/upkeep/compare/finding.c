@@ -166,9 +166,13 @@ static bool lacks_source(const struct conf_route *conf,
 	if (seen.as == SEEN_ABSENT) {
 		return lacks_delete(conf, state, seen.index);
 	}
+	/* A restore can undo the delete that a tombstone is for. */
+	if (row->kind == STATE_ROW_NONE || row->kind == STATE_ROW_GONE) {
+		return true;
+	}
 	/* A stale row may have the index of a change that the target lacks. */
-	return seen.as == SEEN_HIDDEN || row->kind == STATE_ROW_NONE ||
-	       state_row_is_stale(row) || seen.index > row->source_index;
+	return seen.as == SEEN_HIDDEN || state_row_is_stale(row) ||
+	       seen.index > row->source_index;
 }
 
 static bool stores_agree(const struct key_view *view)
@@ -190,7 +194,8 @@ static enum key_finding judge_source(const struct key_view *view,
 	if (view->source.as == SEEN_ABSENT) {
 		is_change = !state_row_is_yielded(row);
 	}
-	/* Another route may have overridden a row whose index was ignored. */
+	/* The row may have yielded to a client under target-wins, and so kept
+	 * an old index, before another route took the key. */
 	if (row->kind == STATE_ROW_OVERRIDDEN) {
 		is_change = false;
 	}

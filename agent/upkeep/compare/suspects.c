@@ -136,6 +136,9 @@ static void look_up_work(void *ctx)
 
 static bool has_moved(const struct state_row *a, const struct state_row *b)
 {
+	if (a->kind == STATE_ROW_GONE && b->kind == STATE_ROW_NONE) {
+		return false; /* the checkpoint has passed a tombstone */
+	}
 	return a->kind != b->kind || a->source_index != b->source_index ||
 	       a->version_a != b->version_a || a->version_b != b->version_b;
 }

@@ -259,11 +259,35 @@ static void a_renewed_lease_keeps_no_deleted_lock(void **state KV_UNUSED)
 	assert_true(has(west, "/app/token-a", "L^"));
 }
 
+/* The journal's checkpoint is from before the delete, and its tombstone has an
+ * index that the restored source soon passes again. */
+static void a_tombstone_hides_no_restored_key(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_mirror(HA APP);
+	pass_time(MINUTE);
+	backup = east->index;
+	erase(east, "/app/a");
+	AWAIT(has(west, "/app/a", NULL));
+	kill_agent(host_a);
+	lose_state(host_a);
+	fake_restore(east, backup, false);
+	put(east, "/other/1", "1");
+	put(east, "/other/2", "1");
+
+	start_agent(host_a);
+	pass_time(20 * SECONDS);
+	run(host_a, "wait app", 0, "");
+	assert_true(has(west, "/app/a", "1"));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
 	    STORY(a_loss_among_1000_keys_lasts_two_minutes),
 	    STORY(repairs_that_recur_are_counted),
+	    STORY(a_tombstone_hides_no_restored_key),
 	    STORY(wait_includes_the_round_after_a_gap),
 	    STORY(a_paused_route_repairs_nothing),
 	    STORY(a_restored_etcd_overtakes_the_position),
