@@ -81,7 +81,8 @@ struct key_lease fake_lease_of(const struct fake_world *w,
 	if (l != NULL) {
 		return (struct key_lease){.id = l->id};
 	}
-	return (struct key_lease){id, id == FAKE_LONG_LEASE ? 3600 : 0};
+	return (struct key_lease){w->leases_after + id,
+				  id == FAKE_LONG_LEASE ? 3600 : 0};
 }
 
 void fake_lease_renew(struct fake_lease *l)

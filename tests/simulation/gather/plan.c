@@ -13,6 +13,8 @@ static void draw_world(struct gather *g, const struct seeds_run *run, size_t i)
 
 	fake_world_init(w, names[i], &g->sched, run->region);
 	sim_rand_init(&w->rand, run->number, 10 + i);
+	/* Real servers do not give out the same IDs of leases. */
+	w->leases_after = is_source ? 1000000 * (uint64_t)(i + 1) : 0;
 	w->counts = &g->fake_counts;
 	w->trace = trace_is_on() ? trace_world : NULL;
 	w->applied = check_applied;
