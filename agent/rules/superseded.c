@@ -213,7 +213,7 @@ bool superseded(struct superseded_route route, const struct reconcile_in *in,
 }
 
 /* Can the stale row be that of a held delete? Not if the source has had the key
- * all along. */
+ * since the row's index, and has changed it. */
 static bool may_be_held(struct superseded_route route,
 			const struct reconcile_in *in)
 {

@@ -24,7 +24,8 @@ struct restore_job {
 };
 
 struct restore {
-	/* It is a file of saved znodes, in which no ACL means the open one. */
+	/* The source is a file of saved znodes, where no ACL means the open
+	 * one. */
 	bool has_saved_acls;
 	struct upkeep *u;
 	const struct seed *seed;

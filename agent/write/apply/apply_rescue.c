@@ -123,7 +123,7 @@ static struct saved_pair pair_of(const struct batch_item *it)
 	if (it->last_put != NULL) {
 		pair.value = it->last_put->value;
 		pair.attrs = it->last_put->attrs;
-		pair.is_deleted = true;
+		pair.is_deleted = pair.is_from_source = true;
 		return pair;
 	}
 	pair.value = it->replaced;

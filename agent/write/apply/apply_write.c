@@ -208,6 +208,16 @@ static bool may_hide_copy(const struct batch_item *it)
 	       it->read_index == 0;
 }
 
+/* Was the put taken for that of an old key only because the watch does not say
+ * when the key was created? */
+static bool may_be_new_key(const struct route_env *env,
+			   const struct batch_item *it,
+			   const struct store_op *op)
+{
+	return op->comes_back && env->pos.cp.acls.copied_until != 0 &&
+	       it->guard == STORE_GUARD_ABSENT && it->read_index == 0;
+}
+
 /* Handles the result of one operation. Returns whether its guard failed. */
 static bool op_result(struct apply *a, struct batch_item *it,
 		      const struct store_op *op)
@@ -243,6 +253,11 @@ static bool op_result(struct apply *a, struct batch_item *it,
 			apply_read_instead(
 			    a, it,
 			    "the target denies the put, and may hide the copy");
+		} else if (is_denied_key(a, op->status) &&
+			   may_be_new_key(a->env, it, op)) {
+			apply_read_instead(
+			    a, it,
+			    "the target denies the put, unless the key is new");
 		} else if (is_denied_key(a, op->status)) {
 			op_refused(a, it, op->status);
 		}

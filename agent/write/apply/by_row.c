@@ -573,7 +573,7 @@ static void note_age(const struct route_env *env, struct batch_item *it)
 }
 
 /* Not every watch tells when a key was created. An old key without a copy is in
- * quarantine, whose retry reads the source. */
+ * quarantine. If the target refuses the put, the source is read. */
 static bool is_new_key(const struct route_env *env, const struct batch_item *it)
 {
 	if (it->created == 0) {

@@ -29,7 +29,8 @@ struct saved_pair {
 	/* For the log of deleted values. */
 	struct slice source_key;
 	bool is_deleted;
-	size_t order; /* private */
+	bool is_from_source; /* so are its attrs */
+	size_t order;	     /* private */
 };
 
 /* Zero it, and set the members marked [in]. */

@@ -163,6 +163,9 @@ void to_log_append(struct route_env *env, struct deleted_log *log,
 	struct append_job *j =
 	    kv_calloc(1, sizeof *j + q->n * sizeof *j->values);
 	enum store_kept kept = saving_kept_of(env->target);
+	/* Without its ACL, a value must not pass for that of an open znode. */
+	enum store_kept kept_by_source =
+	    saving_kept_of(env->source) == kept ? kept : STORE_KEPT_NONE;
 	struct state_logged before = env->pos.cp.replaced.logged;
 
 	for (size_t i = 0; i < q->n; i++) {
@@ -172,7 +175,7 @@ void to_log_append(struct route_env *env, struct deleted_log *log,
 		    .key = p->source_key.n > 0 ? p->source_key : p->key,
 		    .value = p->value,
 		    .attrs = p->attrs,
-		    .kept = kept,
+		    .kept = p->is_from_source ? kept_by_source : kept,
 		    .leased = p->leased,
 		    .lease = p->lease,
 		    .is_deleted = p->is_deleted};

@@ -98,5 +98,9 @@ kv_app ctl reconcile app-back
 await 60 status_of_route app-back '.quarantine == 1'
 refuse "the znode" 1 "$KVMIRROR" store get "$(zk /app)" /secret
 check "a new key" ectl e put /app/new 1
-await 60 "$KVMIRROR" store get "$(zk /app)" /new
+new_key_is_decided() {
+	status_of_route app-back '.quarantine > 1' || "$KVMIRROR" store get "$(zk /app)" /new
+}
+await 60 new_key_is_decided
+check "only the old key is refused" status_of_route app-back '.quarantine == 1'
 echo PASS
