@@ -246,6 +246,10 @@ static bool is_probably_outdated(struct superseded_route route,
 	    (row->kind == STATE_ROW_OWNED || is_kept(route, row))) {
 		return true;
 	}
+	/* A scan in doubt has taken the index from the row of a missing key. */
+	if (reconcile_doubts_source(in) && row->source_index == 0) {
+		return route.holds_nothing && !may_be_other_routes(route, in);
+	}
 	return row->kind == STATE_ROW_STALE && !may_be_held(route, in) &&
 	       is_of_this_history(route, row->source_index) &&
 	       !may_be_other_routes(route, in);

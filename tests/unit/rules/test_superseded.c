@@ -202,6 +202,10 @@ static void a_save_is_routine_without_a_finding(void **state KV_UNUSED)
 	k.out.conflict = false;
 	k.row.kind = STATE_ROW_STALE; /* its delete was held */
 	assert_int_equal(need_of(&k, true), SAVE_REQUIRED);
+	k.row.source_index = 0;
+	assert_int_equal(need_of(&k, true), SAVE_REQUIRED);
+	k.route.holds_nothing = true; /* only the scan has made it stale */
+	assert_int_equal(need_of(&k, true), SAVE_ROUTINE);
 }
 
 static void set_up_put(struct key *k, uint64_t created)
