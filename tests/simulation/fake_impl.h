@@ -38,6 +38,7 @@ struct fake_req {
 	struct store_req *req;
 	enum fake_stage stage;
 	uint64_t sent_ms;
+	uint64_t lease;	     /* that the store had then, or 0 */
 	uint64_t sent_index; /* of the world */
 	bool has_waited;     /* for fake_world.silence_ms */
 	bool at_server;	     /* a write that was done or refused there */

@@ -371,7 +371,7 @@ static struct ties ties_of(const struct store_write *req)
 	return (struct ties){.client = fs->client,
 			     .sent_ms = fr->sent_ms,
 			     .prefix = fs->prefix,
-			     .lease = st->lease == NULL ? 0 : st->lease->lease,
+			     .lease = fr->lease,
 			     .record = st->fence == NULL ? req->record
 							 : st->fence->record,
 			     .token = req->lock.token,

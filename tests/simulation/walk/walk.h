@@ -317,6 +317,7 @@ struct walk {
 	struct sim_event next_write;
 	unsigned writes_left;
 
+	uint64_t kept_copies_ms;  /* when `delete: never` was last replaced */
 	uint64_t trouble_ms;	  /* the last fault, start or switch */
 	bool has_switched;	  /* or has tried to */
 	uint32_t identity_era[2]; /* in which each store got its identity */
@@ -651,6 +652,7 @@ struct comparison {
 	/* The route says that it is fine, and has had time for a round. */
 	bool has_compared;
 	bool allows_held; /* the route holds deletes, and says so */
+	bool allows_kept; /* it had `delete: never` when the command began */
 };
 
 struct verdict {

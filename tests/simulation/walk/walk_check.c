@@ -236,8 +236,10 @@ static enum excuse excuse_command(const struct command *c,
 void check_cutover(struct walk *w, const struct command *c,
 		   const struct walk_tree *t)
 {
-	struct verdict v =
-	    tree_compare(w, t, (struct comparison){.is_full = true});
+	struct comparison how = {.is_full = true,
+				 .allows_kept = w->kept_copies_ms >
+						c->process->started_ms};
+	struct verdict v = tree_compare(w, t, how);
 
 	if (!walk_accepts(w, &v) && !walk_excuses(w, excuse_command(c, t))) {
 		walk_fail(w, 3,

@@ -48,7 +48,7 @@ static enum excuse excuse_extra(const struct walk *w, const struct tree_key *k,
 	if (k->is_delete_due) {
 		return EXCUSE_NONE;
 	}
-	if (has_setting(w, "delete: never")) {
+	if (how.allows_kept || has_setting(w, "delete: never")) {
 		return EXCUSE_DELETE_NEVER;
 	}
 	if (how.allows_held) {

@@ -480,6 +480,9 @@ static void rename_route(struct walk_node *n)
 static void change_settings(struct walk_node *n)
 {
 	n->w->counts->settings_changed++;
+	if (strstr(n->setup.settings, "delete: never") != NULL) {
+		n->w->kept_copies_ms = walk_now(n->w);
+	}
 	n->setup.settings = plan_draw_settings(n->w);
 	node_reload(n);
 }
