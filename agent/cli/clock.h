@@ -5,6 +5,8 @@
 #include <stdint.h>
 #include <time.h>
 
+#include "store/base/base.h"
+
 static inline uint64_t cli_now_ms(void)
 {
 	struct timespec t;
@@ -28,6 +30,13 @@ static inline void cli_sleep_ms(uint64_t ms)
 			     .tv_nsec = (long)(ms % 1000) * 1000000};
 
 	(void)nanosleep(&t, NULL);
+}
+
+/* How long to sleep before asking the agent again. A command that has waited
+ * since `began_ms` is at most a tenth late. */
+static inline uint64_t cli_poll_pause_ms(uint64_t began_ms)
+{
+	return KV_MIN(10 + (cli_now_ms() - began_ms) / 10, (uint64_t)1000);
 }
 
 #endif /* KV_CLI_CLOCK_H */

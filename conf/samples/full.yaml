@@ -91,7 +91,8 @@ routes:
       # The longest time between two rounds, after which a round also reads all
       # values. Default: 50s to a day, depending on the size of the tree.
       every: 24h
-      # Keys per second in regular and requested rounds.
+      # Keys per second in regular and requested rounds. Default: 2000 in regular
+      # ones, and no limit in requested ones.
       rate: 2000
       # Whether to save and overwrite a newer value at the target, too. With
       # `no`, the key is listed, and you decide.

@@ -14,9 +14,6 @@
 #include "store/base/text/duration.h"
 #include "store/base/text/shell_word.h"
 
-#define PAUSE_MIN_MS 20
-#define PAUSE_MAX_MS 1000
-
 enum step { AWAIT_EARLIER, AWAIT_RESULT, FINISHED };
 
 struct verify_wait {
@@ -254,8 +251,7 @@ static int await_result(struct verify_wait *w)
 		return w->err.status;
 	}
 	w->progress_ms = w->polled_ms = cli_now_ms();
-	for (uint64_t pause = PAUSE_MIN_MS;;
-	     pause = KV_MIN(2 * pause, PAUSE_MAX_MS)) {
+	for (uint64_t began_ms = cli_now_ms();;) {
 		int status = poll_route(w);
 
 		if (w->step == FINISHED ||
@@ -265,7 +261,7 @@ static int await_result(struct verify_wait *w)
 		if (cli_now_ms() - w->progress_ms >= w->args->timeout_ms) {
 			return fail_stalled(w);
 		}
-		cli_sleep_ms(pause);
+		cli_sleep_ms(cli_poll_pause_ms(began_ms));
 	}
 }
 

@@ -23,9 +23,6 @@
 #include "agent/rules/advice/ways_out.h"
 #include "store/base/text/duration.h"
 
-/* The pause between two questions grows to this. */
-#define PAUSE_MAX_MS 1000
-#define PAUSE_MIN_MS 50
 #define ANSWER_MIN_MS 5000
 
 struct wait {
@@ -180,7 +177,6 @@ static void say_why(struct wait *w)
 
 static int wait_for_route(struct wait *w)
 {
-	uint64_t pause = PAUSE_MIN_MS;
 	bool again = true;
 
 	while (ask(w, &again) != KV_OK) {
@@ -192,8 +188,8 @@ static int wait_for_route(struct wait *w)
 		if (now - w->start_ms >= WAITING_SILENT_MS) {
 			say_why(w);
 		}
-		cli_sleep_ms(KV_MIN(pause, w->end_ms - now));
-		pause = KV_MIN(2 * pause, PAUSE_MAX_MS);
+		cli_sleep_ms(
+		    KV_MIN(cli_poll_pause_ms(w->start_ms), w->end_ms - now));
 	}
 	return KV_OK;
 }

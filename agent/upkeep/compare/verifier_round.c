@@ -180,6 +180,16 @@ static void maybe_save_part(struct verifier *v)
 	set_listed_to(v, v->round.upto);
 }
 
+/* Somebody waits for a requested round, so only a `rate` that is set slows it.
+ */
+static bool is_paced(const struct verifier *v)
+{
+	if (is_requested(v)) {
+		return v->u->env->conf->verify_rate != 0;
+	}
+	return !v->done.is_fast;
+}
+
 static void take_part(struct verifier *v)
 {
 	struct round *round = &v->round;
@@ -198,7 +208,7 @@ static void take_part(struct verifier *v)
 		upkeep_want(v->u)->status_changed = true;
 	}
 	v->next_ms = v->part_ms;
-	if (!v->done.is_fast) {
+	if (is_paced(v)) {
 		v->next_ms +=
 		    round->part_keys * 1000 / schedule_rate(&v->schedule);
 	}

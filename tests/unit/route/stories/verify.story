@@ -94,3 +94,7 @@ mirror /k000..019; let backup = target.index
 source delete /k007; source put /new0..9 1; settle
 target put /k007 other; compare; expect foreign = 1
 target restore $backup; until held_keys = 1; expect foreign = 0
+
+== a requested round runs at full speed, unless a rate is set
+mirror /k0000..3999; let asked = now; compare; expect now < $asked+1s
+set verify_rate 1000; reload; let asked = now; compare; expect now >= $asked+3s
