@@ -6,7 +6,12 @@
 #include <unistd.h>
 
 #include "agent/cli/errors.h"
+#include "store/base/text/base64.h"
 #include "store/base/text/utf8.h"
+
+/* So much is encoded at a time. It is a multiple of 3, so it gets no padding.
+ */
+#define PIECE_BYTES ((size_t)48 * 1024)
 
 void out_init(struct out *o)
 {
@@ -139,7 +144,8 @@ int out_finish(struct out *o, int code)
 			    strerror(o->error));
 }
 
-void out_json(struct out *o, json_t *object)
+/* The object as a line for kv_free(), or NULL after an error. Frees it. */
+static char *line_of(struct out *o, json_t *object)
 {
 	char *line = NULL;
 
@@ -153,11 +159,52 @@ void out_json(struct out *o, json_t *object)
 		}
 		if (line == NULL) {
 			o->error = EILSEQ; /* json_pack has refused a text */
-		} else {
-			out_bytes(o, slice_str(line));
-			out_bytes(o, slice_str("\n"));
 		}
 	}
-	kv_free(line);
 	json_decref(object);
+	return line;
+}
+
+void out_json(struct out *o, json_t *object)
+{
+	char *line = line_of(o, object);
+
+	if (line != NULL) {
+		out_bytes(o, slice_str(line));
+		out_bytes(o, slice_str("\n"));
+	}
+	kv_free(line);
+}
+
+static void out_base64(struct out *o, struct slice bytes)
+{
+	char text[BASE64_LENGTH(PIECE_BYTES)];
+
+	for (size_t at = 0; at < bytes.n; at += PIECE_BYTES) {
+		struct slice piece =
+		    slice_of(bytes.p + at, KV_MIN(bytes.n - at, PIECE_BYTES));
+
+		out_bytes(o, slice_of(text, base64_encode(
+						piece, BASE64_STANDARD, text)));
+	}
+}
+
+/* jansson checks a text character by character, which Base64 does not need. The
+ * mark cannot be part of another text, where its quotes would be escaped. */
+void out_json_value(struct out *o, json_t *object, struct slice value)
+{
+	static const char mark[] = "\"value\":\"";
+	char *line = line_of(o, object);
+	const char *rest = line == NULL ? NULL : strstr(line, mark);
+
+	if (line == NULL) {
+		return;
+	}
+	PRE(rest != NULL);
+	rest += strlen(mark);
+	out_bytes(o, slice_of(line, (size_t)(rest - line)));
+	out_base64(o, value);
+	out_bytes(o, slice_str(rest));
+	out_bytes(o, slice_str("\n"));
+	kv_free(line);
 }

@@ -46,5 +46,8 @@ int out_finish(struct out *o, int code) KV_MUSTCHECK;
 /* Prints the object on one line and frees it. After an error nothing is
  * printed, and out_finish reports it. */
 void out_json(struct out *o, json_t *object);
+/* The same for an object whose member "value" is an empty text. These bytes are
+ * printed there, in Base64. */
+void out_json_value(struct out *o, json_t *object, struct slice value);
 
 #endif /* KV_OUT_H */

@@ -19,7 +19,7 @@ static void print_pair(struct cli_call *c, const struct store_pair *p,
 		return;
 	}
 	if (c->args->json) {
-		out_json(&c->out, json_of_pair(p, value));
+		print_pair_json(&c->out, p, value);
 		return;
 	}
 	out_key(&c->out, p->key);

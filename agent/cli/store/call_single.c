@@ -32,7 +32,7 @@ static void print_single(struct cli_call *c)
 
 	if (c->row->kind == CALL_GET) {
 		if (c->args->json) {
-			out_json(&c->out, json_of_pair(&s->pair, true));
+			print_pair_json(&c->out, &s->pair, true);
 		} else {
 			print_value(&c->out, s->pair.value);
 		}

@@ -14,7 +14,16 @@ static void add_attrs(json_t *object, struct slice attrs)
 	}
 }
 
-json_t *json_of_pair(const struct store_pair *p, bool value)
+static void print_object(struct out *out, json_t *object, struct slice value)
+{
+	if (json_object_get(object, "value") != NULL) {
+		out_json_value(out, object, value);
+	} else {
+		out_json(out, object);
+	}
+}
+
+void print_pair_json(struct out *out, const struct store_pair *p, bool value)
 {
 	json_t *object = json_object();
 
@@ -22,7 +31,7 @@ json_t *json_of_pair(const struct store_pair *p, bool value)
 	if (p->unreadable) {
 		json_add_bool(object, "unreadable", true);
 	} else if (value) {
-		json_add_base64(object, "value", p->value);
+		json_add_text(object, "value", "");
 		add_attrs(object, p->attrs);
 	}
 	json_add_uint(object, "index", p->index);
@@ -30,7 +39,7 @@ json_t *json_of_pair(const struct store_pair *p, bool value)
 	if (p->version.b != 0) {
 		json_add_uint(object, "version_b", p->version.b);
 	}
-	return object;
+	print_object(out, object, p->value);
 }
 
 static void print_change_json(struct out *out, const struct store_change *ch)
@@ -42,13 +51,13 @@ static void print_change_json(struct out *out, const struct store_change *ch)
 	if (ch->unreadable) {
 		json_add_bool(object, "unreadable", true);
 	} else if (ch->action != STORE_DELETE) {
-		json_add_base64(object, "value", ch->value);
+		json_add_text(object, "value", "");
 		add_attrs(object, ch->attrs);
 	}
 	json_add_uint(object, "index", ch->index);
 	json_add_uint(object, "version", ch->version.a);
 	json_add_bool(object, "inferred", ch->inferred);
-	out_json(out, object);
+	print_object(out, object, ch->value);
 }
 
 void print_watch_change(struct out *out, bool json,

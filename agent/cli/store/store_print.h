@@ -6,7 +6,7 @@
 #include "store/store.h"
 
 /* A new object. `value`: it includes the value and the attributes. */
-json_t *json_of_pair(const struct store_pair *p, bool value);
+void print_pair_json(struct out *out, const struct store_pair *p, bool value);
 /* Prints the index that a watch starts at. */
 void print_watch_start(struct out *out, bool json, const struct store_batch *b);
 void print_watch_change(struct out *out, bool json,

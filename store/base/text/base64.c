@@ -7,25 +7,31 @@
 static const char *const digits[] = {[BASE64_STANDARD] = COMMON "+/",
 				     [BASE64_URL] = COMMON "-_"};
 
+static void encode_group(const uint8_t from[3], const char *digit, char to[4])
+{
+	uint32_t x = (uint32_t)from[0] << 16 | (uint32_t)from[1] << 8 | from[2];
+	const char group[] = {digit[x >> 18], digit[x >> 12 & 63],
+			      digit[x >> 6 & 63], digit[x & 63]};
+
+	memcpy(to, group, sizeof group);
+}
+
 size_t base64_encode(struct slice bytes, enum base64_form form, char *to)
 {
 	const char *digit = digits[form];
-	size_t n = 0, pad = (3 - bytes.n % 3) % 3;
+	size_t n = 0, left = bytes.n % 3, whole = bytes.n - left;
+	uint8_t last[3] = {};
 
-	for (size_t i = 0; i < bytes.n; i += 3) {
-		uint32_t x = (uint32_t)bytes.p[i] << 16;
-
-		x |= i + 1 < bytes.n ? (uint32_t)bytes.p[i + 1] << 8 : 0;
-		x |= i + 2 < bytes.n ? (uint32_t)bytes.p[i + 2] : 0;
-		to[n++] = digit[x >> 18];
-		to[n++] = digit[x >> 12 & 63];
-		to[n++] = digit[x >> 6 & 63];
-		to[n++] = digit[x & 63];
+	for (size_t i = 0; i < whole; i += 3, n += 4) {
+		encode_group(bytes.p + i, digit, to + n);
 	}
-	for (size_t i = n - pad; i < n; i++) {
-		to[i] = '=';
+	if (left == 0) {
+		return n;
 	}
-	return form == BASE64_URL ? n - pad : n;
+	memcpy(last, bytes.p + whole, left);
+	encode_group(last, digit, to + n);
+	memset(to + n + 1 + left, '=', 3 - left);
+	return form == BASE64_URL ? n + 1 + left : n + 4;
 }
 
 int base64_decode(struct slice text, enum base64_form form, struct arena *a,
