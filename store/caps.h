@@ -98,6 +98,9 @@ struct store_caps {
 	/* The server keeps its last writes in memory by count, whatever their
 	 * size, so many large ones would exhaust it. */
 	bool retains_writes;
+	/* It can bear somewhat larger ones, if each has a long round trip to
+	 * itself. */
+	bool bears_lone_writes;
 	/* The server spends less on one loose write into a gap
 	 * (store_write.in_gap) than on the same keys in several ordinary
 	 * writes. */

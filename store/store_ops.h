@@ -369,6 +369,7 @@ struct store_ops {
 	int (*revalidate)(struct store *st, struct store_revalidate *req);
 	/* space.h */
 	int (*space)(struct store *st, struct store_space *req);
+	uint64_t most_in_subtree; /* subtree.h */
 	/* unreadable.h */
 	const char *(*why_unreadable)(const struct store *st, struct slice key);
 	const char *(*why_hiding)(const struct store *st);

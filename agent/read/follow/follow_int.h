@@ -49,6 +49,9 @@ void follow_return_permit(struct follow *f);
 void follow_note_trip(struct follow *f, uint64_t took_ms, bool alone);
 /* May this route have several writes under way? */
 bool follow_has_window(const struct follow *f);
+/* Must the open batch wait for a long round trip, because it has a key of the
+ * batch before it? */
+bool follow_open_goes_alone(const struct follow *f);
 /* May `b`, the next batch or NULL, start while earlier batches are still being
  * written? If it is only too early, follow_step() is called in time. */
 bool follow_may_go_beside(struct follow *f, const struct batch *b);

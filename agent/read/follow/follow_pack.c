@@ -47,7 +47,12 @@ bool follow_may_pack(const struct follow *f, const struct store_change *changes,
 	}
 	arena_free(&arena);
 	/* Changes that replace all of the batch are packed with nothing. */
-	return n_passed == 0 || n_passed == size.n || batch_may_pack(env, size);
+	if (n_passed == 0 || n_passed == size.n || batch_may_pack(env, size)) {
+		return true;
+	}
+	/* With one write for each round trip, its size limits the route's rate.
+	 */
+	return batch_may_pack_alone(env, size) && follow_open_goes_alone(f);
 }
 
 /* After a gap, ZooKeeper's watch reports all that it finds as one transaction,

@@ -78,6 +78,19 @@ static bool shares_key(const struct batch *b, const struct batch *other)
 	return false;
 }
 
+bool follow_open_goes_alone(const struct follow *f)
+{
+	const struct batch *before = NULL;
+
+	if (!list_empty(&f->sealed)) {
+		before = kv_container_of(f->sealed.prev, struct batch, link);
+	} else if (f->n_busy > 0) {
+		before = f->lane[f->n_busy - 1]->batch;
+	}
+	return f->trip_ms > ENV_FAR_MS && before != NULL &&
+	       shares_key(f->open, before);
+}
+
 /* Is there room for the batch beside those in the lanes, and is none of its
  * keys among theirs? */
 static bool fits_beside(const struct follow *f, const struct batch *b)

@@ -314,6 +314,13 @@ bool batch_may_pack(const struct route_env *env, struct batch_size size)
 	return store_may_pack(env->target, size.n, size.bytes + note);
 }
 
+bool batch_may_pack_alone(const struct route_env *env, struct batch_size size)
+{
+	size_t note = note_bytes(env, size.n, size.key_bytes);
+
+	return store_may_pack_alone(env->target, size.n, size.bytes + note);
+}
+
 bool batch_may_add(const struct batch *b, const struct route_env *env,
 		   struct slice key, struct content content)
 {

@@ -1,0 +1,38 @@
+#!/usr/bin/env bash
+# test_hot_key.sh: while one key keeps the writes to a distant etcd from
+# overlapping, each has up to 512 KiB, and whole transactions.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need_etcd
+need jq
+etcd_start near
+etcd_start far
+read -r port _ <<<"${ETCD_PORTS[far]}"
+line_start line "$port" 50
+at_agent() { check "$*" "$KVMIRROR_RELEASE" "$@" --state "$T/state"; }
+
+# add_jobs N: a transaction with five jobs of 10,000 bytes, and the counter.
+add_jobs() {
+	check "a transaction" ectl near txn < <(
+		echo
+		for job in 1 2 3 4 5; do printf 'put /app/job/%s-%s %010000d\n' "$1" "$job" 0; done
+		printf 'put /app/counter %s\n\n\n' "$1"
+	)
+}
+
+add_jobs 0
+agent_start agent sync "$(etcd_uri near /app)" "etcd://127.0.0.1:${LINE_PORT[line]}/app" \
+	--follow --state "$T/state"
+at_agent wait
+add_jobs 1 # the route learns the round trip from this write
+at_agent wait
+at_agent ctl pause
+for n in {2..41}; do add_jobs "$n"; done
+at_agent ctl resume
+at_agent wait
+
+ectl far get --prefix /app/job/ --keys-only -w json |
+	jq '[.kvs | group_by(.mod_revision)[] | length]' >"$T/writes"
+equal "the jobs" 210 "$(jq add "$T/writes")"
+equal "the largest write" 50 "$(jq max "$T/writes")"
+equal "parts of a transaction" 0 "$(jq 'map(. % 5) | add' "$T/writes")"
+echo PASS
