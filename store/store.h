@@ -236,7 +236,7 @@ int store_exists(struct store *st, struct store_single *req) KV_MUSTCHECK;
 /* Creates or overwrites a key. Missing parents are created. */
 int store_put(struct store *st, struct store_single *req) KV_MUSTCHECK;
 /* Deletes a key, or with `recursive` the key and everything below it.
- * KV_KEY_NOT_FOUND: there was nothing to delete. A recursive delete is made of
+ * KV_KEY_NOT_FOUND: there was nothing to delete. A recursive delete may take
  * several writes: keys that are written meanwhile may survive or be deleted. */
 int store_delete(struct store *st, struct store_single *req) KV_MUSTCHECK;
 /* Writes a key if it has not changed since `previous` was read.

@@ -155,8 +155,9 @@ struct store_write {
 	struct kv_err err;	    /* out */
 	struct store_origin origin; /* out, if a server answered */
 	struct slice record;	    /* private: the key that stores the lock */
-	struct store_write_turn turn; /* private */
-	struct store_write_lock lock; /* private */
+	struct store_write_turn turn;  /* private */
+	struct store_write_lock lock;  /* private */
+	struct store_subtree *subtree; /* private */
 };
 int store_write(struct store *st, struct store_write *req) KV_MUSTCHECK;
 

@@ -8,18 +8,30 @@
  * deleted before its parent. The deletes have no guard: a key that does not
  * exist any more is no error, and a key that was written meanwhile is deleted
  * too.
+ *
+ * If the server can delete a whole directory (subtree.h), the first page only
+ * counts the keys. Of more than the server should delete at once, the first
+ * ones are deleted page by page. If the server refuses, as it does unless the
+ * user may write all names there, the keys are deleted by name.
  */
 #include "store/calls/store_impl.h"
 
 #include "store/base/text/shown.h"
 #include "store/internal/packing.h"
 #include "store/internal/paging.h"
+#include "store/internal/subtree.h"
+
+/* So many keys fit into one write anyway. */
+#define FEW_KEYS 16
 
 struct purge {
 	struct store_page *page;
 	size_t left; /* the first `left` keys of the page are not deleted yet */
 	struct store_op *ops;
 	size_t cap;
+	bool uses_subtree;
+	uint64_t unlisted; /* keys after the page; UINT64_MAX: not known */
+	struct store_subtree subtree;
 	bool self; /* the key itself is not deleted yet */
 };
 
@@ -57,6 +69,15 @@ static void continue_delete(struct store_single *req)
 	}
 }
 
+static void count_unlisted(struct purge *p, const struct store_page *next)
+{
+	if (p->page == NULL) {
+		p->unlisted = next->left > 0 ? next->left : UINT64_MAX;
+	} else if (p->unlisted != UINT64_MAX) {
+		p->unlisted -= KV_MIN(p->unlisted, (uint64_t)next->n);
+	}
+}
+
 static void scan_done(struct store_scan *scan)
 {
 	struct store_single *req = scan->data;
@@ -64,6 +85,7 @@ static void scan_done(struct store_scan *scan)
 
 	req->err = scan->err;
 	if (scan->page != NULL) {
+		count_unlisted(p, scan->page);
 		/* The scan has ended, so scan->after, which points into the old
 		 * page, is not needed any more. */
 		store_page_free(p->page);
@@ -90,6 +112,26 @@ static void write_done(struct store_write *write)
 	continue_delete(req);
 }
 
+static void subtree_done(struct store_write *write)
+{
+	struct store_single *req = write->data;
+	struct purge *p = req->req.impl;
+	int status = write->err.status;
+
+	if (status == KV_OK) {
+		req->deleted += p->subtree.keys;
+		req->origin = write->origin;
+		p->left = 0;
+		p->page->more = p->subtree.last.n > 0;
+	} else if (status == KV_UNKNOWN_OUTCOME ||
+		   kv_status_class(status) == KV_CLASS_RETRY) {
+		req->err = write->err;
+	} else {
+		p->uses_subtree = false;
+	}
+	continue_delete(req);
+}
+
 static int scan_page(struct store_single *req)
 {
 	struct purge *p = req->req.impl;
@@ -100,6 +142,10 @@ static int scan_page(struct store_single *req)
 	scan->dir = req->key;
 	scan->after = paging_after(p->page);
 	scan->names_only = true;
+	if (p->uses_subtree && p->page == NULL) {
+		scan->limit = FEW_KEYS;
+		scan->count = true;
+	}
 	scan->cb = scan_done;
 	scan->data = req;
 	rv = store_scan(req->req.store, scan);
@@ -177,6 +223,35 @@ static int delete_some(struct store_single *req)
 	return write_ops(req, n);
 }
 
+/* Deletes the page's keys, and all others unless they are too many. */
+static int delete_subtree(struct store_single *req)
+{
+	struct store *st = req->req.store;
+	struct purge *p = req->req.impl;
+	struct slice last = paging_after(p->page);
+
+	if (add_op(req, 0, last) != KV_OK) {
+		return req->err.status;
+	}
+	p->subtree = (struct store_subtree){.dir = check_strip_dir(req->key),
+					    .keys = p->page->n};
+	if (p->unlisted > st->ops->most_in_subtree) {
+		p->subtree.last = last;
+	} else {
+		p->subtree.keys += p->unlisted;
+	}
+	req->write = (struct store_write){.ops = p->ops,
+					  .n_ops = 1,
+					  .subtree = &p->subtree,
+					  .cb = subtree_done,
+					  .data = req};
+	if (store_write(st, &req->write) == KV_OK) {
+		return KV_OK;
+	}
+	p->uses_subtree = false;
+	return delete_some(req);
+}
+
 static int delete_self(struct store_single *req)
 {
 	struct purge *p = req->req.impl;
@@ -194,6 +269,9 @@ static int next_request(struct store_single *req)
 
 	if (p->page == NULL) {
 		return scan_page(req);
+	}
+	if (p->left > 0 && p->page->more && p->uses_subtree) {
+		return delete_subtree(req);
 	}
 	if (p->left > 0) {
 		return delete_some(req);
@@ -226,6 +304,7 @@ int purge_start(struct store *st, struct store_single *req)
 	}
 	/* A key that ends with '/' is among the names that the scan returns. */
 	p->self = req->key.p[req->key.n - 1] != '/';
+	p->uses_subtree = st->ops->most_in_subtree > 0 && st->fence == NULL;
 	req_begin(st, &req->req, STORE_REQ_SINGLE, NULL);
 	req->req.impl = p;
 	rv = next_request(req);

@@ -454,6 +454,7 @@ const struct store_ops store_consul_ops = {
     .revalidate = consul_revalidate,
     .why_unreadable = consul_why_unreadable,
     .why_hiding = consul_why_hiding,
+    .most_in_subtree = UINT64_MAX,
     .cancel = consul_cancel,
     .close = consul_close,
     .check_key = consul_check_key,

@@ -4,6 +4,7 @@
  *   plain put             set or cas
  *   delete                check-index, delete
  *   the same, if checked  delete or delete-cas; a check when the key is missing
+ *   delete of a subtree   delete-tree
  *   leased put, absent    cas 0, lock
  *   leased put, version   check-index, [unlock from another's], lock
  *   plain put of a leased key, or with `unbind`, version    check-index, unlock
@@ -181,7 +182,10 @@ static void add_delete(struct consul_writing *w, size_t i,
 	struct store_op *op = &w->req->ops[i];
 	struct txn_op t = delete_of(op, it);
 
-	if (w->checks_inside) {
+	if (w->req->subtree != NULL) {
+		t.verb = "delete-tree";
+		add_op(w, i, false, &t);
+	} else if (w->checks_inside) {
 		add_guard(w, i, it->key);
 		add_op(w, i, false,
 		       &(struct txn_op){.verb = "delete", .key = it->key});

@@ -21,6 +21,8 @@
  * the write's or a later one. */
 #include "store/consul/write/consul_write.h"
 
+#include "store/internal/subtree.h"
+
 static void free_write(struct consul_writing *w)
 {
 	http_cancel(&w->call);
@@ -505,7 +507,11 @@ static bool prepare_ops(struct consul_writing *w)
 	}
 	for (size_t i = 0; i < n; i++) {
 		w->items[i] = (struct consul_item){
-		    .key = consul_stored(w->c, &w->arena, req->ops[i].key)};
+		    .key =
+			req->subtree != NULL
+			    ? consul_stored_dir(w->c, &w->arena,
+						req->subtree->dir)
+			    : consul_stored(w->c, &w->arena, req->ops[i].key)};
 		if (w->items[i].key.p == NULL) {
 			return false;
 		}
@@ -566,7 +572,7 @@ int consul_write(struct store *st, struct store_write *req)
 	}
 	w->fetch.consul = c;
 	w->checks_inside = w->n_deletes > 0 && consul_can_check_inside(w);
-	if (w->n_deletes > 0 && !w->checks_inside) {
+	if (w->n_deletes > 0 && !w->checks_inside && req->subtree == NULL) {
 		w->fetch = (struct fetch){.consul = c,
 					  .items = w->deletes,
 					  .n = w->n_deletes,

@@ -1,6 +1,7 @@
 /* etcd_write_pack.c: builds the Put, DeleteRange or Txn request of a write.
  * etcd_write.c describes these requests, and sends them. */
 #include "store/etcd/write/etcd_txn.h"
+#include "store/internal/subtree.h"
 
 void etcd_fill_op(struct etcd_write *w, struct etcd_parts *p,
 		  const struct store_op *op, ProtobufCBinaryData key)
@@ -147,13 +148,36 @@ static uint8_t *pack_single(struct etcd_write *w, size_t *n)
 					: etcd_pack(&p.u.del.base, n);
 }
 
+static uint8_t *pack_subtree(struct etcd_write *w, size_t *n)
+{
+	Etcdserverpb__DeleteRangeRequest m =
+	    ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT;
+	const struct store_subtree *tree = w->req->subtree;
+	struct etcd_range range;
+
+	if (!etcd_keys_range(&w->e->keys, &w->arena, tree->dir,
+			     slice_of(NULL, 0), &range)) {
+		return NULL;
+	}
+	if (tree->last.n > 0) {
+		range.end = etcd_keys_store(&w->e->keys, &w->arena, tree->last);
+		range.end.n++; /* with its NUL, it is the next key */
+	}
+	m.key = etcd_bytes(range.start);
+	m.range_end = etcd_bytes(range.end);
+	return range.end.p == NULL ? NULL : etcd_pack(&m.base, n);
+}
+
 void etcd_write_pack(struct etcd_write *w)
 {
 	const struct store_write *req = w->req;
 	struct etcd_call *c = &w->call;
 
-	if (req->n_ops > 1 || req->ops[0].guard != STORE_GUARD_NONE ||
-	    req->lock.key.n > 0 || req->behind != NULL) {
+	if (req->subtree != NULL) {
+		c->path = "/etcdserverpb.KV/DeleteRange";
+		c->frame = pack_subtree(w, &c->frame_n);
+	} else if (req->n_ops > 1 || req->ops[0].guard != STORE_GUARD_NONE ||
+		   req->lock.key.n > 0 || req->behind != NULL) {
 		c->path = "/etcdserverpb.KV/Txn";
 		c->frame = etcd_loose_is_nested(req)
 			       ? etcd_loose_pack(w, &c->frame_n)
