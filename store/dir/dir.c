@@ -29,6 +29,7 @@ struct dir {
 	/* for the worker */
 	struct folder folder;
 	struct list_memory memory;
+	struct lookup_place place;
 	struct dir_events events;
 	struct busy busy;
 	struct ignored ignored;
@@ -116,6 +117,7 @@ static int dir_begin_reads(struct store *st, struct kv_err *err)
 	int rv = folder_enter(&d->folder, err);
 
 	busy_begin_job(&d->busy);
+	lookup_leave(&d->place);
 	expanded_begin(&d->memory.expanded);
 	if (rv == KV_OK) {
 		rv = busy_await_git(&d->busy, &d->folder, err);
@@ -131,7 +133,7 @@ static int dir_read(struct store *st, struct store_pair *pair, bool names_only,
 {
 	struct dir *d = st->impl;
 	struct arena scratch = {0};
-	int rv = lookup_key(st, &d->folder, &d->memory.expanded, pair,
+	int rv = lookup_key(st, &d->folder, &d->memory, &d->place, pair,
 			    names_only ? &scratch : a, err);
 
 	if (names_only) {
@@ -437,6 +439,7 @@ static void worker_closed(void *ctx)
 
 	relist_free(d->relist);
 	dir_notice_free(&d->notice);
+	lookup_leave(&d->place);
 	folder_leave(&d->folder);
 	list_memory_free(&d->memory);
 	excluded_free(&d->folder.excluded);

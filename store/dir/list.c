@@ -72,6 +72,24 @@ static void add_touched(struct listing *l)
 	slice_map_clear(touched);
 }
 
+/* Lists only a scan's directory. Files that clash have their first segment in
+ * common. What git ignores is only found out for the whole folder. */
+static void limit_to(struct listing *l, struct slice dir)
+{
+	const struct folder *f = l->walk.f;
+	struct arena arena = {};
+	struct slice key = store_stored_key(l->walk.st, &arena, dir);
+
+	if (key.p != NULL && key.n < PATH_MAX && f->ignored->f == NULL) {
+		if (f->shape.n_extensions > 0) {
+			key.n = 1 + name_segment_after(key, 0).n;
+		}
+		l->is_whole = false;
+		add_part(l, key);
+	}
+	arena_free(&arena);
+}
+
 static bool is_below_a_part(const struct listing *l, struct slice key)
 {
 	for (size_t n = 1; n < key.n; n++) {
@@ -151,7 +169,7 @@ static int walk_once(struct listing *l)
 		ignored_begin(w->f->ignored, false);
 		rv = walk_parts(l);
 		/* inotify reports only one of a file's names. */
-		l->is_whole = w->met_hard_link;
+		l->is_whole = w->met_hard_link && l->notice != NULL;
 	}
 	if (rv == KV_OK && l->is_whole) {
 		rv = walk_whole(l);
@@ -227,6 +245,9 @@ int list_folder(const struct store *st, struct folder *f,
 	int rv;
 
 	ERGO(notice == NULL, l.is_whole);
+	if (relist_scope(out).n > 0) {
+		limit_to(&l, relist_scope(out));
+	}
 	rv = walk_until_undisturbed(&l);
 	if (rv == KV_OK) {
 		rv = ignored_failure(f->ignored, err);

@@ -14,6 +14,8 @@
 struct lookup {
 	const struct folder *f;
 	struct expanded *expanded;
+	const struct walk_versions *versions;
+	struct lookup_place *place;
 	struct slice key; /* the stored one */
 	size_t prefix_n;
 	struct arena *arena;
@@ -78,8 +80,12 @@ static void note_unreadable(struct lookup *l)
 
 static void read_plain(struct lookup *l)
 {
+	uint64_t stamp = read_stamp(&l->e.sb);
 	struct slice content;
 
+	if (walk_has_read(l->versions, stamp)) {
+		l->e.complete_stamp = stamp;
+	}
 	if (entry_read(l->f, l->at, &l->e, l->arena, &content)) {
 		l->n_files++;
 		l->has_value = true;
@@ -217,6 +223,62 @@ static int try_segment(struct lookup *l)
 	return fd;
 }
 
+void lookup_leave(struct lookup_place *place)
+{
+	if (place->is_open) {
+		(void)close(place->fd);
+	}
+	place->is_open = false;
+}
+
+/* An expanded file above a folder may have any of the keys in it. */
+static bool has_expanded_files(const struct shape *shape)
+{
+	for (size_t i = 0; i < shape->n_extensions; i++) {
+		if (shape->extensions[i].expands) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool is_at_place(const struct lookup *l)
+{
+	return l->place->is_open && l->at == l->place->fd;
+}
+
+/* Keeps the folder of the last segment, unless anything above it matters. */
+static void keep_place(struct lookup *l)
+{
+	struct lookup_place *place = l->place;
+	size_t n = l->end - 1 - l->segment.n;
+
+	if (l->at == l->f->fd || is_at_place(l) || l->is_hidden ||
+	    n > sizeof place->key || has_expanded_files(&l->f->shape)) {
+		return;
+	}
+	lookup_leave(place);
+	place->is_open = true;
+	place->fd = l->at;
+	place->folder = l->folder;
+	place->depth = l->depth - 1;
+	place->key_n = n;
+	memcpy(place->key, l->key.p, n);
+}
+
+static void skip_to_place(struct lookup *l)
+{
+	const struct lookup_place *place = l->place;
+
+	if (place->is_open &&
+	    slice_below(l->key, slice_of(place->key, place->key_n))) {
+		l->at = place->fd;
+		l->end = place->key_n;
+		l->depth = place->depth;
+		l->folder = place->folder;
+	}
+}
+
 static void find(struct lookup *l)
 {
 	l->at = l->f->fd;
@@ -227,14 +289,18 @@ static void find(struct lookup *l)
 	l->e.kind = ENTRY_MISSING;
 	l->n_files = 0;
 	l->has_value = l->is_hidden = false;
+	skip_to_place(l);
 	while (l->at >= 0) {
 		int below;
 
 		l->segment = name_segment_after(l->key, l->end);
 		l->end += 1 + l->segment.n;
 		l->depth++;
+		if (is_last(l)) {
+			keep_place(l);
+		}
 		below = try_segment(l);
-		if (l->at != l->f->fd) {
+		if (l->at != l->f->fd && !is_at_place(l)) {
 			(void)close(l->at);
 		}
 		l->at = below;
@@ -247,11 +313,13 @@ static bool is_found(const struct lookup *l)
 }
 
 int lookup_key(const struct store *st, struct folder *f,
-	       struct expanded *expanded, struct store_pair *pair,
-	       struct arena *a, struct kv_err *err)
+	       struct list_memory *memory, struct lookup_place *place,
+	       struct store_pair *pair, struct arena *a, struct kv_err *err)
 {
 	struct lookup l = {.f = f,
-			   .expanded = expanded,
+			   .expanded = &memory->expanded,
+			   .versions = &memory->versions,
+			   .place = place,
 			   .key = store_stored_key(st, a, pair->key),
 			   .prefix_n = st->uri->prefix_n,
 			   .arena = a};
@@ -266,10 +334,11 @@ int lookup_key(const struct store *st, struct folder *f,
 		if (folder_enter(f, err) != KV_OK) {
 			return err->status;
 		}
-		expanded_begin(expanded);
+		expanded_begin(l.expanded);
 		ignored_begin(f->ignored, false);
 	}
 	if (!is_found(&l)) {
+		lookup_leave(place);
 		find(&l);
 	}
 	if (is_found(&l)) {

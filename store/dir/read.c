@@ -109,6 +109,7 @@ void entry_look(const struct folder *f, int at, const char *name,
 
 	e->is_link = false;
 	e->sb.st_mode = 0;
+	e->complete_stamp = 0;
 	if (n + 1 + length >= PATH_MAX) {
 		refuse(e, "the path is too long");
 		return;
@@ -189,6 +190,12 @@ static bool is_unchanged(const struct stat *a, const struct stat *b)
 	       a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
 }
 
+static bool is_complete(const struct dir_entry *e)
+{
+	return e->complete_stamp != 0 &&
+	       e->complete_stamp == read_stamp(&e->sb);
+}
+
 bool entry_read(const struct folder *f, int at, struct dir_entry *e,
 		struct arena *a, struct slice *value)
 {
@@ -210,7 +217,7 @@ bool entry_read(const struct folder *f, int at, struct dir_entry *e,
 		} else {
 			e->sb = sb;
 			read_bytes(fd, e, a, value);
-			if (e->kind == ENTRY_FILE &&
+			if (e->kind == ENTRY_FILE && !is_complete(e) &&
 			    !busy_await_file(f->busy, fd, e->path, &sb)) {
 				refuse(e, "it is still open for writing; close "
 					  "it, or touch it if it is closed");

@@ -24,6 +24,9 @@ struct dir_entry {
 	bool is_link;
 	bool behind_link; /* it is, or is in, a folder that a link leads to */
 	bool is_ignored;  /* see ignored_look() */
+	/* 0, or a read_stamp() at which the file was complete. While it has
+	 * that one, a writer has changed nothing. */
+	uint64_t complete_stamp;
 	char path[PATH_MAX];
 };
 

@@ -35,15 +35,27 @@ static int by_stamp(const void *a, const void *b)
 	return (x->stamp > y->stamp) - (x->stamp < y->stamp);
 }
 
+static const struct walk_version *find_version(const struct walk_versions *all,
+					       uint64_t stamp)
+{
+	struct walk_version file = {.stamp = stamp};
+
+	return all->n == 0
+		   ? NULL
+		   : bsearch(&file, all->files, all->n, sizeof file, by_stamp);
+}
+
+bool walk_has_read(const struct walk_versions *all, uint64_t stamp)
+{
+	return find_version(all, stamp) != NULL;
+}
+
 /* The version of the file w->e. If it is all zeros, w->e says why. */
 static struct store_version version_of(struct dir_walk *w, int at)
 {
 	struct walk_version file = {.stamp = read_stamp(&w->e.sb)};
 	const struct walk_version *known =
-	    w->versions->n == 0
-		? NULL
-		: bsearch(&file, w->versions->files, w->versions->n,
-			  sizeof file, by_stamp);
+	    find_version(w->versions, file.stamp);
 	struct slice value;
 
 	if (known != NULL) {

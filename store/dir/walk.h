@@ -13,6 +13,9 @@ struct walk_versions {
 	size_t n, cap;
 };
 
+/* Has the latest whole walk read a file with this read_stamp()? */
+bool walk_has_read(const struct walk_versions *all, uint64_t stamp);
+
 /* Fill it with zeros, and set the first group of members. */
 struct dir_walk {
 	const struct store *st;

@@ -120,6 +120,11 @@ bool relist_add_unreadable(struct relist_listing *l, struct slice key,
 	return e->why != NULL;
 }
 
+struct slice relist_scope(const struct relist_listing *l)
+{
+	return l->scope;
+}
+
 bool relist_wants_all(const struct relist_listing *l)
 {
 	return l->wants_all;

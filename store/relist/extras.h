@@ -19,6 +19,9 @@ const struct slice_map *relist_hiding_keys(const struct relist *r);
 
 /* If not, it is enough to list what has changed since the last call. */
 bool relist_wants_all(const struct relist_listing *l);
+/* If this directory is not empty, it is enough to list the keys there, even
+ * with relist_wants_all(). No watch is open then. */
+struct slice relist_scope(const struct relist_listing *l);
 /* Declares that the listing is complete only for the keys that are passed to
  * relist_cover(), and for those below them. */
 void relist_set_partial(struct relist_listing *l);

@@ -5,6 +5,31 @@
 /* Changes put a rescan off, but for no more than this many intervals. */
 #define RESCAN_INTERVALS 10
 
+/* The directory that all waiting scans read, or an empty one. */
+static struct slice dir_of_scans(const struct relist *r)
+{
+	struct slice dir = {};
+
+	for (struct list *l = r->scans.next; l != &r->scans; l = l->next) {
+		struct slice next =
+		    kv_container_of(l, struct waiter, link)->dir;
+
+		if (l != r->scans.next && !slice_eq(next, dir)) {
+			return (struct slice){};
+		}
+		dir = next;
+	}
+	return dir;
+}
+
+/* Without memory for the copy, it is empty, which means all keys. */
+static struct slice copy_scope(struct arena *arena, struct slice dir)
+{
+	arena_reset(arena);
+	dir = dir.n == 0 ? dir : slice_dup(arena, dir);
+	return dir.p == NULL ? (struct slice){} : dir;
+}
+
 static void begin_listing(struct relist *r, uint64_t now)
 {
 	struct listing_job *j = &r->listing;
@@ -15,8 +40,11 @@ static void begin_listing(struct relist *r, uint64_t now)
 	j->watched = !list_empty(&r->watches);
 	j->wants_all = r->wants_all || is_rescan_due || !j->watched;
 	j->wanted = r->wanted;
+	j->scope = copy_scope(&j->arena,
+			      j->watched ? (struct slice){} : dir_of_scans(r));
 	r->begun++;
-	r->dirty = r->wants_all = false;
+	r->dirty = false;
+	r->wants_all = j->scope.n > 0; /* for the first listing of a watch */
 	worker_submit(r->worker, &j->job);
 }
 
@@ -84,7 +112,8 @@ static void list_work(struct worker_job *job)
 {
 	struct relist *r = kv_container_of(job, struct relist, listing.job);
 	struct listing_job *j = &r->listing;
-	struct relist_listing fresh = {.wants_all = j->wants_all};
+	struct relist_listing fresh = {.scope = j->scope,
+				       .wants_all = j->wants_all};
 
 	kv_err_clear(&j->err);
 	j->err.status = r->be.list(r->st, &fresh, j->watched, &j->err);
@@ -112,7 +141,16 @@ static void use_listing(struct relist *r)
 	}
 	relist_drop_old_deletes(r);
 	r->listed = r->origin.index = KV_MAX(r->origin.index, j->wanted);
-	r->floor = r->floor == 0 ? r->listed : r->floor;
+	if (j->scope.n > 0 && !j->was_whole) {
+		struct arena previous = r->scope_arena;
+
+		r->scope = j->scope;
+		r->scope_arena = j->arena;
+		j->arena = previous;
+	} else {
+		r->scope = (struct slice){};
+		r->floor = r->floor == 0 ? r->listed : r->floor;
+	}
 }
 
 static void wake(struct relist *r, struct list *waiters)
@@ -177,6 +215,7 @@ struct relist *relist_open(struct store *st, struct worker *worker,
 	    .origin = {.epoch = 1, .run = sched_random(st->sched) >> 2 | 1},
 	    .wants_all = true,
 	    .timer.fire = on_timer,
+	    .listing.found.is_partial = true,
 	    .listing.job = {.work = list_work, .done = list_done}};
 	r->origin.index = relist_next_index(r);
 	memcpy(r->origin.identity, backend->identity, STORE_IDENTITY_MAX);
@@ -196,6 +235,8 @@ void relist_free(struct relist *r)
 		sched_timer_stop(&r->timer);
 		entries_clear(&r->table);
 		slice_map_clear(&r->hiding);
+		arena_free(&r->scope_arena);
+		arena_free(&r->listing.arena);
 		relist_clear_listing(&r->listing.found);
 		kv_free(r);
 	}

@@ -42,6 +42,7 @@ struct entries {
 struct relist_listing {
 	struct entries keys;
 	struct entries covers; /* if partial: see relist_cover() */
+	struct slice scope;    /* see relist_scope() */
 	bool wants_all, is_partial, is_disturbed;
 };
 
@@ -60,6 +61,9 @@ struct relist {
 	uint64_t revealed;
 	struct slice_map hiding; /* the keys with hides_keys */
 	uint64_t paged_ms;
+	/* The latest listing was only of this directory; empty: of all keys. */
+	struct slice scope;
+	struct arena scope_arena;
 	struct list scans;   /* struct waiter */
 	struct list watches; /* struct waiter */
 
@@ -79,6 +83,8 @@ struct relist {
 		bool busy, watched, wants_all;
 		bool was_whole, was_disturbed;
 		uint64_t wanted;
+		struct slice scope; /* in `arena` */
+		struct arena arena;
 		/* What was listed and is not in the table yet. */
 		struct relist_listing found;
 		struct kv_err err;
@@ -90,7 +96,8 @@ struct waiter {
 	struct list link;
 	uint64_t listing; /* called after this listing, and each later one */
 	void (*listed)(struct waiter *w, const struct kv_err *err);
-	uint64_t index; /* a watch has returned everything up to here */
+	struct slice dir; /* of a scan */
+	uint64_t index;	  /* a watch has returned everything up to here */
 };
 
 /* Reads the pairs of a page, for a scan or a watch. */

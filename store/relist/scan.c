@@ -287,6 +287,14 @@ static bool is_current(const struct relist *r)
 	return r->listing.busy || r->listing.err.status == KV_OK;
 }
 
+/* May a later page come from the listing of the page before it? */
+static bool has_listing_for(const struct relist *r, struct slice dir)
+{
+	bool has_dir = r->scope.n > 0 ? slice_eq(dir, r->scope) : r->floor != 0;
+
+	return has_dir && sched_now(r->st->sched) - r->paged_ms < PAGE_GAP_MS;
+}
+
 int relist_scan(struct store *st, struct store_scan *req)
 {
 	struct relist *r = *(struct relist **)st->impl;
@@ -310,8 +318,8 @@ int relist_scan(struct store *st, struct store_scan *req)
 		return KV_OK;
 	}
 	rd->max_bytes = req->max_bytes == 0 ? PAGE_BYTES : req->max_bytes;
-	if (req->after.n > 0 && r->floor != 0 &&
-	    sched_now(st->sched) - r->paged_ms < PAGE_GAP_MS) {
+	rd->wait.dir = req->dir;
+	if (req->after.n > 0 && has_listing_for(r, req->dir)) {
 		rd->wait.listing = r->ended;
 	} else if (!req->origin_only) {
 		rd->wait.listing = relist_ask_all(r);
