@@ -22,11 +22,20 @@ void zk_seen_add(struct zk_seen *s, struct slice path)
 	s->slots[h % ZK_SEEN_SLOTS] = h;
 }
 
+static size_t n_edges(const struct zk_seen *s)
+{
+	return KV_MIN(s->next_edge, (size_t)ZK_SEEN_EDGES);
+}
+
 bool zk_seen_has(const struct zk_seen *s, struct slice path)
 {
 	uint64_t h = hash_path(path);
+	bool is_there = s->slots[h % ZK_SEEN_SLOTS] == h;
 
-	return s->slots[h % ZK_SEEN_SLOTS] == h;
+	for (size_t i = 0; !is_there && i < n_edges(s); i++) {
+		is_there = s->edges[i] == h;
+	}
+	return is_there;
 }
 
 void zk_seen_drop(struct zk_seen *s, struct slice path)
@@ -35,6 +44,9 @@ void zk_seen_drop(struct zk_seen *s, struct slice path)
 
 	if (s->slots[h % ZK_SEEN_SLOTS] == h) {
 		s->slots[h % ZK_SEEN_SLOTS] = 0;
+	}
+	for (size_t i = 0; i < n_edges(s); i++) {
+		s->edges[i] = s->edges[i] == h ? 0 : s->edges[i];
 	}
 }
 
@@ -281,10 +293,49 @@ void zk_plan_note_missing(struct zk_plan *p, struct zk_plan_node *node)
 	}
 }
 
+static void add_edge(struct zk_seen *s, struct slice path)
+{
+	s->edges[s->next_edge++ % ZK_SEEN_EDGES] = hash_path(path);
+}
+
+/* The znode will exist after the multi, and so will all above it. Their later
+ * neighbours are as likely to be missing as before. */
+static void note_edge(const struct zk_plan *p, const struct zk_plan_node *node)
+{
+	for (; node != NULL; node = parent_of(p, node)) {
+		const struct zk_plan_node *up = parent_of(p, node);
+		struct slice neighbours = parent_prefix(node->path);
+
+		add_edge(p->seen, node->path);
+		if ((up != NULL && up->fate == ZK_CREATED) ||
+		    zk_seen_has(p->seen, neighbours)) {
+			add_edge(p->seen, neighbours);
+		}
+	}
+}
+
+static void note_edges(const struct zk_plan *p)
+{
+	const struct zk_plan_node *first = NULL, *last = NULL;
+
+	for (size_t i = 0; i < p->n_steps; i++) {
+		const struct zk_step *s = &p->steps[i];
+
+		if (s->kind == ZK_STEP_CREATE && s->node->op != NULL &&
+		    s->node->op != p->note) {
+			first = first == NULL ? s->node : first;
+			last = s->node;
+		}
+	}
+	note_edge(p, first);
+	note_edge(p, last == first ? NULL : last);
+}
+
 void zk_plan_note_sent(const struct zk_plan *p)
 {
 	size_t i;
 
+	note_edges(p);
 	for (i = 0; i < p->n_steps; i++) {
 		const struct zk_step *s = &p->steps[i];
 		const struct zk_plan_node *up = parent_of(p, s->node);
