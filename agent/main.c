@@ -59,6 +59,10 @@ int main(int argc, char **argv)
 	 * Nobody asks for that count. The setting holds for the whole process,
 	 * so the program makes it, and not the library of stores. */
 	(void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
+	/* A delete from a history changes more pages than the 64 KiB that
+	 * SQLite keeps in memory for a statement. It would write them to a
+	 * temporary file. */
+	(void)sqlite3_config(SQLITE_CONFIG_STMTJRNL_SPILL, 512 * 1024);
 	kv_mem_on_failure(out_of_memory);
 	fill_closed_streams();
 	/* Writing to a closed pipe or connection then returns an error. */
