@@ -103,6 +103,8 @@
 #            and a read with `at` among 10 x HISTORY_KEYS versions (history.sh)
 #   backup   a first copy of ZK_KEYS znodes into a file, with and without their
 #            attributes (history.sh)
+#   commands a recursive delete, `ctl verify`, a `sync` of unchanged files and
+#            `tree --json`, beside the tools that do the same (commands.sh)
 #   inspect  `inspect` of ZK_KEYS znodes beside a dry run (inspect.sh)
 #   replaced REPLACED_KEYS (100000) keys from a file to an empty etcd, to their old
 #            copies, and onto other values, with and without saving (replaced.sh)
@@ -167,7 +169,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover refill pause group turns zkread zkmem zkseed zkresume zklag \
-	zktarget zklist zkacls zkacllag leases consultarget consulseed consulstream far thin traffic heartbeat rounds servers grow memory behind ha hacost haidle team history backup inspect replaced dir file snapshot}
+	zktarget zklist zkacls zkacllag leases consultarget consulseed consulstream far thin traffic heartbeat rounds servers grow memory behind ha hacost haidle team history backup inspect commands replaced dir file snapshot}
 
 build_bench() {
 	PATH=$("$ROOT/deploy/get-toolchain.sh") || exit
@@ -786,6 +788,8 @@ part_consulstream() {
 . "$ROOT/tests/bench/snapshot.sh"
 # shellcheck source=tests/bench/history.sh
 . "$ROOT/tests/bench/history.sh"
+# shellcheck source=tests/bench/commands.sh
+. "$ROOT/tests/bench/commands.sh"
 # shellcheck source=tests/bench/inspect.sh
 . "$ROOT/tests/bench/inspect.sh"
 # shellcheck source=tests/bench/replaced.sh
