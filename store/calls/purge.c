@@ -20,6 +20,7 @@
 #include "store/internal/packing.h"
 #include "store/internal/paging.h"
 #include "store/internal/subtree.h"
+#include "store/mirror.h"
 
 /* So many keys fit into one write anyway. */
 #define FEW_KEYS 16
@@ -304,7 +305,9 @@ int purge_start(struct store *st, struct store_single *req)
 	}
 	/* A key that ends with '/' is among the names that the scan returns. */
 	p->self = req->key.p[req->key.n - 1] != '/';
-	p->uses_subtree = st->ops->most_in_subtree > 0 && st->fence == NULL;
+	/* The prefix's own value is among the names, but outside the range. */
+	p->uses_subtree = st->ops->most_in_subtree > 0 && st->fence == NULL &&
+			  !(all && store_carries_prefix_value(st));
 	req_begin(st, &req->req, STORE_REQ_SINGLE, NULL);
 	req->req.impl = p;
 	rv = next_request(req);

@@ -132,7 +132,7 @@ bool relist_wants_all(const struct relist_listing *l)
 
 void relist_set_partial(struct relist_listing *l)
 {
-	PRE(!l->wants_all);
+	PRE(!l->wants_all || l->scope.n > 0);
 	l->is_partial = true;
 }
 

@@ -149,8 +149,8 @@ static void use_listing(struct relist *r)
 		j->arena = previous;
 	} else {
 		r->scope = (struct slice){};
-		r->floor = r->floor == 0 ? r->listed : r->floor;
 	}
+	r->floor = r->floor == 0 ? r->listed : r->floor;
 }
 
 static void wake(struct relist *r, struct list *waiters)

@@ -196,6 +196,7 @@ bool relist_enter_listing(struct relist *r, struct relist_listing *seen)
 {
 	struct entries *t = &r->table;
 	uint64_t index = relist_next_index(r);
+	bool had_all_keys = r->floor != 0 && r->scope.n == 0;
 	bool has_room = kv_grow((void **)&t->at, &t->cap,
 				t->n + seen->keys.n + 1, sizeof(void *));
 
@@ -203,7 +204,7 @@ bool relist_enter_listing(struct relist *r, struct relist_listing *seen)
 		note_missing(r, seen, index);
 		note_present(r, &seen->keys, index);
 	}
-	if ((r->floor == 0 && !seen->is_partial) || r->revealed == index) {
+	if ((!had_all_keys && !seen->is_partial) || r->revealed == index) {
 		note_blind(r);
 	}
 	relist_clear_listing(seen);

@@ -5,7 +5,7 @@
 #include "agent/cli/out.h"
 #include "store/store.h"
 
-/* A new object. `value`: it includes the value and the attributes. */
+/* With `value`, the object includes the value and the attributes. */
 void print_pair_json(struct out *out, const struct store_pair *p, bool value);
 /* Prints the index that a watch starts at. */
 void print_watch_start(struct out *out, bool json, const struct store_batch *b);

@@ -182,15 +182,4 @@ await 60 "$KVMIRROR_RELEASE" diff "${follow[@]:1:2}"
 equal "the multi stays whole" 20 "$(largest_write far /gap/multi)"
 equal "the single writes are packed" 13 "$(largest_write far /gap)"
 proc_stop agent || fail "sync ended with $?"
-
-# ---- a recursive delete of 300 KB of names --------------------------------------
-current_revision() { ectl etcd get / -w json | jq .header.revision; }
-check "long names" ectl etcd txn < <(
-	echo
-	for i in {1..100}; do printf 'put /purge/dir/%03000d 1\n' "$i"; done
-	printf '\n\n'
-)
-before=$(current_revision)
-check "the delete" "$KVMIRROR" store delete --recursive "$(etcd_uri etcd /purge)" /dir
-equal "its writes" 3 $(($(current_revision) - before))
 echo PASS

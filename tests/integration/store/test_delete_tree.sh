@@ -50,6 +50,16 @@ check "a right" ectl e role grant-permission m read /narrow --prefix=true
 check "a right" ectl e role grant-permission m write /narrow/app/d --prefix=true
 equal "the count" 1000 "$(count_deleted "$(etcd_uri e /narrow)?user=m&password=env:PASSWORD" /app/)"
 
+note "such a user's 300 KB of names go in writes of 128 KiB"
+check "long names" ectl e txn < <(
+	echo
+	for i in {1..100}; do printf 'put /narrow/app/d/%03000d 1\n' "$i"; done
+	printf '\n\n'
+)
+before=$(revision_of_etcd)
+equal "the count" 100 "$(count_deleted "$(etcd_uri e /narrow)?user=m&password=env:PASSWORD" /app/)"
+equal "the writes" 4 $(($(revision_of_etcd) - before))
+
 note "Consul"
 export ROOT_TOKEN=root
 uri="$(consul_uri c /m)?token=env:ROOT_TOKEN"

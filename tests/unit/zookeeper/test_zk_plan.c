@@ -427,7 +427,7 @@ static void null_waits_for_the_last_child(void **state)
 					    {"/a/c", 1, 0, 0, 7, 0}};
 	struct zk_attrs null = {.null = true};
 	struct zk_stat stats[8] = {{0}};
-	struct zk_seen stand_ins = {{0}};
+	struct zk_seen stand_ins = {};
 	struct world *w = *state;
 	struct store_op *op = put(w, "/a", "");
 
