@@ -30,6 +30,7 @@ struct purge {
 	size_t left; /* the first `left` keys of the page are not deleted yet */
 	struct store_op *ops;
 	size_t cap;
+	bool avoids_loose; /* the server has refused a loose write */
 	bool uses_subtree;
 	uint64_t unlisted; /* keys after the page; UINT64_MAX: not known */
 	struct store_subtree subtree;
@@ -101,8 +102,15 @@ static void scan_done(struct store_scan *scan)
 static void write_done(struct store_write *write)
 {
 	struct store_single *req = write->data;
+	struct purge *p = req->req.impl;
 	size_t i;
 
+	if (write->loose && write->err.status == KV_TOO_LARGE) {
+		p->avoids_loose = true;
+		p->left += write->n_ops;
+		continue_delete(req);
+		return;
+	}
 	for (i = 0; i < write->n_ops; i++) {
 		req->deleted += write->ops[i].status == KV_OK;
 	}
@@ -165,6 +173,7 @@ static int write_ops(struct store_single *req, size_t n)
 	memset(write, 0, sizeof *write);
 	write->ops = p->ops;
 	write->n_ops = n;
+	write->loose = n > store_capabilities(req->req.store)->max_ops;
 	write->cb = write_done;
 	write->data = req;
 	rv = store_write(req->req.store, write);
@@ -198,6 +207,8 @@ static int delete_some(struct store_single *req)
 {
 	const struct store_caps *caps = store_capabilities(req->req.store);
 	struct purge *p = req->req.impl;
+	size_t most = p->avoids_loose ? caps->max_ops
+				      : KV_MAX(caps->max_ops, caps->max_loose);
 	size_t n = 0, bytes = 0;
 	struct slice key;
 	int rv;
@@ -207,7 +218,7 @@ static int delete_some(struct store_single *req)
 
 		key = p->page->pairs[p->left - 1].key;
 		bytes += key.n;
-		too_many = caps->max_ops > 0 && n == caps->max_ops;
+		too_many = most > 0 && n == most;
 		too_large = caps->max_bytes > 0 && bytes > caps->max_bytes;
 		too_large =
 		    too_large || !store_may_pack(req->req.store, n + 1, bytes);

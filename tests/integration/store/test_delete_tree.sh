@@ -4,6 +4,7 @@
 . "$(dirname "$0")/../../fixtures/lib.sh"
 need_etcd
 need_consul
+need_zk
 need sqlite3 jq
 export XDG_STATE_HOME=$T/xdg PASSWORD=mpw
 consul_plan c 'acl { enabled = true, default_policy = "deny", tokens { master = "root" } }'
@@ -11,6 +12,7 @@ consul_plan c 'acl { enabled = true, default_policy = "deny", tokens { master = 
 CONSUL_TOKEN[c]=root
 consul_launch c
 etcd_start e
+zk_start z
 consul_ready c
 
 # load_tree URI N: N keys below /app, a value at /app, and three neighbours.
@@ -58,7 +60,16 @@ check "long names" ectl e txn < <(
 )
 before=$(revision_of_etcd)
 equal "the count" 100 "$(count_deleted "$(etcd_uri e /narrow)?user=m&password=env:PASSWORD" /app/)"
-equal "the writes" 4 $(($(revision_of_etcd) - before))
+equal "the writes" 3 $(($(revision_of_etcd) - before))
+
+note "ZooKeeper has no such request, but takes large multis"
+load_tree "$(zk_uri z /m)" 3000
+zxid_of_zookeeper() { "$KVMIRROR_RELEASE" store put --json "$(zk_uri z /other)" /k 1 | jq .index; }
+before=$(zxid_of_zookeeper)
+equal "the count" 3001 "$(count_deleted "$(zk_uri z /m)" /app)"
+writes=$(($(zxid_of_zookeeper) - before))
+check "a few writes and sessions, not $writes" test "$writes" -lt 20
+equal "what is left" "/app. /app0 /app2/k" "$(names_at "$(zk_uri z /m)")"
 
 note "Consul"
 export ROOT_TOKEN=root
