@@ -97,6 +97,9 @@ struct store_scan {
 	/* [in] with `dir`: the backend may leave out values where that is
 	 * cheaper, and marks those pairs as `bare`. */
 	bool spare_values;
+	/* [in] with names_only and `dir`: the backend may also leave each
+	 * pair's index and version at 0. Consul then needs only one request. */
+	bool spare_indexes;
 	bool local; /* [in] the answer may be out of date */
 	/* [in] with `dir`: also report how many keys follow (store_page.left).
 	 * For SQLite and ZooKeeper this takes some time with the first page. */

@@ -115,6 +115,7 @@ static bool submit_scan(struct cli_call *c,
 	c->scan = (struct store_scan){.dir = c->key,
 				      .after = after,
 				      .names_only = fn == store_list,
+				      .spare_indexes = !c->args->json,
 				      .with_acls =
 					  !store_says(c->store, "acls", "open"),
 				      .cb = scan_cb};

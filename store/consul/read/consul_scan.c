@@ -22,6 +22,7 @@
  * A named key that the token may not read is returned as unreadable, without an
  * index, as nobody knows whether it exists. */
 #include "store/consul/read/consul_listing.h"
+#include "store/internal/garbled.h"
 #include "store/internal/leases.h"
 #include "store/internal/page_dropped.h"
 
@@ -199,6 +200,27 @@ static void start_fetch(struct scan *s, struct consul_item *items, size_t n,
 	fetch_start(&s->fetch);
 }
 
+/* Is the next name all that the page needs? Only a read tells whether a garbled
+ * name belongs to a key. */
+static bool is_name_enough(const struct scan *s)
+{
+	const struct listing *l = s->listing;
+
+	return s->req->spare_indexes && kind_of(s) == FETCH_CHECK &&
+	       list_empty(&l->portions) &&
+	       !store_is_garbled(names_at(&l->names, l->next));
+}
+
+static bool add_name(struct scan *s)
+{
+	struct listing *l = s->listing;
+	struct consul_item item = {.key = names_at(&l->names, l->next),
+				   .state = ITEM_HERE};
+
+	l->told = l->asked = ++l->next;
+	return add_pair(s, &item);
+}
+
 static void on_moved(struct listing *l)
 {
 	fill_page(l->ctx);
@@ -219,6 +241,13 @@ static void fill_page(struct scan *s)
 		const struct consul_item *it;
 		size_t n = s->page->n;
 
+		if (is_name_enough(s)) {
+			if (!add_name(s)) {
+				fail_memory(s);
+				return;
+			}
+			continue;
+		}
 		if (l->undecided && pages && n > 0 && l->next == l->asked) {
 			break;
 		}
