@@ -182,6 +182,25 @@ int state_quarantine_get(struct state *st, int64_t route, struct slice key,
 	return sql_close(&q, err);
 }
 
+int state_listed_get(struct state *st, int64_t route, struct state_listed *keys,
+		     size_t n, struct arena *arena, struct kv_err *err)
+{
+	int status = tx_begin(st, SQL_BEGIN_READ, err);
+
+	if (status != KV_OK) {
+		return status;
+	}
+	for (size_t i = 0; i < n && status == KV_OK; i++) {
+		status = state_quarantine_get(st, route, keys[i].source_key,
+					      arena, &keys[i].quarantined, err);
+		if (status == KV_OK) {
+			status = state_held_has(st, route, keys[i].key,
+						&keys[i].is_held, err);
+		}
+	}
+	return tx_end(st, status, err);
+}
+
 int state_deleted_keys(struct state *st, int64_t route, struct arena *arena,
 		       struct slice **keys, size_t *n, struct kv_err *err)
 {

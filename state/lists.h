@@ -174,6 +174,16 @@ int state_quarantine_has(struct state *st, int64_t route, struct slice key,
 int state_quarantine_get(struct state *st, int64_t route, struct slice key,
 			 struct arena *arena, struct state_quarantined **row,
 			 struct kv_err *err) KV_MUSTCHECK;
+/* Whether a key is quarantined or its delete is held. */
+struct state_listed {
+	struct slice key, source_key;	       /* [in] */
+	struct state_quarantined *quarantined; /* or NULL */
+	bool is_held;
+};
+/* Fills in `n` of those, in one transaction. */
+int state_listed_get(struct state *st, int64_t route, struct state_listed *keys,
+		     size_t n, struct arena *arena,
+		     struct kv_err *err) KV_MUSTCHECK;
 int state_foreign_page(struct state *st, int64_t route, struct slice after,
 		       size_t limit, struct arena *arena, struct slice **keys,
 		       size_t *n, struct kv_err *err) KV_MUSTCHECK;

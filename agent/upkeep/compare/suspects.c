@@ -6,8 +6,10 @@
 #include "agent/write/reverse.h"
 #include "agent/write/shared.h"
 
-/* Values may be large, so one read takes only so many. */
-#define VALUES_MAX 32
+/* One read takes about so many bytes of values from each store. */
+#define READ_BYTES ((size_t)8 << 20)
+/* A value counts as this large if the listing has not shown a smaller one. */
+#define LARGE_VALUE (READ_BYTES / 32)
 /* See reads_needed(). */
 #define ABSENT_READS 4
 #define ABSENT_READS_RELISTED 12
@@ -38,6 +40,14 @@ static void note_indexes(struct suspects *s, const struct key_view *view)
 	s->target_at = KV_MAX(s->target_at, view->target.index);
 }
 
+static size_t expected_size(const struct store_pair *pair, bool is_bare)
+{
+	if (pair == NULL) {
+		return 0;
+	}
+	return is_bare ? LARGE_VALUE : KV_MIN(pair->value.n, LARGE_VALUE);
+}
+
 void suspects_add(struct suspects *s, const struct merge_item *item,
 		  const struct key_view *view)
 {
@@ -57,6 +67,8 @@ void suspects_add(struct suspects *s, const struct merge_item *item,
 	    .source_key = slice_dup(&s->arena, item->source_key),
 	    .row = item->row != NULL ? *item->row : (struct state_row){},
 	    .view = *view,
+	    .size = KV_MAX(expected_size(item->source, item->source_is_bare),
+			   expected_size(item->target, item->target_is_bare)),
 	    .has_name = mapped.refused == NULL};
 	x->row.key = x->key;
 	note_indexes(s, view);
@@ -69,22 +81,30 @@ void suspects_begin(struct suspects *s, uint64_t source_at)
 
 /* ---- LOOKS_UP ---- */
 
-static int load_lists(struct suspects *s, struct suspect *x)
+static int load_states(struct suspects *s, const struct slice *keys, size_t n)
 {
 	const struct route_env *env = s->u->env;
-	struct state_quarantined *entry = NULL;
-	int rv = state_ledger_get(env->state, env->route, &x->key, 1,
-				  &x->state.row, &s->job_err);
+	struct suspect *open = s->list + s->n_sure;
+	struct state_row *rows = arena_alloc(&s->state_arena, n * sizeof *rows);
+	struct state_listed *listed =
+	    arena_alloc(&s->state_arena, n * sizeof *listed);
+	int rv = state_ledger_get(env->state, env->route, keys, n, rows,
+				  &s->job_err);
 
-	if (rv == KV_OK) {
-		rv = state_quarantine_get(env->state, env->route, x->source_key,
-					  &s->state_arena, &entry, &s->job_err);
+	for (size_t i = 0; i < n; i++) {
+		listed[i] = (struct state_listed){
+		    .key = keys[i], .source_key = open[i].source_key};
 	}
 	if (rv == KV_OK) {
-		rv = state_held_has(env->state, env->route, x->key,
-				    &x->state.is_held, &s->job_err);
+		rv = state_listed_get(env->state, env->route, listed, n,
+				      &s->state_arena, &s->job_err);
 	}
-	x->state.quarantined = entry;
+	for (size_t i = 0; i < n && rv == KV_OK; i++) {
+		open[i].state =
+		    (struct key_state){.row = rows[i],
+				       .quarantined = listed[i].quarantined,
+				       .is_held = listed[i].is_held};
+	}
 	return rv;
 }
 
@@ -126,7 +146,9 @@ static void look_up_work(void *ctx)
 	for (size_t i = 0; i < n && rv == KV_OK; i++) {
 		open[i].stakes = stakes[i];
 		open[i].has_open_write = false;
-		rv = load_lists(s, &open[i]);
+	}
+	if (rv == KV_OK) {
+		rv = load_states(s, keys, n);
 	}
 	if (rv == KV_OK && s->reverse_route != 0) {
 		rv = note_reverse_intents(s);
@@ -363,6 +385,7 @@ static void read_suspects(struct suspects *s)
 {
 	const struct route_env *env = s->u->env;
 	bool with_values = needs_values(&s->list[s->n_sure]);
+	size_t bytes = 0;
 
 	s->stage = SUSPECTS_READS;
 	s->read[SOURCE] = (struct named){.store = env->source,
@@ -373,12 +396,12 @@ static void read_suspects(struct suspects *s)
 					 .side = "target"};
 	for (size_t i = s->n_sure; i < s->n; i++) {
 		struct suspect *x = &s->list[i];
-		bool is_full =
-		    with_values && s->read[SOURCE].n_keys == VALUES_MAX;
+		bool is_full = with_values && bytes >= READ_BYTES;
 
 		x->is_being_read = needs_values(x) == with_values && !is_full;
 		if (x->is_being_read) {
 			named_add(&s->read[SOURCE], x->source_key);
+			bytes += x->size;
 		}
 		if (x->is_being_read && x->has_name) {
 			named_add(&s->read[TARGET], x->key);

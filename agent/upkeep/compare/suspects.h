@@ -19,13 +19,14 @@
 #include "agent/upkeep/upkeep.h"
 #include "state/ledger/stakes.h"
 
-#define SUSPECTS_MAX 256
+#define SUSPECTS_MAX 1000
 
 struct suspect {
 	struct slice key; /* see merge_item.item_key */
 	struct slice source_key;
 	struct state_row row; /* when the key was listed */
 	struct key_view view; /* of the last read */
+	size_t size;	      /* what its values probably take in a read */
 	bool has_name;	      /* the target can be asked for it */
 	bool is_being_read;
 	unsigned reads;

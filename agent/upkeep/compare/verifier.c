@@ -424,6 +424,13 @@ void verifier_status(const struct verifier *v, struct verify_status *out)
 
 	*out = verify_status_of(&saved->row, saved->first, saved->n_first);
 	out->is_outdated = out->is_outdated || v->is_outdated;
+	/* They are repaired. A long list takes a while to delete. */
+	if (v->forgets || (verify_state_is_emptying(&v->state) &&
+			   verify_state_differences(&v->state) > 0)) {
+		memset(out->n, 0, sizeof out->n);
+		out->n_first = 0;
+		out->is_outdated = out->ended_ms != 0;
+	}
 	out->awaits_turn =
 	    works && !v->u->trouble && verify_turn_is_awaited(&v->slot);
 	if (works && is_under_way(v)) {

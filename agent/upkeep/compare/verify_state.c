@@ -108,6 +108,15 @@ void verify_state_save(struct verify_state *s, const struct state_verify *row,
 		     save_done, s);
 }
 
+bool verify_state_is_emptying(const struct verify_state *s)
+{
+	const struct state_verified *part = &s->part;
+	bool has_all_keys = part->after.n == 0 && part->upto.n == 0;
+
+	return verify_state_is_busy(s) && s->has_part && has_all_keys &&
+	       part->n == 0;
+}
+
 void verify_state_clear(struct verify_state *s)
 {
 	arena_free(&s->saved.arena);

@@ -42,6 +42,9 @@ static inline bool verify_state_is_busy(const struct verify_state *s)
 	return scope_job_is_pending(&s->job);
 }
 
+/* Does the save that is under way empty the list of differences? */
+bool verify_state_is_emptying(const struct verify_state *s);
+
 static inline uint64_t verify_state_differences(const struct verify_state *s)
 {
 	return state_count_differences(s->saved.row.n);

@@ -98,3 +98,7 @@ target restore $backup; until held_keys = 1; expect foreign = 0
 == a requested round runs at full speed, unless a rate is set
 mirror /k0000..3999; let asked = now; compare; expect now < $asked+1s
 set verify_rate 1000; reload; let asked = now; compare; expect now >= $asked+3s
+
+== the differences are gone as soon as a reconcile has repaired them
+mirror /k000..019; target put /k007 theirs; compare; differences 0 0 1
+ctl reconcile; until /k007 = 1; until phase = FOLLOWING; expect verify.found = 0
