@@ -339,7 +339,12 @@ struct agent_route *api_route(struct api_call *c)
 	struct agent_route *r = agent_find(c->api->agent, c->route);
 	char word[SHOWN_MAX];
 
-	if (r == NULL && c->api->ready) {
+	if (r == NULL && agent_may_add_way_back(c->api->agent, c->route)) {
+		api_error(c->q, 503,
+			  "no route named %s yet: its original route is "
+			  "starting",
+			  shown_word(c->route, word));
+	} else if (r == NULL && c->api->ready) {
 		struct kv_err err;
 
 		(void)no_route_in_agent(c->api->agent, c->route, &err);

@@ -211,6 +211,9 @@ struct agent_route *agent_find_running(struct agent *a, const char *name);
 struct agent_route *agent_way_back(const struct agent_route *r);
 /* Is it the way back of a route that was cut over? */
 bool agent_is_way_back(struct agent *a, const char *name);
+/* Is it the ROUTE-back of a route that was cut over, or that is starting and
+ * may still learn that from its stores? */
+bool agent_may_add_way_back(struct agent *a, const char *name);
 /* ROUTE for such a ROUTE-back; otherwise `name`. */
 const char *agent_base_name(struct agent *a, const char *name);
 

@@ -67,6 +67,26 @@ bool agent_is_way_back(struct agent *a, const char *name)
 	return agent_base_name(a, name) != name;
 }
 
+bool agent_may_add_way_back(struct agent *a, const char *name)
+{
+	const char *dash = strrchr(name, '-');
+	const struct agent_route *base;
+	struct route_status st;
+	char *base_name;
+
+	if (dash == NULL || strcmp(dash, "-back") != 0) {
+		return false;
+	}
+	base_name = kv_asprintf("%.*s", (int)(dash - name), name);
+	base = agent_find(a, base_name);
+	kv_free(base_name);
+	if (base == NULL) {
+		return false;
+	}
+	agent_status(base, &st);
+	return st.phase <= ROUTE_PROBING || agent_is_way_back(a, name);
+}
+
 struct agent_route *agent_way_back(const struct agent_route *r)
 {
 	const struct agent_cut *cut = agent_find_cut(r->agent, r->conf.name);
