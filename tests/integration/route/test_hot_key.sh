@@ -8,7 +8,7 @@ etcd_start near
 etcd_start far
 read -r port _ <<<"${ETCD_PORTS[far]}"
 line_start line "$port" 50
-at_agent() { check "$*" "$KVMIRROR_RELEASE" "$@" --state "$T/state"; }
+ask_hot_route() { check "$*" "$KVMIRROR_RELEASE" "$@" --state "$T/state"; }
 
 # add_jobs N: a transaction with five jobs of 10,000 bytes, and the counter.
 add_jobs() {
@@ -22,13 +22,13 @@ add_jobs() {
 add_jobs 0
 agent_start agent sync "$(etcd_uri near /app)" "etcd://127.0.0.1:${LINE_PORT[line]}/app" \
 	--follow --state "$T/state"
-at_agent wait
+ask_hot_route wait
 add_jobs 1 # the route learns the round trip from this write
-at_agent wait
-at_agent ctl pause
+ask_hot_route wait
+ask_hot_route ctl pause
 for n in {2..41}; do add_jobs "$n"; done
-at_agent ctl resume
-at_agent wait
+ask_hot_route ctl resume
+ask_hot_route wait
 
 ectl far get --prefix /app/job/ --keys-only -w json |
 	jq '[.kvs | group_by(.mod_revision)[] | length]' >"$T/writes"

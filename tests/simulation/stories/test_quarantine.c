@@ -22,7 +22,7 @@
 	"- {name: more, source: 'fake://east:1/cfg', target: " \
 	"'fake://west:1/app'}\n"
 
-static unsigned n_keys, requests;
+static unsigned n_keys, requests, hidden_reads;
 static bool has_rivals;
 
 /* `value` NULL: deletes them. */
@@ -53,6 +53,10 @@ static int screen(struct fake_world *w, enum fake_access access,
 	}
 	if (access != FAKE_WATCHES && slice_starts(key, slice_str("/app"))) {
 		requests++;
+	}
+	if (access == FAKE_READS && w == west && w->hidden.n > 0 &&
+	    !w->lets_read && slice_starts(key, w->hidden)) {
+		hidden_reads++;
 	}
 	if (has_rivals && w == west && access == FAKE_WRITES &&
 	    slice_starts(key, slice_str(KEYS))) {
@@ -132,7 +136,7 @@ static const struct cause {
 static void make_new_change(void)
 {
 	erase(east, "/app/z");
-	requests = 0;
+	requests = hidden_reads = 0;
 }
 
 static void restart(void)
@@ -151,7 +155,7 @@ static void resume(void)
 
 static void reload_route(void)
 {
-	requests = 0;
+	requests = hidden_reads = 0;
 	reload(host_a,
 	       "routes:\n- {name: app, source: 'fake://east:1/app', target: "
 	       "'fake://west:1,west-b:1/app'}\n");
@@ -251,7 +255,9 @@ static unsigned count_requests(const struct row *row, unsigned n)
 	quarantine(row->way->conf, row->cause, n);
 	row->way->start_again();
 	AWAIT(has(west, "/app/z", NULL));
-	counted = requests;
+	/* It is chance how much of the hidden page comes before the new change.
+	 */
+	counted = requests - KV_MIN(hidden_reads, HIDDEN_PAGE);
 	remove_causes();
 	if (row->cause->value == NULL) {
 		AWAIT(count_keys(west, KEYS, "") == 0);
@@ -445,7 +451,7 @@ static void stop_among_refusals(const char *conf)
 	begin_mirror(conf);
 	pass_time(SECONDS);
 	deny();
-	requests = 0;
+	requests = hidden_reads = 0;
 	west->screen = pass_one_write;
 	fake_begin(east);
 	fake_delete(east, slice_str(KEY), FAKE_OWNER);

@@ -313,14 +313,21 @@ static void what_is_on_its_way_counts_as_there(void **state)
 {
 	struct world *w = *state;
 
+	absent(put(w, "/d/a", "1"));
+	absent(put(w, "/d/m", "1"));
 	absent(put(w, "/d/x", "1"));
-	SENDS(w, "/", no_tree, "+/d(null) =/d@0(null) +/d/x(1)");
+	SENDS(w, "/", no_tree,
+	      "+/d(null) =/d@0(null) +/d/a(1) +/d/m(1) +/d/x(1)");
 	zk_plan_note_sent(&w->plan);
 	w->n = 0;
 	absent(put(w, "/d/y", "2"));
 	SENDS(w, "/", no_tree, "+/d/y(null) =/d/y@0(2)");
 	assert_int_equal(w->asked, 0);
-	assert_false(zk_seen_has(&w->seen, slice_str("/d/x")));
+	/* Of its keys, only the first and the last can be a parent in another.
+	 */
+	assert_true(zk_seen_has(&w->seen, slice_str("/d/a")));
+	assert_false(zk_seen_has(&w->seen, slice_str("/d/m")));
+	assert_true(zk_seen_has(&w->seen, slice_str("/d/x")));
 }
 
 /* A tree that is filled anew: one directory is asked for, not each. */

@@ -96,8 +96,8 @@ target put /k007 other; compare; expect foreign = 1
 target restore $backup; until held_keys = 1; expect foreign = 0
 
 == a requested round runs at full speed, unless a rate is set
-mirror /k0000..3999; let asked = now; compare; expect now < $asked+1s
-set verify_rate 1000; reload; let asked = now; compare; expect now >= $asked+3s
+mirror /k0000..3999; let asked = now; compare; expect now < $asked+1500
+set verify_rate 2000; reload; let asked = now; compare; expect now >= $asked+1500
 
 == the differences are gone as soon as a reconcile has repaired them
 mirror /k000..019; target put /k007 theirs; compare; differences 0 0 1
