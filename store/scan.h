@@ -98,7 +98,7 @@ struct store_scan {
 	 * cheaper, and marks those pairs as `bare`. */
 	bool spare_values;
 	/* [in] with names_only and `dir`: the backend may also leave each
-	 * pair's index and version at 0. Consul then needs only one request. */
+	 * pair's index and version at 0. Consul then reads no key by itself. */
 	bool spare_indexes;
 	bool local; /* [in] the answer may be out of date */
 	/* [in] with `dir`: also report how many keys follow (store_page.left).

@@ -9,10 +9,11 @@
  * exist any more is no error, and a key that was written meanwhile is deleted
  * too.
  *
- * If the server can delete a whole directory (subtree.h), the first page only
- * counts the keys. Of more than the server should delete at once, the first
- * ones are deleted page by page. If the server refuses, as it does unless the
- * user may write all names there, the keys are deleted by name.
+ * If the server can delete a whole directory (subtree.h), the first page has
+ * the names that fit into one write, and counts the others. If there are any,
+ * the server deletes the directory. Of more than it should delete at once, the
+ * first ones are deleted page by page. If the server refuses, as it does unless
+ * the user may write all names there, the keys are deleted by name.
  */
 #include "store/calls/store_impl.h"
 
@@ -21,9 +22,6 @@
 #include "store/internal/paging.h"
 #include "store/internal/subtree.h"
 #include "store/mirror.h"
-
-/* So many keys fit into one write anyway. */
-#define FEW_KEYS 16
 
 struct purge {
 	struct store_page *page;
@@ -99,15 +97,23 @@ static void scan_done(struct store_scan *scan)
 	continue_delete(req);
 }
 
+/* Puts the keys of a loose write back if it was refused for its size. */
+static bool takes_back(struct purge *p, const struct store_write *write)
+{
+	if (!write->loose || write->err.status != KV_TOO_LARGE) {
+		return false;
+	}
+	p->avoids_loose = true;
+	p->left += write->n_ops;
+	return true;
+}
+
 static void write_done(struct store_write *write)
 {
 	struct store_single *req = write->data;
-	struct purge *p = req->req.impl;
 	size_t i;
 
-	if (write->loose && write->err.status == KV_TOO_LARGE) {
-		p->avoids_loose = true;
-		p->left += write->n_ops;
+	if (takes_back(req->req.impl, write)) {
 		continue_delete(req);
 		return;
 	}
@@ -136,7 +142,10 @@ static void subtree_done(struct store_write *write)
 		   kv_status_class(status) == KV_CLASS_RETRY) {
 		req->err = write->err;
 	} else {
+		/* The next scan begins anew, with a page of the usual size. */
 		p->uses_subtree = false;
+		store_page_free(p->page);
+		p->page = NULL;
 	}
 	continue_delete(req);
 }
@@ -152,7 +161,7 @@ static int scan_page(struct store_single *req)
 	scan->after = paging_after(p->page);
 	scan->names_only = true;
 	if (p->uses_subtree && p->page == NULL) {
-		scan->limit = FEW_KEYS;
+		scan->limit = store_capabilities(req->req.store)->max_ops;
 		scan->count = true;
 	}
 	scan->cb = scan_done;
@@ -177,6 +186,9 @@ static int write_ops(struct store_single *req, size_t n)
 	write->cb = write_done;
 	write->data = req;
 	rv = store_write(req->req.store, write);
+	if (rv != KV_OK && takes_back(p, write)) {
+		return next_request(req);
+	}
 	if (rv != KV_OK) {
 		req->err = write->err;
 	}

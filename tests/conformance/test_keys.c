@@ -372,6 +372,27 @@ static void the_prefix_may_hold_a_value(void **state)
 	assert_int_equal(c->u.scan.page->n, 0);
 }
 
+/* The tree is too large for one write, so a server may delete it as a range. */
+static void the_whole_tree_includes_that_value(void **state)
+{
+	struct world *w = *state;
+	char uri[SUITE_URI_MAX], key[16];
+	struct kv_err err = {0};
+	struct store *whole;
+
+	w->be->uri(w->env, w->serial, w->prefix, uri, sizeof uri);
+	whole = world_open_uri(w, uri, STORE_CREATE | STORE_PREFIX_VALUE, &err);
+	assert_non_null(whole);
+	expect_status(do_put(w, w->st, S("."), S("own")), KV_OK);
+	for (int i = 0; i < 130; i++) {
+		(void)snprintf(key, sizeof key, "/k%d", i);
+		(void)put_ok(w, key, "1");
+	}
+	expect_status(do_delete(w, whole, S("/"), true), KV_OK);
+	expect_missing(w, S("."));
+	expect_missing(w, S("/k99"));
+}
+
 int group_keys(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -387,6 +408,7 @@ int group_keys(void)
 	    suite_test(a_prefix_is_cut_at_segments),
 	    suite_test(a_watch_keeps_to_its_prefix),
 	    suite_test(the_prefix_may_hold_a_value),
+	    suite_test(the_whole_tree_includes_that_value),
 	};
 
 	return cmocka_run_group_tests_name("keys", tests, NULL, NULL);

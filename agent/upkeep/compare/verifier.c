@@ -424,7 +424,8 @@ void verifier_status(const struct verifier *v, struct verify_status *out)
 
 	*out = verify_status_of(&saved->row, saved->first, saved->n_first);
 	out->is_outdated = out->is_outdated || v->is_outdated;
-	/* They are repaired. A long list takes a while to delete. */
+	/* The listed differences are repaired, and a long list takes a while
+	 * to delete. */
 	if (v->forgets || (verify_state_is_emptying(&v->state) &&
 			   verify_state_differences(&v->state) > 0)) {
 		memset(out->n, 0, sizeof out->n);

@@ -71,12 +71,31 @@ writes=$(($(zxid_of_zookeeper) - before))
 check "a few writes and sessions, not $writes" test "$writes" -lt 20
 equal "what is left" "/app. /app0 /app2/k" "$(names_at "$(zk_uri z /m)")"
 
+note "and small ones if its buffer is small"
+load_tree "$(zk_uri z /small)" 5000
+equal "the count" 5001 "$(count_deleted "$(zk_uri z /small)?jute_maxbuffer=65536" /app)"
+
 note "Consul"
+index_of_consul() { "$KVMIRROR_RELEASE" store put --json "$(consul_uri c /other)?token=env:ROOT_TOKEN" /k "$RANDOM$RANDOM" | jq .index; }
 export ROOT_TOKEN=root
 uri="$(consul_uri c /m)?token=env:ROOT_TOKEN"
-load_tree "$uri" 1000
-equal "the count" 1001 "$(count_deleted "$uri" /app)"
+load_tree "$uri" 3000
+before=$(index_of_consul)
+equal "the count" 3001 "$(count_deleted "$uri" /app)"
+writes=$(($(index_of_consul) - before))
+check "a few writes, not $writes" test "$writes" -lt 15
 equal "what is left" "/app. /app0 /app2/k" "$(names_at "$uri")"
+
+note "a small tree goes by name, which wakes the watchers of its subfolders"
+index_of_subfolder() {
+	curl -sS -o /dev/null -w '%header{x-consul-index}' -H "X-Consul-Token: root" "http://$(consul_host c)/v1/kv/m/app/d1/?recurse"
+}
+load_tree "$uri" 60
+check "an older tombstone" "$KVMIRROR_RELEASE" store delete "$uri" /app/d1/k1
+check "a newer key" "$KVMIRROR_RELEASE" store put "$uri" /app/d1/k8 2
+before=$(index_of_subfolder)
+equal "the count" 60 "$(count_deleted "$uri" /app)"
+check "the subfolder's index rises" test "$(index_of_subfolder)" -gt "$before"
 
 note "keys that the token may not see stay"
 load_tree "$uri" 1000
