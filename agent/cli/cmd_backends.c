@@ -1,7 +1,10 @@
 /* cmd_backends.c: `kvmirror backends` and `kvmirror version`. */
+#include <strings.h>
+
 #include "agent/cli/cli.h"
 #include "agent/cli/out.h"
 #include "agent/report/build_info.h"
+#include "store/base/text/shown.h"
 #include "store/store_ops.h"
 
 /* Returns what an option takes: "number", "yes|no", its choices, or "string".
@@ -74,18 +77,42 @@ static void print_json(struct out *o, const struct store_ops *ops)
 	out_json(o, object);
 }
 
+/* `name` is the backend's, or one of its schemes. */
+static bool is_called(const struct store_ops *ops, const char *name)
+{
+	bool is_scheme = false;
+
+	for (const char *const *s = ops->schemes; *s != NULL; s++) {
+		is_scheme = is_scheme || strcasecmp(*s, name) == 0;
+	}
+	return is_scheme || strcasecmp(ops->name, name) == 0;
+}
+
 int cmd_backends(const struct cli *cli, struct cli_args *args)
 {
+	char shown[SHOWN_MAX];
+	bool is_found = false;
 	struct out o;
-	size_t i;
 
 	out_init(&o);
-	for (i = 0; i < cli->registry->n; i++) {
-		if (args->json) {
-			print_json(&o, cli->registry->ops[i]);
-		} else {
-			print_text(&o, cli->registry->ops[i]);
+	for (size_t i = 0; i < cli->registry->n; i++) {
+		const struct store_ops *ops = cli->registry->ops[i];
+
+		if (args->n_args > 0 && !is_called(ops, args->args[0])) {
+			continue;
 		}
+		is_found = true;
+		if (args->json) {
+			print_json(&o, ops);
+		} else {
+			print_text(&o, ops);
+		}
+	}
+	if (args->n_args > 0 && !is_found) {
+		return cli_complain(CLI_USAGE,
+				    "backends: no store is called %s; to list "
+				    "all, leave out the name",
+				    shown_word(args->args[0], shown));
 	}
 	return out_finish(&o, CLI_OK);
 }

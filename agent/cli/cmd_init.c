@@ -1,9 +1,16 @@
 /* cmd_init.c: `kvmirror init`: prints a commented configuration file with one
  * route. It opens no store and connects to no server. */
+#include <strings.h>
+
 #include "agent/cli/cli.h"
 #include "agent/cli/out.h"
 #include "agent/route/route.h"
 #include "store/base/text/utf8.h"
+#include "store/uri.h"
+
+#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+/* People type the name. */
+#define NAME_BYTES 40
 
 static const char head[] =
     "# kvmirror configuration. kvmirror.yaml(5) describes all settings.\n"
@@ -23,25 +30,15 @@ static const char head[] =
     "#   listen: 127.0.0.1:24080\n"
     "\n"
     "routes:\n"
-    "  # The name identifies the route in commands, logs and the state file.\n"
-    "  - name: main\n";
+    "  # The name identifies the route in commands, logs and the state "
+    "file.\n";
 
 static const char tail[] =
-    "\n"
-    "    # The route waits for you if the source is wiped or restored. For a\n"
-    "    # standby, use strict: it also holds a first copy if the target has\n"
-    "    # other data, so it protects the target even if the state file is "
-    "lost.\n"
-    "    # rollback: strict\n"
     "\n"
     "    # What to do if another client wrote a different value at the "
     "target:\n"
     "    # source-wins, target-wins or stop.\n"
     "    # conflict: source-wins\n"
-    "\n"
-    "    # Which target keys to delete if they are not in the source:\n"
-    "    # owned (those that kvmirror wrote), never or all.\n"
-    "    # delete: owned\n"
     "\n"
     "    # Which keys to copy (default: all). * does not match '/'; ** does.\n"
     "    # include: [\"/config/**\"]\n"
@@ -66,6 +63,38 @@ static void print_uri(struct out *o, const char *key, const char *uri)
 		}
 	}
 	out_text(o, "\"\n");
+}
+
+/* The last segment of the store's prefix, if it is a plain word; or NULL. */
+static const char *name_of_tree(const struct store *st)
+{
+	const char *slash = strrchr(store_uri(st)->prefix, '/');
+	const char *name = slash == NULL ? "" : slash + 1;
+	size_t n = strspn(name, LETTERS "0123456789._-");
+	bool is_word = strspn(name, LETTERS) > 0 && name[n] == '\0';
+
+	/* YAML reads null as no value. */
+	if (!is_word || n > NAME_BYTES || strcasecmp(name, "null") == 0) {
+		return NULL;
+	}
+	return name;
+}
+
+/* Names the route after its tree, or else like "zk-to-etcd". */
+static void print_name(struct out *o, const struct store *source,
+		       const struct store *target)
+{
+	const char *name = name_of_tree(source);
+
+	if (name == NULL) {
+		name = name_of_tree(target);
+	}
+	if (name != NULL) {
+		out_text(o, "  - name: %s\n", name);
+	} else {
+		out_text(o, "  - name: %s-to-%s\n", store_uri(source)->scheme,
+			 store_uri(target)->scheme);
+	}
 }
 
 /* Checks that a configuration file can hold the URI, and names its store. */
@@ -97,16 +126,19 @@ int cmd_init(const struct cli *cli, struct cli_args *args)
 		  check_end(cli, "target", r->target, &target, &err) == KV_OK &&
 		  route_check(r, source, target, &err) == KV_OK;
 
+	if (ok) {
+		out_init(&o);
+		out_text(&o, "%s", head);
+		print_name(&o, source, target);
+		print_uri(&o, "source", r->source);
+		print_uri(&o, "target", r->target);
+		out_text(&o, "%s", tail);
+	}
 	store_forget(source);
 	store_forget(target);
 	if (!ok) {
 		(void)kv_wrap(&err, "init");
 		return cli_error(&err);
 	}
-	out_init(&o);
-	out_text(&o, "%s", head);
-	print_uri(&o, "source", r->source);
-	print_uri(&o, "target", r->target);
-	out_text(&o, "%s", tail);
 	return out_finish(&o, CLI_OK);
 }

@@ -323,13 +323,14 @@ static const struct cli_command commands[] = {
 	 "  1  no such key, some keys were left out, or the lock is taken\n"
 	 "  2  invalid command line\n"
 	 "  3  the store failed, or the lock was lost\n"},
-	{"backends", BACKENDS, 0, 0, cmd_backends,
-	 .synopsis = "[--json]",
+	{"backends", BACKENDS, 0, 1, cmd_backends,
+	 .synopsis = "[NAME] [--json]",
 	 .summary = "list the supported stores and their URI options",
 	 .example =
-	 "  kvmirror backends\n",
+	 "  kvmirror backends zk\n",
 	 .help =
-	 "Lists the supported stores with their URI schemes and options.\n",
+	 "Lists the supported stores with their URI schemes and options. With the name\n"
+	 "or a scheme of a store, it lists only that one.\n",
 	 .exit_codes =
 	 "  0  success\n"
 	 "  2  invalid command line\n"

@@ -35,6 +35,19 @@ static const struct row {
     {"etcd", FOR_TLS, "ETCDCTL_KEY", "key", "env:ETCDCTL_KEY"},
 };
 
+/* What to add if a server refuses a URI that has no login. etcd says it itself.
+ */
+static const struct login {
+	const char *backend;
+	const char *options[4]; /* each is a login; ends with NULL */
+	const char *advice;
+} logins[] = {
+    {"consul", {"token"}, "token=env:NAME or token=file:PATH"},
+    {"zk",
+     {"digest", "sasl", "cert"},
+     "digest=env:NAME, or sasl with user and password"},
+};
+
 static bool is_backend(const struct uri *u, const char *backend)
 {
 	return strncmp(u->scheme, backend, strlen(backend)) == 0;
@@ -100,6 +113,26 @@ static void append_hint(struct kv_err *err, const char *hint)
 	kv_append(err, "%s %s", is_question ? "" : ";", hint);
 }
 
+/* The same for a URI without a login, whatever the environment has. */
+static bool find_login(const struct uri *u, struct kv_err *hint)
+{
+	for (size_t i = 0; i < KV_COUNT(logins); i++) {
+		const char *const *option = logins[i].options;
+
+		while (*option != NULL && uri_option(u, *option) == NULL) {
+			option++;
+		}
+		if (is_backend(u, logins[i].backend) && *option == NULL) {
+			*hint = (struct kv_err){0};
+			kv_append(hint,
+				  "the URI has no login; add the option %s",
+				  logins[i].advice);
+			return true;
+		}
+	}
+	return false;
+}
+
 void login_hint_add(struct kv_err *err, const char *uri)
 {
 	bool is_tls = kv_err_has(err, KV_TAG_CERTIFICATE);
@@ -110,8 +143,11 @@ void login_hint_add(struct kv_err *err, const char *uri)
 	if (!is_refusal || uri == NULL || kv_err_has(err, KV_TAG_LOGIN_HINT)) {
 		return;
 	}
-	if (uri_parse(uri, &u, NULL) == KV_OK &&
-	    find_hint(u, is_tls ? FOR_TLS : FOR_LOGIN, &hint)) {
+	if (uri_parse(uri, &u, NULL) != KV_OK) {
+		return;
+	}
+	if (find_hint(u, is_tls ? FOR_TLS : FOR_LOGIN, &hint) ||
+	    (!is_tls && !kv_err_has(err, KV_TAG_REMEDY) && find_login(u, &hint))) {
 		append_hint(err, hint.text);
 	}
 	uri_free(u);

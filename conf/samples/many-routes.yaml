@@ -20,16 +20,12 @@ routes:
   - name: backup
     source: etcd://etcd.hq:2379/config
     target: sqlite:/var/backups/config.db
-    # Keep the copies of keys that were deleted, perhaps by accident.
-    delete: never
 
   # Two sources, mirrored to different prefixes of one target.
   - name: team-a
     source: sqlite:/srv/team-a/kv.db
     target: etcd://etcd.hq:2379/teams/a
-    conflict: stop
 
   - name: team-b
     source: sqlite:/srv/team-b/kv.db
     target: etcd://etcd.hq:2379/teams/b
-    exclude: ["/tmp/**"]

@@ -73,7 +73,7 @@ check "libzookeeper writes" kv_inside store put "zk://zk.test:${ZK_PORT[z]}/app"
 conf=(-c /tmp/app.yaml)
 kv_inside init "$ZK" "$ETCD?acls=open" >"$R/tmp/app.yaml" || fail init
 proc_start agent "${as_user[@]}" kvmirror run "${conf[@]}"
-check wait kv_inside wait main "${conf[@]}"
+check wait kv_inside wait app "${conf[@]}"
 check "the first copy" etcd_has /app/größe $'\xff\x80'
 echo "put /app/db one" | zk_do z
 await 30 etcd_has /app/db one
@@ -82,13 +82,13 @@ proc_signal agent HUP
 await 30 grep -q "configuration read again" agent.log
 
 note "switch"
-check cutover kv_inside cutover main "${conf[@]}" --quiet 1s \
+check cutover kv_inside cutover app "${conf[@]}" --quiet 1s \
 	--freeze 'env >/tmp/frozen; sh -c "kill -PIPE \$\$"; [ $? = 141 ]'
 check "the freeze command has run" grep ^PATH= "$R/tmp/frozen"
 equal "its settings for libraries" '' "$(grep -E '^(LD_|SASL_|SSL_|OPENSSL_)' "$R/tmp/frozen")"
 check "a write at etcd" ectl e put /app/db two
 is_copied_back() { [ "$(kv_inside store get "$ZK" /db)" = two ]; }
 await 30 is_copied_back
-check finish kv_inside cutover main "${conf[@]}" --finish
+check finish kv_inside cutover app "${conf[@]}" --finish
 proc_stop agent || fail "the agent ended with $?"
 echo PASS

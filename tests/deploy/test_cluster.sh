@@ -266,7 +266,7 @@ is_on_both_nodes() { [ "$(pod "$1" .spec.nodeName | sort | paste -sd' ')" = "n1 
 step "from one pod to two, in the manual's steps"
 for key in /{app,settings}/owned-{1,2,3}; do expect_mirrored "$key" yes; done
 refuse "both steps at once" 1 helm upgrade "${ONE[@]}" --set replicas=2
-grep -q 'first add it' "$T/check.out" || fail "another error: $(cat "$T/check.out")"
+grep -q 'first add .ha: true' "$T/check.out" || fail "another error: $(cat "$T/check.out")"
 check "ha on" helm upgrade "${ONE[@]}" --set serviceAccount.create=true
 echo 'ha: {ttl: 15s}' >>"$OVERLAYS/production/kvmirror.yaml"
 cp "$OVERLAYS/production/kvmirror.yaml" "$OVERLAYS/ha/"

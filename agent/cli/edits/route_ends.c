@@ -115,6 +115,13 @@ bool route_ends_take_over(const struct route_ends *now,
 	       overlap(now->target, earlier->target);
 }
 
+bool route_ends_read_other_path(const struct route_ends *now,
+				const struct route_ends *earlier)
+{
+	return store_uri(now->source)->path != NULL &&
+	       !overlap(now->source, earlier->source);
+}
+
 bool route_ends_are_related(const struct route_ends *a,
 			    const struct route_ends *b)
 {

@@ -23,6 +23,9 @@ void route_ends_free(struct route_ends *e);
 /* Does the route `now` take over keys that `earlier` has copied? */
 bool route_ends_take_over(const struct route_ends *now,
 			  const struct route_ends *earlier);
+/* Is the source of `now` a file or folder that `earlier` did not read? */
+bool route_ends_read_other_path(const struct route_ends *now,
+				const struct route_ends *earlier);
 /* Are the two routes a pair, or do they share a target? */
 bool route_ends_are_related(const struct route_ends *a,
 			    const struct route_ends *b);

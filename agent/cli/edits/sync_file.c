@@ -111,7 +111,9 @@ static bool is_left_behind(const struct search *s,
 	}
 	route_ends_of_ledger(&earlier, s->registry, sync->stores,
 			     sync->filters);
-	takes_over = route_ends_take_over(&s->ends, &earlier);
+	/* A second input adds keys to those of the first. */
+	takes_over = route_ends_take_over(&s->ends, &earlier) &&
+		     !route_ends_read_other_path(&s->ends, &earlier);
 	route_ends_free(&earlier);
 	return takes_over;
 }

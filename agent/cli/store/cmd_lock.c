@@ -415,6 +415,7 @@ static int start(struct locker *k, const struct cli *cli, struct kv_err *err)
 		supervisor_close(&k->supervisor);
 		return kv_wrap(err, "store lock");
 	}
+	login_hint_warn(k->args->args[1]);
 	(void)gethostname(host, sizeof host - 1);
 	(void)snprintf(k->value, sizeof k->value, "%s %ld", host,
 		       (long)getpid());

@@ -164,21 +164,20 @@ static void print_created(struct out *o, const json_t *c, const char *store,
 void failover_print_rejoin(struct out *o, const json_t *c, const char *store,
 			   const char *lead)
 {
-	const char *file = json_text_of(c, "saved_file");
+	bool is_done = result_has(c, "result", "done");
+	const char *fate = is_done ? "" : "to be saved and ";
 	uint64_t saved = json_number_of(c, "saved_keys");
 
-	if (!result_has(c, "result", "done")) {
-		result_print_list(o, c, "overwritten",
-				  "%sto be saved and overwritten at %s", lead,
-				  store);
-		result_print_list(o, c, "deleted",
-				  "%sto be saved and deleted at %s", lead,
-				  store);
-		print_created(o, c, store, lead);
+	if (!result_has(c, "saved_file", "")) {
+		out_text(o, "%ssaved %" PRIu64 " %s of %s\n", lead, saved,
+			 plural(saved, "key", "keys"), store);
 	}
-	if (file[0] != '\0') {
-		out_text(o, "%ssaved %" PRIu64 " %s of %s in %s\n", lead, saved,
-			 plural(saved, "key", "keys"), store, file);
+	result_print_list(o, c, "overwritten", "%s%soverwritten at %s", lead,
+			  fate, store);
+	result_print_list(o, c, "deleted", "%s%sdeleted at %s", lead, fate,
+			  store);
+	if (!is_done) {
+		print_created(o, c, store, lead);
 	}
 	result_print_list(
 	    o, c, "clients",

@@ -8,6 +8,7 @@
 #include "agent/cli/switch/failover_facts.h"
 #include "agent/cli/switch/result_text.h"
 #include "agent/cli/switch/saved_values.h"
+#include "agent/cli/switch/saved_values.h"
 
 static void print_facts(struct out *o, const struct cli_args *args,
 			const json_t *c)
@@ -55,7 +56,9 @@ static void print_of_route(struct out *o, const struct cli_args *args,
 			    o, "  Remove `cut: yes` from the configuration.\n");
 		}
 	}
-	if (!result_has(c, "restore", "")) {
+	if (args->rejoin) {
+		saved_values_advise(o, c, "  ");
+	} else if (!result_has(c, "restore", "")) {
 		out_text(o,
 			 "  If you need saved keys that the primary lacks: %s "
 			 "--conflict target-wins\n",

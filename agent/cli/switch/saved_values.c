@@ -5,6 +5,7 @@
 
 #include "agent/cli/summary.h"
 #include "agent/cli/switch/result_text.h"
+#include "agent/write/replaced/bring_back.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
 
@@ -15,21 +16,24 @@ bool saved_values_are_expected(const json_t *c)
 	       result_count(c, "overwritten") + result_count(c, "deleted") > 0;
 }
 
-/* The saved values may be older than the primary's, so
- * the command that overwrites nothing comes first. */
-static void print_commands(struct out *err, const json_t *c)
+/* Bringing all of them back would undo the primary's newer writes. */
+void saved_values_advise(struct out *o, const json_t *c, const char *lead)
 {
-	const char *command = json_text_of(c, "restore");
-	const char *primary = result_new_store(c);
+	char *show;
 
-	out_text(err,
-		 "  If you need saved keys that %s lacks (overwrites "
-		 "nothing):\n      %s --conflict target-wins\n",
-		 primary, command);
-	out_text(err,
-		 "  If the saved values are the right ones, bring back all "
-		 "(overwrites %s):\n      %s\n",
-		 primary, command);
+	if (result_has(c, "restore", "")) {
+		return;
+	}
+	show = bring_back_show(json_text_of(c, "saved_file"));
+	out_text(o,
+		 "%sA saved value may be a lost write, or outdated. Look at "
+		 "the values first: %s\n",
+		 lead, show);
+	out_text(o,
+		 "%sTo bring back a key that you have checked (overwrites it "
+		 "at %s): %s --include KEY\n",
+		 lead, result_new_store(c), json_text_of(c, "restore"));
+	kv_free(show);
 }
 
 void saved_values_print(struct out *o, const json_t *c, bool is_final)
@@ -49,11 +53,7 @@ void saved_values_print(struct out *o, const json_t *c, bool is_final)
 				 values, json_text_of(c, "restore"));
 		}
 	} else if (!result_has(c, "kind", "forget")) {
-		if (!result_has(c, "restore", "")) {
-			out_text(&err, "Saved %s of %s.\n", values,
-				 result_old_store(c));
-			print_commands(&err, c);
-		}
+		saved_values_advise(&err, c, "");
 	} else if (saved > 0) {
 		out_text(&err, "Saved %s of %s%s in %s\n", values,
 			 result_old_store(c), is_final ? "" : " so far",

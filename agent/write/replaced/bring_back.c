@@ -128,20 +128,29 @@ char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 	return command;
 }
 
+char *bring_back_show(const char *file)
+{
+	char *escaped = escape_bytes(slice_str(file));
+	char *uri = kv_asprintf("sqlite:%s", escaped);
+	char *word = command_word(uri);
+	char *command = kv_asprintf("kvmirror store tree %s", word);
+
+	kv_free(escaped);
+	kv_free(uri);
+	kv_free(word);
+	return command;
+}
+
 char *bring_back_show_earlier(const char *file)
 {
-	char *escaped, *uri, *word, *command;
+	char *show, *command;
 
 	if (!saved_file_has_below(file, REPLACED_EARLIER)) {
 		return NULL;
 	}
-	escaped = escape_bytes(slice_str(file));
-	uri = kv_asprintf("sqlite:%s", escaped);
-	word = command_word(uri);
-	command = kv_asprintf("kvmirror store tree %s " REPLACED_EARLIER, word);
-	kv_free(escaped);
-	kv_free(uri);
-	kv_free(word);
+	show = bring_back_show(file);
+	command = kv_asprintf("%s " REPLACED_EARLIER, show);
+	kv_free(show);
 	return command;
 }
 

@@ -44,6 +44,8 @@ char *bring_back_uri(const struct bring_back *b,
 /* The `kvmirror sync` command, for kv_free. */
 char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 			 const char *file) KV_MUSTCHECK;
+/* The command that shows the file's values, for kv_free. */
+char *bring_back_show(const char *file) KV_MUSTCHECK;
 /* The command that shows the file's earlier values, which `sync` leaves out.
  * For kv_free; NULL if it has none. It reads the file. */
 char *bring_back_show_earlier(const char *file) KV_MUSTCHECK;

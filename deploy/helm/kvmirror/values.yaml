@@ -2,12 +2,11 @@
 # the volume that `state` below describes.
 config:
   state: /var/lib/kvmirror/state.db
-  # ha: {ttl: 15s}
+  # ha: true
   routes: []
   #  - name: app
   #    source: etcd://etcd-a:2379/app
   #    target: etcd://etcd-b:2379/app?user=mirror&password=file:/run/secrets/kvmirror/etcd
-  #    rollback: strict
 
 # We recommend 2, which needs `ha` in the configuration. The pods then run on different
 # nodes without a state volume, and one takes over within seconds if the other is lost.

@@ -44,6 +44,11 @@ out_has "backends" "sqlite"
 out_has "backends" "etcds"
 run_expecting "backends --json" 0 backends --json
 out_has "backends --json" '"name":"etcd"'
+for name in zk zks ZooKeeper; do
+	run_expecting "one backend" 0 backends "$name" --json
+	equal "backends $name" zookeeper "$(jq -r .name out)"
+done
+expect_error "an unknown backend" 2 "no store is called 'redis'" backends redis
 
 # ---- help --------------------------------------------------------------------
 run_expecting "help" 0 --help
@@ -79,6 +84,16 @@ done
 sed -i -E 's/^( *)# ( *[a-z]+:( |$))/\1\2/' init.yaml
 run_expecting "the settings in init's comments" 0 check init.yaml
 grep -q '^    exclude:' init.yaml || fail "no setting was uncommented"
+while read -r source target name; do
+	run_expecting "init" 0 init "$source" "$target"
+	equal "the name of a route from $source" "$name" "$(sed -n 's/^  - name: //p' out)"
+done <<'IN'
+zk://zk1:2181/service/batman etcd://etcd1:2379/app batman
+dir:config etcd://etcd1:2379/app app
+zk://zk1:2181 etcd://etcd1:2379 zk-to-etcd
+etcd://e1/a%20b consul://c1/-x etcd-to-consul
+etcd://e1/null sqlite:copy.db etcd-to-sqlite
+IN
 expect_error "init: a bad option" 2 "init: target" init sqlite:a 'sqlite:b?frob=1'
 out_is "init prints nothing after an error" ""
 expect_error "init: one store twice" 2 "init: " init sqlite:a sqlite:a

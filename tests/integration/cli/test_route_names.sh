@@ -78,10 +78,10 @@ for i in "${!NAMES[@]}"; do
 	check "a late write" kvmirror store put "$OLD/$i" /k "late $i"
 	check "status" kv_named status --route="$name"
 	follow_advice failover
-	saved=$(sed -n 's/^saved 1 key of the old store in //p' check.out)
-	equal "the saved file's folder" "$T" "${saved%/*}"
-	equal "the saved value" "late $i" "$(sqlite3 "$saved" 'SELECT value FROM kv')"
 	cp check.out rejoined
+	look=$(sed -n 's/.*Look at the values first: //p' rejoined)
+	[[ $look == *"sqlite:$T/run.db-saved-"* ]] || fail "the saved file's folder: $look"
+	equal "the saved value" $'/k\t'"late $i" "$(bash -c "$look")"
 	caught_up "$name-back"
 	check "the reverse route" name_in_phase "$name-back" FOLLOWING
 	cp rejoined check.out

@@ -105,7 +105,9 @@ put_in_store a.db /b "very last"
 chmod 644 saved.db
 check "rejoin" kv_here failover app --rejoin --save saved.db
 equal "the file's mode" 600 "$(stat -c %a saved.db)"
-said_like "saved 1503 keys .*/saved.db"
+said "saved 1503 keys"
+said_like "overwritten at .*: 2 keys, such as /a, /b"
+said_like "Look at the values first: kvmirror store tree sqlite:.*/saved.db"
 equal "the old store" "/a=newer /b=1 /c=1 " "$(tree_keys a.db)"
 store tree saved.db | grep -v ^/many/ | sed 's/~[0-9a-f]*/~/' | tr '\t\n' '= ' >saved
 equal "the saved values" "/a=1 /b=last /b~=very last " "$(cat saved)"

@@ -40,7 +40,7 @@ start_mirroring() {
 # Several sections send the reader back to this block.
 rejoin_again() { FREE=. play "$GUIDE" "Rejoin the old store" 1 console; }
 fail_back() { FREE=. play "$GUIDE" "Move the applications back" 1 console; }
-rejoin_file() { sed -n 's/^  saved .* in //p' said; }
+rejoin_file() { sed -n 's/.*Look at the values first: kvmirror store tree sqlite://p' said; }
 # paste_refill ROUTE FILE: runs the lines of that way out, as `status` prints them.
 paste_refill() {
 	"$KVMIRROR" status "$1" -c "$2" | sed -n '/refill it/,/^  If .*release/p' | grep '^      ' >refill.sh

@@ -34,8 +34,7 @@ etcd_start old
 etcd_start new
 HERE=$(client_port old)
 check "a key" ectl old put /app/counter 0
-"$KVMIRROR" init "$(etcd_uri old /app)" "$(etcd_uri new /app)" |
-	sed 's/name: main/name: app/' >kvmirror.yaml || fail "init"
+"$KVMIRROR" init "$(etcd_uri old /app)" "$(etcd_uri new /app)" >kvmirror.yaml || fail "init"
 serve run -c kvmirror.yaml
 check "the copy" "$KVMIRROR" wait app -c kvmirror.yaml
 

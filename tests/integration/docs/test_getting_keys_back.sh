@@ -105,8 +105,8 @@ echo "${ZK_LOGIN[z]}" | install -m 600 /dev/stdin zk.digest
 check "the znodes" zk_do z < <(echo "put /app/db host" && seq 20 | sed 's|.*|put /app/item/& &|' && echo "allow /app/item")
 protected=$(zk_do z <<<"acls /app" | sort)
 uri=$(grep -o 'zk://[^`]*zk.digest' "$ROOT/$PAGE" | sed "s/:2181/:${ZK_PORT[z]}/")
-rm app.db* backup.db*
-{ printf 'state: app.db\nroutes:\n' && sed "s|etcd://.*|${uri//&/\\&}|" backup.yaml; } >kvmirror.yaml
+rm "$XDG_STATE_HOME"/kvmirror/run-* backup.db*
+{ echo routes: && sed "s|etcd://.*|${uri//&/\\&}|" backup.yaml; } >kvmirror.yaml
 serve run -c kvmirror.yaml
 wait_for_route backup
 check "the mistake" zk_do z <<<"delall /app/item"

@@ -244,7 +244,7 @@ brokers zk
 
 note "the walk-through, while they write"
 play "$PAGE" "1. Inspect the source" 1 console
-block "$PAGE" "2. Choose the settings" 1 yaml |
+block "$PAGE" "2. Describe the route" 1 yaml |
 	sed "s|zk://.*|${SRC//&/\\&}|; s|etcd://.*|${DST//&/\\&}|" >kvmirror.yaml
 play "$PAGE" "3. Copy and follow" 1 console
 play "$PAGE" "3. Copy and follow" 2 console
@@ -288,7 +288,7 @@ own_keys_at_etcd() { etcdctl get --prefix /.kvmirror/ --keys-only | grep .; }
 own_keys_at_zk() { "$KVMIRROR" store list "${SRC/\/app/}" /.kvmirror 2>/dev/null | grep .; }
 # old_agent_logs TEXT: an agent without the state file logs this, and changes nothing.
 old_agent_logs() {
-	rm -f app.db* run.log
+	rm -f "$XDG_STATE_HOME"/kvmirror/run-* run.log
 	serve run -c kvmirror.yaml
 	await 30 grep -q "$1" run.log
 	stop_cleanly follower

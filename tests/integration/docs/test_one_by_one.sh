@@ -62,7 +62,7 @@ $(printf 'put /app/billing/k%s old\n' {1..25})
 END
 take_orders &
 PROC_PID[shop]=$!
-append_settings "$PAGE" "2. Choose the settings"
+append_settings "$PAGE" "2. Describe the route"
 play "$PAGE" "3. Copy and follow" 1 console
 await 30 application_is_mirrored billing
 

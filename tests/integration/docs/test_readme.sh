@@ -17,13 +17,9 @@ etcd_pairs() { ectl "$1" get --prefix "$2/" | paste -d = - - | sed "s|^$2||"; }
 FIRST=deploy/docs/first-mirror.md
 MIGRATE=deploy/docs/migrate-zookeeper.md
 
-# readme_file SIGNS: the lines of README's edit that begin with one of these signs.
-readme_file() { block README.md "With real stores" 1 diff | sed -n "s/^[$1]//p"; }
-equal "README edits what init writes" "$(readme_file ' -')" \
-	"$("$KVMIRROR" init zk://zk1:2181/app etcd://etcd1:2379/app | grep -Ev '^ *(#|$)')"
-equal "the result is the file of the migration guide" \
-	"$(block "$MIGRATE" "2. Choose the settings" 1 yaml)" \
-	"$(readme_file ' +' | sed -E 's/"//g; s/(zk|etcd)1:/127.0.0.1:/')"
+equal "init writes the file of the migration guide" \
+	"$(block "$MIGRATE" "2. Describe the route" 1 yaml)" \
+	"$("$KVMIRROR" init zk://127.0.0.1:2181/app etcd://127.0.0.1:2379/app | grep -Ev '^ *(#|$)' | tr -d '"')"
 equal "the files of the first two pages" \
 	"$(block deploy/docs/install.md "Try your mirror in a terminal" 1 yaml)" \
 	"$(block "$FIRST" "Describe the route" 1 yaml | sed 's/ *#.*//')"
@@ -88,7 +84,7 @@ exec 8>"$T/session"
 echo "ephemeral /app/services/web/instances/i-3 10.0.0.3" >&8
 cd "$T" || exit 1
 save_block uris.sh "$MIGRATE" "1. Inspect the source" 1 sh
-save_block kvmirror.yaml "$MIGRATE" "2. Choose the settings" 1 yaml
+save_block kvmirror.yaml "$MIGRATE" "2. Describe the route" 1 yaml
 sed -i "s|:2181/|:${ZK_PORT[z]}/|" uris.sh kvmirror.yaml
 . ./uris.sh
 await 30 "$KVMIRROR" store exists "$SRC" /services/web/instances/i-3

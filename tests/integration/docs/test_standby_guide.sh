@@ -84,7 +84,8 @@ play "$PAGE" "5. Fail over" 1 console
 check "a change" ectl standby put /app/db host=db2
 etcd_restart production
 play "$PAGE" "Rejoin the old store" 1 console
-cp "$(sed -n 's/^  saved .* in //p' said)" "$(grep -om 1 'app.db-saved-[a-z0-9-]*.sqlite' "$ROOT/$PAGE")"
+SAVED=$(sed -n 's/.*Look at the values first: kvmirror store tree //p' said)
+export SAVED
 play "$PAGE" "Recover the last writes" 1 console
 write_until_freeze a1 ectl standby put /app/a
 play "$PAGE" "Move the applications back" 1 console

@@ -97,4 +97,14 @@ for target in sqlite:tuesday.db "etcd://$A/copy" "etcd://$A/other"; do
 done
 check "sync" "$KVMIRROR" sync "etcd://$A/users" "etcd://$B/copy"
 said "left behind"
+
+note "a second input is another job"
+for input in first second; do
+	check "a file" "$KVMIRROR" store put "sqlite:$input.db" "/$input" 1
+	check "a folder" "$KVMIRROR" store put "dir:$input" "/$input" 1
+	for kind in "sqlite:$input.db" "dir:$input"; do
+		check "sync" "$KVMIRROR" sync "$kind" "etcd://$A/${kind%:*}-inputs"
+		not_said "left behind"
+	done
+done
 echo PASS

@@ -555,7 +555,7 @@ static void other_reasons_are_refused(void **state KV_UNUSED)
 
 	begin_mirror(APP);
 	expect_refusal("refill app", "is not held");
-	expect_refusal("refill app --dry-run", "is not held");
+	expect_refusal("refill app --dry-run", "prints the undelete command");
 	run(host_a, "refill other", 2, "");
 	backup = west->index;
 	(void)change_after_backup(east);

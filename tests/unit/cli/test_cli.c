@@ -150,7 +150,7 @@ static const struct {
     {"store watch u --index many", "--index: 'many', expected a number"},
     {"store watch u --index -1", "expected a number"},
     {"store watch u --index 99999999999999999999", "expected a number"},
-    {"backends x", "too many arguments"},
+    {"backends x y", "too many arguments"},
     {"version x", "too many arguments"},
     {"status a b c", "too many arguments"},
     {"status --list", "--list needs a value"},

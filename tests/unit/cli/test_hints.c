@@ -128,7 +128,21 @@ static void unread_variables(void **state KV_UNUSED)
 		    "&cert=env:ETCDCTL_CERT&key=env:ETCDCTL_KEY to the URI");
 	expect_hint(KV_DENIED, 0, "etcd://a?user=a&password=env:P", "no");
 	expect_hint(KV_NOT_REACHABLE, 0, "etcds://a", "no");
-	expect_hint(KV_DENIED, 0, "zk://a", "no");
+}
+
+static void a_uri_without_a_login(void **state KV_UNUSED)
+{
+	assert_int_equal(unsetenv("CONSUL_HTTP_TOKEN"), 0);
+	assert_int_equal(unsetenv("CONSUL_HTTP_TOKEN_FILE"), 0);
+	expect_hint(KV_DENIED, 0, "consuls://a?ca=x",
+		    "no; the URI has no login; add the option token=env:NAME "
+		    "or token=file:PATH");
+	expect_hint(KV_DENIED, KV_TAG_RIGHTS, "zk://a",
+		    "no; the URI has no login; add the option digest=env:NAME, "
+		    "or sasl with user and password");
+	expect_hint(KV_DENIED, 0, "zk://a?sasl=gssapi", "no");
+	expect_hint(KV_DENIED, 0, "consul://a?token=env:T", "no");
+	expect_hint(KV_DENIED, 0, "sqlite:a.db", "no");
 }
 
 static void expect_restart(unsigned tags, const char *uri, const char *secret)
@@ -185,6 +199,7 @@ int main(void)
 	    cmocka_unit_test(wrong_uris),
 	    cmocka_unit_test(renamed_keys),
 	    cmocka_unit_test(unread_variables),
+	    cmocka_unit_test(a_uri_without_a_login),
 	    cmocka_unit_test(secrets_that_need_a_restart),
 	    cmocka_unit_test(unknown_routes),
 	};

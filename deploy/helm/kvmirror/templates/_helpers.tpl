@@ -216,7 +216,7 @@ chart cannot see when it was added to an existingConfigMap.
 {{- $wasMissing := and $inUse (not (include "kvmirror.hasHA" (fromYaml $inUse))) }}
 {{- $dropsVolume := and $several (not $wasSeveral) }}
 {{- if and $several $missing (not $stopped) }}
-{{- fail "more than one replica needs config.ha, such as {ttl: 15s}" }}
+{{- fail "more than one replica needs config.ha: true" }}
 {{- else if and $wasSeveral $missing }}
 {{- fail "to keep the ledger, first upgrade to one replica with config.ha, and then remove config.ha" }}
 {{- else if and $stopped $wasMissing (not $missing) (not .Values.existingConfigMap) }}
@@ -224,7 +224,7 @@ chart cannot see when it was added to an existingConfigMap.
 {{- else if and $dropsVolume $wasStopped (or $wasMissing .Values.existingConfigMap) }}
 {{- fail "this release was stopped with a state volume: to keep the ledger, first run one replica with `ha`, and then raise replicas" }}
 {{- else if and $dropsVolume $wasMissing }}
-{{- fail "the configuration in use has no `ha`: first add it, such as {ttl: 15s}, and then raise replicas" }}
+{{- fail "the configuration in use has no `ha`: first add `ha: true`, and then raise replicas" }}
 {{- end }}
 {{- end -}}
 

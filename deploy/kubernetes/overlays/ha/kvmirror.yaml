@@ -2,10 +2,8 @@
 # The keys of the Secret `kvmirror` are mounted as files in /run/secrets/kvmirror:
 # etcds://etcd:2379/app?user=mirror&password=file:/run/secrets/kvmirror/etcd
 state: /var/lib/kvmirror/state.db
-ha: {ttl: 15s} # required with two pods
+ha: true # required with two pods
 routes:
   - name: app
     source: etcd://etcd-a:2379/app
     target: etcd://etcd-b:2379/app
-    # Copied locks would never expire after a failover. With skip, a cutover does
-    # not wait for lock holders.

@@ -6,6 +6,3 @@ routes:
   - name: app
     source: etcd://etcd-a:2379/app
     target: etcd://etcd-b:2379/app
-    rollback: strict
-    # Copied locks would never expire after a failover. With skip, a cutover does
-    # not wait for lock holders.
