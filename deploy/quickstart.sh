@@ -140,7 +140,7 @@ arrives() {
 }
 
 is_following() {
-	kvmirror status "$SOURCE" "$TARGET" | grep -q FOLLOWING
+	kvmirror status "$SOURCE" "$TARGET" | grep -q 'in sync'
 }
 
 follow() {

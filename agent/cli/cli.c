@@ -87,7 +87,7 @@ static const struct cli_option own_options[] = {
 	 "the SQLite file in which --rejoin saves those values (default: a "
 	 "file beside the state file)"},
 	{"verbose", 'v', NULL, CUTOVER | FAILOVER, KIND_FLAG, AT(verbose),
-	 "show every step and the full findings, as in a pipe"},
+	 "explain each finding in full"},
 	{"freeze", 0, "COMMAND", CUTOVER, KIND_TEXT, AT(freeze),
 	 "a shell command that stops the writers (default: you stop them "
 	 "yourself)"},
@@ -118,7 +118,8 @@ static const struct cli_option own_options[] = {
 	 "write the differences to the target, following the route's "
 	 "settings"},
 	{"verbose", 'v', NULL, STATUS, KIND_FLAG, AT(verbose),
-	 "show every route with its phase, indexes and counters, as in a pipe"},
+	 "show every route, with its totals, its saved values and its state "
+	 "file"},
 	{"list", 0, "WHAT", STATUS, KIND_TEXT, AT(list),
 	 "list keys, one per line: conflicts, quarantine (could not be "
 	 "copied), foreign (written by other clients), held (deletes "

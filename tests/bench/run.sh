@@ -655,7 +655,7 @@ part_zkresume() {
 }
 
 zk_follows() {
-	"$KVMIRROR" status --state "$T/state-zklag" | grep -q FOLLOWING
+	"$KVMIRROR" status --state "$T/state-zklag" | grep -q 'in sync'
 }
 
 part_zklag() {

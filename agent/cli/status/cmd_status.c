@@ -47,9 +47,6 @@ void status_add_route(struct status *s, json_t *route, json_t *reverse)
 	if (text(json_object_get(route, "overview"), "reverse") != NULL) {
 		json_array_append(s->reverses, reverse);
 	}
-	if (!s->args->json && !s->is_brief) {
-		status_print_route(&s->out, route);
-	}
 	json_array_append_new(s->routes, route);
 }
 
@@ -406,20 +403,15 @@ static void make_object(struct status *s)
 	json_add_uint(s->object, "now_ms", cli_wall_ms());
 }
 
-/* Prints what needs all routes to be known. */
 static void finish_text(struct status *s)
 {
-	if (s->is_brief) {
-		status_print_screen(&s->out, s->object, s->reverses);
-	} else {
-		status_print_sum(&s->out, s->object);
-	}
+	status_print_screen(&s->out, s->object, s->reverses, s->args->verbose);
 	print_line(&s->out, "",
 		   "the agent is still using its previous configuration",
 		   s->object, "config_error");
 }
 
-/* The brief status refers to the list of saved values, not to the command. */
+/* The status refers to the list of saved values, not to the command. */
 static void finish_list(struct status *s)
 {
 	if (s->out.terminal && s->has_entries &&
@@ -437,7 +429,6 @@ int cmd_status(const struct cli *cli, struct cli_args *args)
 	int code;
 
 	out_init(&s.out);
-	s.is_brief = s.out.terminal && !args->verbose;
 	make_object(&s);
 	if (prepare(&s) != KV_OK || show(&s) != KV_OK) {
 		code = cli_error(&s.err);

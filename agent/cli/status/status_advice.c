@@ -14,13 +14,7 @@ static void print_step(struct out *o, const json_t *step)
 static void print_way(struct out *o, const json_t *way)
 {
 	const json_t *steps = json_object_get(way, "steps");
-	const char *first = text(json_array_get(steps, 0), "command");
 
-	/* In a pipe, grep finds a single command with its condition. */
-	if (!o->terminal && json_array_size(steps) == 1 && first != NULL) {
-		out_text(o, "  %s: %s\n", word(way, "text"), first);
-		return;
-	}
 	out_text(o, "  %s:\n", word(way, "text"));
 	for (size_t i = 0; i < json_array_size(steps); i++) {
 		print_step(o, json_array_get(steps, i));

@@ -1,4 +1,4 @@
-/* status_brief.c: one route of `status` on a terminal.
+/* status_brief.c: one route of `status` as text.
  *
  *   app: in sync, 213 keys, 0.8 s behind
  *     zk://zk1:2181/app -> etcd://etcd1:2379/app
@@ -307,7 +307,8 @@ static void print_lists(struct out *o, const struct status_brief *b,
 		out_text(o, " could not be copied");
 		print_list_option(o, b, r, "quarantine");
 	}
-	if (number(r, "foreign") > 0 && has_verified && !is_phase(r, "CUT")) {
+	if (number(r, "foreign") > 0 && (has_verified || b->is_verbose) &&
+	    !is_phase(r, "CUT")) {
 		out_text(o, "  %s only at the target",
 			 summary_count(count, sizeof count,
 				       number(r, "foreign"), "key exists",
@@ -320,10 +321,15 @@ static void print_lists(struct out *o, const struct status_brief *b,
 				       "old value is", "old values are"));
 		print_list_option(o, b, r, "replaced");
 	}
-	status_print_rollback(o, r);
+	if (b->is_verbose) {
+		status_print_replaced(o, r);
+	} else {
+		status_print_rollback(o, r);
+	}
 }
 
-static void print_work(struct out *o, const json_t *r)
+static void print_work(struct out *o, const struct status_brief *b,
+		       const json_t *r)
 {
 	const json_t *command = json_object_get(r, "command");
 	const json_t *progress = json_object_get(r, "progress");
@@ -337,11 +343,11 @@ static void print_work(struct out *o, const json_t *r)
 		print_old_store(o, r);
 		return;
 	}
-	if (json_is_object(progress)) {
-		status_print_progress(o, progress);
+	status_print_progress(o, progress);
+	if (json_is_object(progress) || b->is_verbose) {
 		status_print_limits(o, r);
 	}
-	if (!is_verified(r)) {
+	if (!is_verified(r) || b->is_verbose) {
 		status_print_verify(o, r);
 	}
 }
@@ -352,7 +358,7 @@ static void print_repairs(struct out *o, const struct status_brief *b,
 	const json_t *repaired =
 	    json_object_get(json_object_get(r, "verify"), "repaired");
 
-	if (b->now_ms < number(repaired, "time_ms") + DAY_MS) {
+	if (b->now_ms < number(repaired, "time_ms") + DAY_MS || b->is_verbose) {
 		status_print_repairs(o, r);
 	}
 }
@@ -384,7 +390,10 @@ void status_print_explanation(struct out *o, const struct status_brief *b)
 		print_target(o, b);
 	}
 	for (size_t i = 0; i < KV_COUNT(routes) && routes[i] != NULL; i++) {
-		print_work(o, routes[i]);
+		if (b->is_verbose) {
+			status_print_details(o, routes[i]);
+		}
+		print_work(o, b, routes[i]);
 		print_repairs(o, b, routes[i]);
 		print_lists(o, b, routes[i]);
 		status_print_advice(o, json_object_get(routes[i], "advice"));

@@ -3,9 +3,9 @@
  *   cmd_status.c    the arguments, and which state files to show
  *   status_file.c   one state file, with what its agent says
  *   status_remote.c an agent at --admin URL
- *   status_text.c   the objects as text
- *   status_screen.c which routes a terminal shows
- *   status_brief.c  one route on a terminal
+ *   status_screen.c which routes are shown
+ *   status_brief.c  one route as text
+ *   status_details.c, status_text.c, status_replaced.c: some of its lines
  */
 #ifndef KV_STATUS_INT_H
 #define KV_STATUS_INT_H
@@ -22,7 +22,6 @@ struct status {
 	char *state; /* of a -c that is wrong, see cmd_status.c; else NULL */
 	const char *only; /* the argument ROUTE, or NULL: all routes */
 	struct out out;
-	bool is_brief;	  /* the short form, which is printed at the end */
 	json_t *object;	  /* the result of --json */
 	json_t *routes;	  /* its member `routes`: all that are shown */
 	json_t *reverses; /* the reverse routes that their overviews cover */
@@ -55,7 +54,7 @@ int status_show_remote(struct status *s) KV_MUSTCHECK;
 
 /* Takes what an agent says about its process over into the result. */
 void status_take_process(struct status *s, const json_t *agent);
-/* Shows a route, or adds it to the result of --json. Takes over `route`, which
+/* Adds a route to the result. Takes over `route`, which
  * has its overview. `reverse` is its reverse route, or NULL. */
 void status_add_route(struct status *s, json_t *route, json_t *reverse);
 /* Before --list held: a route in doubt counts the `keys` that wait, but has no
@@ -80,14 +79,10 @@ int status_show_key(struct status *s,
 
 /* ---- text ---- */
 
-/* Prints a route's first line, such as "app: PAUSED until
+/* For `ctl`: prints a route's phase, such as "app: PAUSED until
  * 2026-11-22T15:22:26Z".
  */
 void status_print_phase(struct out *o, const json_t *route);
-/* The phase as people see it: DONE for a `sync` that has finished. */
-const char *status_shown_phase(const json_t *route);
-/* Prints who leads the route, if it has `ha`. */
-void status_print_leader(struct out *o, const json_t *route);
 /* Prints the warning about keys that the source's URI leaves out, if any. */
 void status_print_left_out(struct out *o, const json_t *route);
 /* How many saved values the route has on its agent's machine. */
@@ -96,7 +91,7 @@ uint64_t status_saved_values(const json_t *route);
  * a date. */
 const char *status_saved_time(const json_t *file, const char *member,
 			      char *when);
-/* Prints that number, and the commands that bring the values back. */
+/* Prints the commands that bring the saved values back. */
 void status_print_replaced(struct out *o, const json_t *route);
 /* Prints these commands only if the source has recently gone back. */
 void status_print_rollback(struct out *o, const json_t *route);
@@ -104,34 +99,31 @@ void status_print_rollback(struct out *o, const json_t *route);
 void status_print_limits(struct out *o, const json_t *route);
 /* Prints the ways out in a member `advice`, which may be null. */
 void status_print_advice(struct out *o, const json_t *advice);
-/* Prints a route's status. */
-void status_print_route(struct out *o, const json_t *route);
-/* Prints how many routes of the result there are in each phase, and which ones
- * need a look. */
-void status_print_sum(struct out *o, const json_t *result);
 /* Prints an entry of the list. */
 void status_print_entry(struct out *o, const char *list, const json_t *entry);
 /* Prints what is known of a key. */
 void status_print_key(struct out *o, const json_t *known);
 
-/* ---- the short form ---- */
+/* ---- a route as text ---- */
 
 struct status_brief {
 	const json_t *route;   /* with its overview */
 	const json_t *reverse; /* or NULL */
 	uint64_t now_ms;
+	bool is_verbose;
 };
 
 /* Prints the routes of the result, problems first. Those in `reverses` are
  * shown as a part of their switched routes. */
 void status_print_screen(struct out *o, const json_t *result,
-			 const json_t *reverses);
+			 const json_t *reverses, bool is_verbose);
 /* Prints the route's state and warnings. */
 void status_print_headline(struct out *o, const struct status_brief *b);
 /* Prints its stores, what is in progress, and the ways out. */
 void status_print_explanation(struct out *o, const struct status_brief *b);
 
-/* The lines that it shares with the long form. */
+/* Some of its lines. */
+void status_print_details(struct out *o, const json_t *route);
 void status_print_progress(struct out *o, const json_t *p);
 void status_print_verify(struct out *o, const json_t *route);
 void status_print_repairs(struct out *o, const json_t *route);

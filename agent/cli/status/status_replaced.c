@@ -201,14 +201,6 @@ static void print_before_switch(struct out *o, const json_t *route)
 
 void status_print_replaced(struct out *o, const json_t *route)
 {
-	uint64_t here = status_saved_values(route);
-	char values[SUMMARY_MAX];
-
-	if (here > 0) {
-		out_text(o, "  %s saved before being replaced\n",
-			 summary_count(values, sizeof values, here, "value",
-				       "values"));
-	}
 	print_commands(o, route);
 	print_before_switch(o, route);
 	print_elsewhere(o, route);

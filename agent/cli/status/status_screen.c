@@ -1,4 +1,4 @@
-/* status_screen.c: which routes `status` shows on a terminal, and in which
+/* status_screen.c: which routes `status` shows, and in which
  * order. However many routes there are, the problems should fit on the screen.
  */
 #include "agent/cli/status/status_members.h"
@@ -19,6 +19,7 @@ struct screen {
 	json_t *groups[GROUPS]; /* arrays of routes */
 	json_t *reverses;	/* by route_key() */
 	bool has_several_files;
+	bool is_verbose;
 };
 
 /* Routes of different state files may have the same name. */
@@ -89,13 +90,14 @@ static void print_group(const struct screen *s, enum group group, bool explains)
 		struct status_brief brief = {.route = r,
 					     .reverse =
 						 find_reverse(s, r, name),
-					     .now_ms = s->now_ms};
+					     .now_ms = s->now_ms,
+					     .is_verbose = s->is_verbose};
 
 		status_print_headline(s->out, &brief);
-		if (explains) {
+		if (explains || s->is_verbose) {
 			status_print_explanation(s->out, &brief);
 		}
-		if (s->has_several_files) {
+		if (s->has_several_files || s->is_verbose) {
 			print_line(s->out, "  ", "State file", r, "state");
 		}
 	}
@@ -153,14 +155,14 @@ static void print_groups(const struct screen *s)
 
 	print_group(s, NEEDS_YOU, urgent <= EXPLAINED_MAX);
 	print_group(s, WARNING, problems <= EXPLAINED_MAX);
-	if (problems <= EXPLAINED_MAX && all <= LISTED_MAX) {
+	if (s->is_verbose || (problems <= EXPLAINED_MAX && all <= LISTED_MAX)) {
 		print_group(s, FINE, true);
 		print_group(s, REMOVED, false);
 	} else {
 		print_counts(s, problems);
 		print_leaders(s);
 	}
-	if (problems <= EXPLAINED_MAX) {
+	if (s->is_verbose || problems <= EXPLAINED_MAX) {
 		return;
 	}
 	if (urgent > 0) { /* they may have scrolled off the screen */
@@ -173,9 +175,10 @@ static void print_groups(const struct screen *s)
 }
 
 void status_print_screen(struct out *o, const json_t *result,
-			 const json_t *reverses)
+			 const json_t *reverses, bool is_verbose)
 {
 	struct screen s = {.out = o,
+			   .is_verbose = is_verbose,
 			   .now_ms = number(result, "now_ms"),
 			   .routes = json_object_get(result, "routes"),
 			   .reverses = json_object()};

@@ -52,11 +52,10 @@ static void print_finished(struct out *o, const json_t *old, const char *route,
 			 route);
 		return;
 	}
-	out_text(o, "%s route %s, or stop the agent if it is the last.\n",
-		 result_is_brief(o, args)
-		     ? "Finished. Remove"
-		     : "finished: changes are no longer copied back; remove",
-		 route);
+	out_text(
+	    o,
+	    "Finished. Remove route %s, or stop the agent if it is the last.\n",
+	    route);
 }
 
 static const char *result_of(const struct cli_args *args, int status)

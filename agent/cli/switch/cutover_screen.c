@@ -1,9 +1,10 @@
-/* cutover_screen.c: a planned cutover on a terminal. It names the stores,
+/* cutover_screen.c: a planned cutover as text. It names the stores,
  * because "source" and "target" swap their meanings with --back. */
 #include "agent/cli/switch/cutover_screen.h"
 
+#include <inttypes.h>
+
 #include "agent/cli/summary.h"
-#include "agent/cli/switch/cutover_show.h"
 #include "agent/cli/switch/result_text.h"
 #include "agent/cutover/cutover_advice.h"
 #include "conf/suggest.h"
@@ -52,6 +53,21 @@ static void print_equal(struct out *o, const struct cli_args *args,
 			       "keys are"));
 }
 
+static void print_rights(struct out *o, const json_t *c)
+{
+	const json_t *may_write = json_object_get(c, "may_write");
+
+	/* Without a reason, the cutover has ended before that test. */
+	if (json_is_null(may_write) &&
+	    json_text_of(c, "may_write_reason")[0] != '\0') {
+		out_text(o,
+			 "  Could not check whether route %s will have "
+			 "write access: %s\n",
+			 json_text_of(c, "to"),
+			 json_text_of(c, "may_write_reason"));
+	}
+}
+
 void screen_print_looked(struct out *o, const struct cli_args *args,
 			 const json_t *c)
 {
@@ -60,11 +76,11 @@ void screen_print_looked(struct out *o, const struct cli_args *args,
 			 result_new_store(c));
 		print_equal(o, args, c);
 	}
-	cutover_print_rights(o, c, "  ");
-	result_print_findings(o, c);
+	print_rights(o, c);
+	result_print_findings(o, args, c);
 	result_print_old_only(o, c, "  ");
 	if (args->dry_run) {
-		result_print_restart(o, c, "  At the switch: ");
+		result_print_restart(o, args, c, "  At the switch: ");
 	}
 }
 
@@ -104,14 +120,46 @@ void screen_print_changing(struct cutover_screen *s, struct out *o,
 	}
 }
 
+void screen_print_different(struct out *o, const json_t *c)
+{
+	const json_t *entry;
+	struct arena arena;
+	size_t i;
+
+	arena_init(&arena);
+	json_array_foreach(
+	    json_object_get(json_object_get(c, "different"), "keys"), i, entry)
+	{
+		out_text(o, "%s ", json_text_of(entry, "kind"));
+		out_key(o, json_get_key(entry, "key", &arena));
+		out_text(o, "\n");
+	}
+	arena_free(&arena);
+}
+
+/* Parents whose next sequential name may exist already. */
+static void print_behind(struct out *o, const json_t *c)
+{
+	const json_t *behind = json_object_get(c, "counters_behind");
+	uint64_t n = json_number_of(behind, "count");
+
+	if (n > 0) {
+		out_text(
+		    o, "%" PRIu64 " %s of sequential names could not be raised",
+		    n, n == 1 ? "counter" : "counters");
+		result_print_keys(o, behind);
+		out_text(o, ": new sequential names there may already exist\n");
+	}
+}
+
 void screen_print_switched(struct out *o, const struct cli_args *args,
 			   const json_t *c)
 {
 	out_text(o, "Switched");
 	print_equal(o, args, c);
-	cutover_print_behind(o, c);
+	print_behind(o, c);
 	result_print_unmarked(o, args, c);
-	result_print_restart(o, c, "");
+	result_print_restart(o, args, c, "");
 	/* The agent explains why nothing is mirrored, now or after a restart.
 	 */
 	if (json_is_null(json_object_get(c, "primary")) ||

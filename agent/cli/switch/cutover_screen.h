@@ -1,5 +1,4 @@
-/* cutover_screen.h: a planned cutover on a terminal. cutover_watch.c has the
- * lines for scripts. */
+/* cutover_screen.h: a planned cutover as text. */
 #ifndef KV_CLI_CUTOVER_SCREEN_H
 #define KV_CLI_CUTOVER_SCREEN_H
 
@@ -27,6 +26,8 @@ void screen_print_freeze(struct out *o, const struct cli_args *args,
 /* Names a key that was written although the writers should have stopped. */
 void screen_print_changing(struct cutover_screen *s, struct out *o,
 			   const json_t *c, uint64_t now_ms);
+/* The keys that differ, one on each line. */
+void screen_print_different(struct out *o, const json_t *c);
 void screen_print_switched(struct out *o, const struct cli_args *args,
 			   const json_t *c);
 /* The commands that can follow a success, for all routes together. */

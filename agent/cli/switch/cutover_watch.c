@@ -4,7 +4,6 @@
 
 #include <inttypes.h>
 
-#include "agent/cli/switch/cutover_show.h"
 #include "agent/cli/switch/result_text.h"
 #include "conf/suggest.h"
 #include "store/base/text/duration.h"
@@ -142,32 +141,10 @@ bool watch_is_off(const struct cutover_watch *w)
 
 /* ---- what a person reads ---- */
 
-static bool is_brief(const struct cutover_watch *w)
-{
-	return result_is_brief(&w->out, w->args);
-}
-
-static void show_route_looked(struct cutover_watch *w, size_t route)
-{
-	const json_t *c = watch_cutover(w, route);
-
-	if (is_brief(w)) {
-		screen_print_looked(&w->out, w->args, c);
-		return;
-	}
-	if (w->args->n_args > 1) {
-		out_text(&w->out, "look: route %s\n", w->args->args[route]);
-	}
-	cutover_print_looked(&w->out, c);
-	if (result_finding(c, "revision") != NULL) {
-		w->has_shown_revision = true;
-	}
-}
-
 static void show_looked(struct cutover_watch *w)
 {
 	for (size_t i = 0; i < w->args->n_args; i++) {
-		show_route_looked(w, i);
+		screen_print_looked(&w->out, w->args, watch_cutover(w, i));
 	}
 }
 
@@ -178,13 +155,9 @@ static void print_leases(struct cutover_watch *w, uint64_t keys,
 	char left[DURATION_TEXT_MAX];
 
 	if (keys == 0) {
-		if (!is_brief(w)) {
-			out_text(o, "verify: comparing both sides again\n");
-		}
 		return;
 	}
-	out_text(o, "%s for the %s of %" PRIu64 " %s to end",
-		 is_brief(w) ? "Waiting" : "verify: waiting",
+	out_text(o, "Waiting for the %s of %" PRIu64 " %s to end",
 		 plural(keys, "lease or session", "leases or sessions"), keys,
 		 plural(keys, "key", "keys"));
 	if (left_ms > 0) {
@@ -231,40 +204,12 @@ static const char *old_store_of(const struct cutover_watch *w)
 	return first;
 }
 
-static void print_step(struct cutover_watch *w, size_t step)
+static void show_freeze(struct cutover_watch *w)
 {
-	struct out *o = &w->out;
-	char quiet[DURATION_TEXT_MAX];
-
-	if (step == CUTOVER_LOOK) {
-		out_text(
-		    o,
-		    "look: comparing both sides while the writers still run\n");
-	} else if (step == CUTOVER_FREEZE) {
-		out_text(
-		    o,
-		    "freeze: %s; waiting for %s without writes to the source\n",
-		    w->args->freeze == NULL ? "stop the writers now"
-					    : "stopping the writers",
-		    duration_text(w->args->quiet_ms, quiet));
-	} else if (step == CUTOVER_DRAIN) {
-		out_text(o, "drain: copying the last changes to the target\n");
-	} else if (step == CUTOVER_VERIFY) {
-		out_text(o, "verify: comparing both sides\n");
-	}
-}
-
-static void show_step(struct cutover_watch *w, size_t step)
-{
-	if (step == CUTOVER_FREEZE) {
-		show_looked(w);
-		w->told = w->told || w->args->freeze == NULL;
-	}
-	if (!is_brief(w)) {
-		print_step(w, step);
-	} else if (step == CUTOVER_FREEZE) {
-		screen_print_freeze(&w->out, w->args, old_store_of(w));
-	}
+	w->has_shown_freeze = true;
+	show_looked(w);
+	w->told = w->told || w->args->freeze == NULL;
+	screen_print_freeze(&w->out, w->args, old_store_of(w));
 }
 
 /* Says what keeps a person waiting. */
@@ -289,21 +234,18 @@ static void show_delays(struct cutover_watch *w, size_t step)
 void watch_show_steps(struct cutover_watch *w)
 {
 	/* No writers are stopped for a cutover that is off already. */
-	size_t now = watch_is_off(w) && w->shown <= CUTOVER_FREEZE
-			 ? CUTOVER_LOOK
-			 : watch_step(w);
+	size_t now = watch_is_off(w) && !w->has_shown_freeze ? CUTOVER_LOOK
+							     : watch_step(w);
 
 	if (w->args->json || w->kind != CUTOVER_PLANNED) {
 		return;
 	}
-	while (w->shown <= now) {
-		show_step(w, w->shown++);
+	if (!w->has_shown_freeze && now >= CUTOVER_FREEZE) {
+		show_freeze(w);
 	}
 	if (!watch_is_off(w)) {
 		show_leases(w);
-		if (is_brief(w)) {
-			show_delays(w, now);
-		}
+		show_delays(w, now);
 	}
 	out_flush(&w->out);
 }
@@ -315,55 +257,10 @@ const char *watch_advice(const struct cutover_watch *w)
 		   : "";
 }
 
-static void print_switched(struct out *o, const json_t *c)
-{
-	bool runs = !json_is_null(json_object_get(c, "primary")) &&
-		    result_has(c, "open_error", "");
-	char stood[DURATION_TEXT_MAX];
-
-	out_text(
-	    o,
-	    "switched: %s is cut, %s is %s; %" PRIu64
-	    " key%s equal, index %" PRIu64 ", writers were stopped for %s\n",
-	    json_text_of(c, "from"), json_text_of(c, "to"),
-	    runs ? "running" : "not running", json_number_of(c, "equal_keys"),
-	    json_number_of(c, "equal_keys") == 1 ? " is" : "s are",
-	    json_number_of(c, "index"),
-	    duration_about(stood, sizeof stood,
-			   json_number_of(c, "writers_stood_ms")));
-}
-
-static void print_success(struct cutover_watch *w)
-{
-	const char *said = "";
-
-	for (size_t i = 0; i < w->args->n_args; i++) {
-		const json_t *c = watch_cutover(w, i);
-
-		if (!w->args->dry_run) {
-			print_switched(&w->out, c);
-		}
-		cutover_print_behind(&w->out, c);
-		/* The old ZooKeeper may have got ahead since the first step. */
-		if (!w->has_shown_revision) {
-			result_print_restart(&w->out, c, "warning: ");
-		}
-		if (strcmp(json_text_of(c, "next"), said) != 0) {
-			said = json_text_of(c, "next");
-			out_text(&w->out, "%s\n", said);
-		}
-		result_print_unmarked(&w->out, w->args, c);
-	}
-}
-
 static void show_success(struct cutover_watch *w)
 {
 	if (w->args->dry_run) {
 		show_looked(w);
-	}
-	if (!is_brief(w)) {
-		print_success(w);
-		return;
 	}
 	for (size_t i = 0; !w->args->dry_run && i < w->args->n_args; i++) {
 		screen_print_switched(&w->out, w->args, watch_cutover(w, i));
@@ -386,10 +283,11 @@ static void show_failure(struct cutover_watch *w)
 		}
 		if (!w->args->json &&
 		    strcmp(json_text_of(c, "step"), "look") == 0) {
-			show_route_looked(w, i);
+			screen_print_looked(&w->out, w->args,
+					    watch_cutover(w, i));
 		}
 		if (!w->args->json) {
-			cutover_print_different(&w->out, c);
+			screen_print_different(&w->out, c);
 		}
 		out_flush(&w->out);
 		if (n == 1) {

@@ -29,11 +29,10 @@ struct cutover_watch {
 	/* From the first answer: when the command began, and the generation of
 	 * the route's last switch. */
 	uint64_t since_ms[CLI_ARGS_MAX], generations[CLI_ARGS_MAX];
-	size_t shown; /* steps that a person has read of */
+	bool has_shown_freeze;
 	/* The last line about leases: its number of keys, and its time. */
 	uint64_t awaited_keys, awaited_ms;
 	struct cutover_screen screen;
-	bool has_shown_revision; /* that finding */
 	struct freezer freezer;
 	uint64_t freeze_ms; /* when it was started */
 	bool told; /* the writers were told to stop, or --freeze was started */

@@ -2,12 +2,15 @@
  * last what to do. */
 #include "agent/cli/switch/failover_screen.h"
 
+#include <inttypes.h>
+
 #include "agent/cli/status/status_int.h"
 #include "agent/cli/switch/failover_facts.h"
 #include "agent/cli/switch/result_text.h"
 #include "conf/suggest.h"
 
-static void print_new_primary(struct out *o, const json_t *c, bool is_done)
+static void print_new_primary(struct out *o, const struct cli_args *args,
+			      const json_t *c, bool is_done)
 {
 	out_text(o, "%s %s primary", result_new_store(c),
 		 is_done ? "is now" : "would become");
@@ -18,10 +21,14 @@ static void print_new_primary(struct out *o, const json_t *c, bool is_done)
 	} else if (json_number_of(c, "complete_index") == 0) {
 		out_text(o, "  It is unknown how complete it is: %s.\n",
 			 failover_why_unknown(c));
+	} else if (args->verbose) {
+		out_text(o, "  It is complete up to index %" PRIu64 " of %s.\n",
+			 json_number_of(c, "complete_index"),
+			 result_old_store(c));
 	}
 	failover_print_flaws(o, c, "  ");
-	result_print_findings(o, c);
-	result_print_restart(o, c, is_done ? "" : "  At the switch: ");
+	result_print_findings(o, args, c);
+	result_print_restart(o, args, c, is_done ? "" : "  At the switch: ");
 }
 
 static void print_ways_out(struct out *o, const struct cli_args *args,
@@ -74,14 +81,14 @@ void failover_screen(struct out *o, const struct cli_args *args,
 		print_headline(o, args, c, is_done);
 	}
 	if (failover_has_facts(c)) {
-		print_new_primary(o, c, is_done);
+		print_new_primary(o, args, c, is_done);
 	} else if (args->rejoin) {
 		failover_print_rejoin(o, c, result_old_store(c), "  ");
 	} else if (args->forget && has_succeeded) {
 		failover_print_forget(o, c, result_old_store(c), "  ");
 	}
 	if (has_succeeded && !failover_has_facts(c)) {
-		result_print_findings(o, c);
+		result_print_findings(o, args, c);
 	}
 	if (is_done) {
 		result_print_unmarked(o, args, c);

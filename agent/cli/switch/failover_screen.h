@@ -1,5 +1,4 @@
-/* failover_screen.h: a failover, a rejoin or --forget on a terminal.
- * failover_show.c has the lines for scripts. */
+/* failover_screen.h: a failover, a rejoin or --forget as text. */
 #ifndef KV_CLI_FAILOVER_SCREEN_H
 #define KV_CLI_FAILOVER_SCREEN_H
 

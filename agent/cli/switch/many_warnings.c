@@ -8,14 +8,10 @@
 #include "agent/cli/switch/failover_facts.h"
 #include "agent/cli/switch/result_text.h"
 #include "agent/cli/switch/saved_values.h"
-#include "agent/cli/switch/saved_values.h"
 
 static void print_facts(struct out *o, const struct cli_args *args,
 			const json_t *c)
 {
-	const json_t *finding;
-	size_t i;
-
 	if (result_count(c, "missing") == 0 &&
 	    json_number_of(c, "complete_index") == 0) {
 		out_text(o,
@@ -24,16 +20,9 @@ static void print_facts(struct out *o, const struct cli_args *args,
 			 failover_why_unknown(c));
 	}
 	failover_print_flaws(o, c, "  ");
-	if (!args->verbose) {
-		result_print_findings(o, c);
-		result_print_restart(
-		    o, c, args->dry_run ? "  At the switch: " : "  ");
-		return;
-	}
-	json_array_foreach(json_object_get(c, "findings"), i, finding)
-	{
-		result_print_sentence(o, "  ", json_text_of(finding, "text"));
-	}
+	result_print_findings(o, args, c);
+	result_print_restart(o, args, c,
+			     args->dry_run ? "  At the switch: " : "  ");
 }
 
 static void print_of_route(struct out *o, const struct cli_args *args,
@@ -42,7 +31,7 @@ static void print_of_route(struct out *o, const struct cli_args *args,
 	if (failover_has_facts(c)) {
 		print_facts(o, args, c);
 	} else if (failover_has_succeeded(c)) {
-		result_print_findings(o, c);
+		result_print_findings(o, args, c);
 	}
 	if (args->rejoin) {
 		/* An empty file is not worth a line. */

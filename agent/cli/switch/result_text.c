@@ -8,11 +8,6 @@
 #include "agent/cutover/cutover.h"
 #include "store/base/text/shown.h"
 
-bool result_is_brief(const struct out *o, const struct cli_args *args)
-{
-	return o->terminal && !args->verbose && !args->json;
-}
-
 /* ---- members ---- */
 
 bool result_has(const json_t *c, const char *member, const char *text)
@@ -143,16 +138,19 @@ void result_print_unmarked(struct out *o, const struct cli_args *args,
 	}
 }
 
-static const char *brief_of(const json_t *finding)
+static const char *text_of(const struct cli_args *args, const json_t *finding)
 {
-	const char *brief = json_text_of(finding, "brief");
-
-	return brief[0] != '\0' ? brief : json_text_of(finding, "text");
+	if (args->verbose || result_has(finding, "brief", "")) {
+		return json_text_of(finding, "text");
+	}
+	return json_text_of(finding, "brief");
 }
 
-void result_print_restart(struct out *o, const json_t *c, const char *lead)
+void result_print_restart(struct out *o, const struct cli_args *args,
+			  const json_t *c, const char *lead)
 {
-	result_print_sentence(o, lead, brief_of(result_finding(c, "revision")));
+	result_print_sentence(o, lead,
+			      text_of(args, result_finding(c, "revision")));
 }
 
 /* By result_print_restart, or among the ways out. */
@@ -164,7 +162,8 @@ static bool is_shown_later(const json_t *c, const json_t *finding)
 	return result_has(finding, "kind", "revision");
 }
 
-void result_print_findings(struct out *o, const json_t *c)
+void result_print_findings(struct out *o, const struct cli_args *args,
+			   const json_t *c)
 {
 	const json_t *finding;
 	size_t i;
@@ -172,11 +171,11 @@ void result_print_findings(struct out *o, const json_t *c)
 	json_array_foreach(json_object_get(c, "findings"), i, finding)
 	{
 		if (result_has(finding, "level", "blocking")) {
-			out_text(o, "  Blocking: %s\n", brief_of(finding));
+			out_text(o, "  Blocking: %s\n", text_of(args, finding));
 		} else if (result_has(finding, "level", "accepted")) {
-			out_text(o, "  Accepted: %s\n", brief_of(finding));
+			out_text(o, "  Accepted: %s\n", text_of(args, finding));
 		} else if (!is_shown_later(c, finding)) {
-			result_print_sentence(o, "  ", brief_of(finding));
+			result_print_sentence(o, "  ", text_of(args, finding));
 		}
 	}
 }

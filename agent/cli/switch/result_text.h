@@ -6,9 +6,6 @@
 #include "agent/cli/cli.h"
 #include "agent/cli/out.h"
 
-/* Does a person get the short screen, instead of the lines for scripts? */
-bool result_is_brief(const struct out *o, const struct cli_args *args);
-
 bool result_has(const json_t *c, const char *member, const char *text);
 uint64_t result_count(const json_t *c, const char *list);
 /* Short names of the store that is primary afterwards, and of the other. */
@@ -29,9 +26,11 @@ void result_print_old_only(struct out *o, const json_t *c, const char *lead);
 /* Advises `cut: yes` if a switch has left no mark. */
 void result_print_unmarked(struct out *o, const struct cli_args *args,
 			   const json_t *c);
-/* For a screen: which clients have to be restarted, and all other findings. */
-void result_print_restart(struct out *o, const json_t *c, const char *lead);
-void result_print_findings(struct out *o, const json_t *c);
+/* Which clients have to be restarted, and all other findings. */
+void result_print_restart(struct out *o, const struct cli_args *args,
+			  const json_t *c, const char *lead);
+void result_print_findings(struct out *o, const struct cli_args *args,
+			   const json_t *c);
 
 /* Prints an error and returns true if the route that the switch should have
  * started cannot be opened. The switch stands, but the command has failed. */

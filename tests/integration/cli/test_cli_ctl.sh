@@ -89,7 +89,7 @@ run_expecting "health --ready" 0 health --state s.db --ready
 # ---- status: the agent and the file tell the same -------------------------
 note "status"
 both_follow_in_state() {
-	[ "$("$KVMIRROR" status --state s.db | grep -c ': FOLLOWING$')" = 2 ]
+	[ "$(phases_of --state s.db | grep -c ': FOLLOWING$')" = 2 ]
 }
 await 30 both_follow_in_state
 run_expecting "status of an agent" 0 status -c c.yaml --json
@@ -102,9 +102,9 @@ run_expecting "status of a URL" 0 status --admin "unix:$(cat s.db-admin)" --json
 members out | diff agent.members - || fail "members of a URL's status (>)"
 jq -r '.routes[] | .name' out | diff - <(printf "app\nit's 2\n") || fail "routes"
 run_expecting "status as text" 0 status --state s.db
-out_has "status as text" "2 routes: 2 FOLLOWING"
+equal "status as text" 2 "$(grep -c ': in sync' out)"
 run_expecting "one route of a URL" 0 status --admin "unix:$(cat s.db-admin)" "it's 2"
-out_has "one route of a URL" "it's 2: FOLLOWING"
+out_has "one route of a URL" "it's 2: in sync"
 expect_only_error "no route of a URL" 2 "no route named 'none'" \
 	status --admin "unix:$(cat s.db-admin)" none
 
@@ -158,7 +158,7 @@ expect_only_error "ctl of no route" 2 "no route named 'none'" ctl pause none --s
 run_expecting "pause" 0 ctl pause app --for 1h --state s.db
 out_has "pause" "app: PAUSED until 20"
 run_expecting "status of a pause" 0 status --state s.db
-out_has "status of a pause" "needs attention: app (PAUSED)"
+out_has "status of a pause" "app: paused since "
 "$KVMIRROR" store put "$A" /b 1 || fail "put"
 run_expecting "the other goes on" 0 wait "it's 2" --state s.db --timeout 10m
 equals "sqlite:$T/c.db" /b 1 || fail "wait returned before the key was copied"
@@ -191,9 +191,9 @@ expect_only_error "reload of a bad file" 2 "unknown setting" ctl reload -c c.yam
 run_expecting "health" 0 health -c c.yaml
 run_expecting "pause" 0 ctl pause app -c c.yaml
 run_expecting "resume" 0 ctl resume app -c c.yaml
-run_expecting "status with a bad file" 2 status -c c.yaml app
+run_expecting "status with a bad file" 2 status -c c.yaml app --verbose
 grep -q "unknown setting" err || fail "status with a bad file: $(cat err)"
-out_has "status with a bad file" "  state: $T/s.db"
+out_has "status with a bad file" "  State file: $T/s.db"
 run_expecting "status after it" 0 status --state s.db --json
 jq -e '.config_error | contains("unknown setting")' out >/dev/null ||
 	fail "config_error: $(cat out)"
@@ -226,7 +226,7 @@ agent_start agent run -c c.yaml --log-format text
 # line ROUTE: what `status` tells to type
 line() {
 	"$KVMIRROR" status -c c.yaml "$1" |
-		sed -n 's/^  If the keys were deleted on purpose.*: kvmirror //p'
+		sed -n '/^  If the keys were deleted on purpose/{n; s/^ *kvmirror //p}'
 }
 has_line() { [ -n "$(line "$1")" ]; }
 await 60 has_line app
@@ -239,7 +239,7 @@ for how in --timeout --lag; do
 done
 run_expecting "pause" 0 ctl pause app -c c.yaml
 run_expecting "status" 0 status -c c.yaml
-out_has "the worst first" "needs attention: it's 2 (HELD), app (PAUSED)"
+equal "the worst first" "it's 2: needs you,app: paused" "$(grep -Eo '^[^ ][^:]*: (needs you|paused)' out | paste -sd,)"
 run_expecting "resume" 0 ctl resume app -c c.yaml
 expect_only_error "another hold" 3 "" ctl release app --hold 1 -c c.yaml
 expect_only_error "no ID" 2 "expected the ID" ctl release app --hold app -c c.yaml
@@ -277,5 +277,5 @@ await 30 "$KVMIRROR" health --state s.db --ready
 run_expecting "pause" 0 ctl pause app --for 1h --state s.db
 proc_kill agent
 run_expecting "status as text" 0 status --state s.db
-grep -qx "app: STOPPED" out || fail "the phase: $(cat out)"
-out_has "the pause" "  paused since 20"
+out_has "the state" "app: needs you: no agent is running"
+out_has "the pause" "the route is paused"

@@ -163,7 +163,7 @@ cat >run.yaml <<-END
 END
 agent_start agent run -c run.yaml
 await 30 "$KVMIRROR" store exists sqlite:good.db /x
-await 30 sh -c "'$KVMIRROR' status -c run.yaml bad | grep -q 'bad: FAILED'"
+await 30 eval "phases_of -c run.yaml bad | grep 'bad: FAILED'"
 run_expecting "put" 0 store put "$L?user=m&password=env:GOOD" /y 2
 await 30 "$KVMIRROR" store exists sqlite:good.db /y
 proc_stop agent || fail "run: SIGTERM ended with $?"

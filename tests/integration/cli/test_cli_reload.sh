@@ -20,7 +20,7 @@ pair() {
 	mv new.yaml conf.yaml || fail "conf.yaml"
 }
 both_follow_in_conf() {
-	[ "$("$KVMIRROR_RELEASE" status -c conf.yaml | grep -c ': FOLLOWING')" = 2 ]
+	[ "$(phases_of -c conf.yaml | grep -c ': FOLLOWING')" = 2 ]
 }
 reloads() { grep -c "configuration read again" agent.log; }
 # reload_by_signal N: the N-th that is taken
@@ -144,7 +144,7 @@ await 20 key_is "$D" /second 2
 check "a limit" ctl_conf limit slow --max-writes 7 --max-bytes 1
 grep -qx '  limits per second: 7 keys, 1 B' "$T/check.out" || fail "$(cat "$T/check.out")"
 check "a reload that changes nothing" ctl_conf reload
-"$KVMIRROR" status -c conf.yaml | grep -q ' 7 keys, 1 B' || fail "the limit is gone"
+"$KVMIRROR" status -v -c conf.yaml | grep -q ' 7 keys, 1 B' || fail "the limit is gone"
 refuse "a limit of nothing" 2 ctl_conf limit slow
 refuse "a limit that is none" 2 ctl_conf limit slow --max-writes many
 put_key "$C" /third "$LARGE"

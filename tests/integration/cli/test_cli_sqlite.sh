@@ -9,7 +9,7 @@ export XDG_STATE_HOME=$T/xdg
 SAMPLES=$FIXTURES/../../conf/samples
 cd "$T" || exit 1
 
-says_following() { "$KVMIRROR" "$@" | grep -q FOLLOWING; }
+says_following() { "$KVMIRROR" "$@" | grep -q ': in sync'; }
 raw_sql() { sqlite3 "$@"; }
 fill_by_sql() { raw_sql "$1" "$2" || fail "sqlite3 $1"; }
 
@@ -318,8 +318,8 @@ out_has "status" '"keys":4'
 out_has "status" '"held":null'
 STATE=$(ls "$T"/xdg/kvmirror/*.db)
 run_expecting "status --state" 0 status --state "$STATE"
-out_has "status --state" "keys 4, conflicts 0, quarantine 0, foreign 0"
-run_expecting "status of the folder" 0 status
+out_has "status --state" "sync: done, 4 keys"
+run_expecting "status of the folder" 0 status --verbose
 out_has "status of the folder" "$STATE"
 # another pair leaves that ledger alone, and says so
 run_expecting "another source" 0 store put sqlite:pair.db /p 1
@@ -328,7 +328,7 @@ expect_error "another pair's state" 2 "a separate --state file" \
 expect_error "the same, planned" 2 "a separate --state file" \
 	sync sqlite:pair.db sqlite:pair2.db --state "$STATE" --dry-run
 run_expecting "status after another pair" 0 status --state "$STATE"
-out_has "status after another pair" "keys 4, conflicts 0"
+out_has "status after another pair" "sync: done, 4 keys"
 expect_error "status of no file" 3 "none.db" status --state none.db
 expect_error "status of no route" 2 "named 'x'; the only route is sync" status --state "$STATE" x
 expect_error "status --list what" 2 "--list 'x'" status --list x
@@ -553,7 +553,7 @@ mkdir -p xdg2/kvmirror
 XDG_STATE_HOME=$T/xdg2 run_expecting "a state" 0 sync $A sqlite:st1.db
 XDG_STATE_HOME=$T/xdg2 run_expecting "all states" 0 status
 echo "this is no database, nor was it ever" >xdg2/kvmirror/a.db
-XDG_STATE_HOME=$T/xdg2 expect_error "all states but one" 3 "a.db" status
+XDG_STATE_HOME=$T/xdg2 expect_error "all states but one" 3 "a.db" status --verbose
 out_has "all states but one" "xdg2/kvmirror/sync-"
 XDG_STATE_HOME=$T/xdg2 expect_error "all states but one, JSON" 3 "a.db" status --json
 out_has "all states but one, JSON" '"name":"sync"'
@@ -642,7 +642,7 @@ cat >run2.yaml <<-END
 END
 agent_start waiting run -c run2.yaml
 await 30 says_following status -c run2.yaml found
-has_reason() { "$KVMIRROR" status -c run2.yaml lost | grep -q "last error: source: .*no such file"; }
+has_reason() { "$KVMIRROR" status -c run2.yaml lost | grep -q "retrying.*: source: .*no such file"; }
 await 30 has_reason
 grep -q 'none.db' waiting.log || fail "the lost source is not told"
 run_expecting "status of a lost source" 0 status -c run2.yaml --json

@@ -64,7 +64,7 @@ ends_with "1 key differs; 2 keys are equal."
 note "only a finished sync is done"
 state_is "STOPPED true fine" "$E/app" "$E/copy"
 piped 0 status "$E/app" "$E/copy"
-one_line_with "sync: DONE"
+one_line_with "sync: done"
 copy_has_aged() { "$KVMIRROR" status "$E/app" "$E/copy" --json | jq -e '.routes[0].lag_ms > 1000'; }
 await 5 copy_has_aged
 piped 1 sync "$E/app" "$E/copy" --conflict stop

@@ -60,7 +60,7 @@ store_put e /copy/new2 x
 store_put e /copy/k2 changed
 for_app cutover --forget --dry-run
 for_app failover --rejoin --dry-run
-said "to be created at the old store: 2 keys"
+said_like "to be created at .*: 2 keys"
 for name in "a cutover" "a rejoin" --forget; do
 	check "the log of $name" grep -q "\"dry run of $name\"" agent.log
 done

@@ -102,7 +102,7 @@ await 20 kv_pasted wait "$TEXT" --timeout 1s
 equal "a path in JSON" "$T/$TEXT/state.db" "$(kv_pasted status --json | jq -r .state)"
 equal "a name in JSON" "$TEXT" "$(kv_pasted status --json | jq -r '.routes[0].name')"
 check "a name in text" kv_pasted status
-said "$TEXT: FOLLOWING"
+said "$TEXT: in sync"
 check "a key in a list" kv_pasted status --list conflicts
 said "/$TEXT"
 check "a key in the log" grep -F "\"/$TEXT\"" text.log
@@ -125,8 +125,8 @@ cat >service.sh <<-'END'
 	XDG_STATE_HOME=/var/lib setpriv --pdeathsig KILL kvmirror run -c /etc/kvmirror/kvmirror.yaml &
 	kvmirror wait app --timeout 60s
 	kvmirror health
-	kvmirror status | grep 'app: FOLLOWING'
-	XDG_STATE_HOME=/var/lib kvmirror status app | grep 'app: FOLLOWING' # the image
+	kvmirror status | grep 'app: in sync'
+	XDG_STATE_HOME=/var/lib kvmirror status app | grep 'app: in sync' # the image
 	kvmirror ctl pause
 	kill $!
 	wait $!

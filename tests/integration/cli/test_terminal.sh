@@ -208,8 +208,9 @@ one: in sync, 3 keys, LAG" "$(headlines)"
 type_at_terminal 0 status one
 equal "the lines of a healthy route" 2 "$(wc -l <"$T/screen")"
 type_at_terminal 0 status one --verbose
-equal "--verbose has the long form" "one: FOLLOWING" "$(headlines)"
-equal "so has a pipe" 2 "$("$KVMIRROR" status -c "$T/run.yaml" | grep -c '^  source: ')"
+check "--verbose adds the details" grep -q '^  So far: ' "$T/screen"
+type_at_terminal 0 status two
+equal "a pipe has the same words" "$(<"$T/screen")" "$("$KVMIRROR" status two)"
 
 answers_with() {
 	type_at_terminal 0 "${@:2}" -c "$T/run.yaml"

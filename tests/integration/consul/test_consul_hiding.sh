@@ -173,7 +173,7 @@ note "it appears while a cutover waits for the writers"
 # Keeps writing, so that the cutover gets no further.
 is_waiting_for_writers() {
 	consul_call c PUT /v1/kv/app/busy "$SECONDS"
-	grep -q '^freeze' cutover.log
+	grep -q "without writes to" cutover.log
 }
 proc_start cutover "$KVMIRROR" cutover app -c two.yaml
 await 60 is_waiting_for_writers

@@ -281,8 +281,7 @@ agent_start copy sync --follow "sqlite:$T/from.db" "$COPY" \
 from /secret/3 1
 from /z 2
 await 30 sh -c "'$KVMIRROR' store get '$COPY' /z | grep -qx 2"
-await 30 sh -c "'$KVMIRROR' status --state '$T/copy.state' |
-	grep -q 'FOLLOWING'"
+await 30 eval "phases_of --state '$T/copy.state' | grep FOLLOWING"
 stop_cleanly copy
 equal "listed" 3 "$(denied_count)"
 allow "$WRITE"

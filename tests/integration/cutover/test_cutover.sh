@@ -143,7 +143,10 @@ note "it is canceled while it drains: app goes on"
 ZK=$(proc_pid z)
 proc_start canceled "$KVMIRROR" cutover app --quiet 0.1 --timeout 1h -c "$T/run.yaml" \
 	--freeze "kill -STOP $ZK; until grep -q '^State:.T' /proc/$ZK/status; do sleep 0.05; done"
-await 20 grep -q '^drain:' "$T/canceled.log"
+is_draining() {
+	curl -s --unix-socket "$(<"$T/run.state-admin")" http://localhost/api/v1/routes/app/cutover | grep -F '"step":"drain"'
+}
+await 20 is_draining
 check "cancel" kv_run ctl cancel app
 proc_wait canceled
 equal "canceled" 1 "$?"
@@ -222,11 +225,11 @@ for name in nodes parent read; do
 	refuse "$name" 1 looks "$name"
 	said_like "route $name-back, .* may not write to .*/$name"
 	check "$name, accepted" looks "$name" --accept-differences
-	said_like "^no other problems found"
+	said_like "^Nothing blocks the switch"
 done
 said_like "with user=reader"
 check "too few keys to try it" looks few
-said_like "^look: could not check whether route few-back will have write access"
+said_like "^  Could not check whether route few-back will have write access"
 zk_do z joe:pw >/dev/null <<<"leave /parent rcd"
 ectl e role grant-permission reader readwrite /read/ --prefix=true >/dev/null || fail "grant"
 source_versions >"$T/granted"

@@ -99,7 +99,7 @@ file_says "read the same keys"
 group_conf "${ALL[@]}" >run.yaml
 check "reload" kv_here ctl reload
 check "a dry run" cutover_all --dry-run
-equal "each is looked at" 3 "$(grep -c "^look: route " check.out)"
+equal "each is looked at" 3 "$(grep -c "^Comparing .* (route " check.out)"
 
 note "one route does not pass LOOK: no writer is stopped"
 put_key "${NEW[three]}" /a other
@@ -122,7 +122,7 @@ file_says "start the writers again"
 note "one route is canceled, paused, removed, or keeps changing"
 group_waits() {
 	start_cutover --quiet 60 --timeout 90
-	await 20 grep -q "^freeze: stop the writers now" typed.log
+	await 20 grep -q "^Stop the writers now" typed.log
 }
 group_waits
 equal "without a terminal" "kvmirror ctl cancel one -c run.yaml" "$(sed -n '1s/.*run: //p' typed.log)"
@@ -223,7 +223,7 @@ for name in two three; do
 done
 check "cutover" kv_here cutover two three --quiet 0.1
 check "finish" kv_here cutover "${ALL[@]}" --finish
-equal "all are finished" 3 "$(grep -c '^finished' check.out)"
+equal "all are finished" 3 "$(grep -c '^Finished' check.out)"
 proc_stop agent || fail "run ended with $?"
 
 note "two routes may not use their marks: the state file switches all at once"

@@ -31,7 +31,7 @@ ectl a put /whole 1 >/dev/null
 start_and_wait
 ectl a put traefik/rule 1 >/dev/null
 refuse "left out" 1 cutover_route whole --freeze 'touch frozen'
-said_like "blocking: 1 key is left out.*traefik/rule"
+said_like "Blocking: 1 key is left out.*traefik/rule"
 [ ! -e frozen ] || fail "the writers were stopped"
 proc_stop agent || fail "run ended with $?"
 
@@ -77,13 +77,13 @@ equal "the dry run leaves no ledger" "" "$(kv_here status --json | jq -r '.route
 
 note "an acceptance holds for one cutover"
 put_key "$B/app" /a theirs
-refuse "a difference" 1 cutover_route app --dry-run
+refuse "a difference" 1 cutover_route app --dry-run --verbose
 said_like "ctl reconcile app.* overwrites its changes"
 said_like "^changed /a"
 check "accepted" cutover_route app --accept-differences
-said_like "accepted: 1 key differs"
+said_like "Accepted: 1 key differs"
 check "the reverse route" kv_here wait app-back
-refuse "on the way back" 1 cutover_route app --back --dry-run
+refuse "on the way back" 1 cutover_route app --back --dry-run --verbose
 said_like "^changed /a"
 said_like "revision is $(server_revision b) in the old store and $(server_revision a) in the new one"
 check "accepted again" cutover_route app --back --accept-differences

@@ -123,7 +123,7 @@ refuse "the writers could not be stopped" 1 cutover_briefly app --freeze 'exit 1
 cutover_waits() {
 	: >typed.log
 	proc_start typed "$KVMIRROR" cutover app --quiet 60 --timeout 90 -c run.yaml
-	await 20 grep -q "^freeze" typed.log
+	await 20 grep -q "without writes to" typed.log
 }
 cutover_waits
 proc_signal typed INT
@@ -167,7 +167,7 @@ note "a lost terminal cancels it"
 : >typed.log
 proc_start typed env --default-signal=HUP \
 	"$KVMIRROR" cutover app --quiet 600 --timeout 900 -c run.yaml
-await 20 grep -q "^freeze" typed.log
+await 20 grep -q "without writes to" typed.log
 proc_signal typed HUP
 proc_wait typed
 equal "a lost terminal" 1 "$?"
@@ -176,7 +176,7 @@ await 20 is_phase app FOLLOWING
 
 : >typed.log
 proc_start typed nohup "$KVMIRROR" cutover app --quiet 600 --timeout 900 -c run.yaml
-await 20 grep -q "^freeze" typed.log
+await 20 grep -q "without writes to" typed.log
 check "under nohup, SIGHUP stays ignored" \
 	grep -Eq '^SigIgn:.*[13579bdf]$' "/proc/$(proc_pid typed)/status"
 check "cancel" kv_here ctl cancel app
@@ -186,7 +186,7 @@ equal "canceled under nohup" 1 "$?"
 note "without its command the agent goes on"
 : >typed.log
 proc_start typed "$KVMIRROR" cutover app --quiet 2 -c run.yaml
-await 20 grep -q "^freeze" typed.log
+await 20 grep -q "without writes to" typed.log
 proc_kill typed
 await 20 is_phase app-back FOLLOWING
 put_below b app /a home
@@ -255,7 +255,7 @@ stands_still() {
 	await 20 is_phase taken FOLLOWING
 	await 20 is_phase app FAILED
 	kv_here status app >check.out || fail "status: $?"
-	said_like "last error: nothing is written: .*cut: yes"
+	said_like "nothing is written: .*cut: yes"
 	put_below a app /c "$1"
 	put_below a taken /a "$1"
 	await 20 prefix_value_is b taken /a "$1"

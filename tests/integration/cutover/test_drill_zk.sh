@@ -51,7 +51,7 @@ equal "its rows" "$(sqlite3 old.db 'SELECT * FROM kv')" "$(sqlite3 plain.db 'SEL
 note "the server is wiped while the backup runs"
 proc_kill client
 wipe_server zk z
-backup_is_held() { "$KVMIRROR" status --state backup.state | grep '^sync: HELD'; }
+backup_is_held() { phases_of --state backup.state | grep '^sync: HELD'; }
 await 60 backup_is_held
 stop_backup
 restore zk --dry-run

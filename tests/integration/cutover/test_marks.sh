@@ -32,8 +32,9 @@ note "a mark stops the routes from the old store, and no others"
 begin_case stops
 start_following
 equal "a user who never switches gets no mark" 0 "$(mark_count b.db)"
-check "a dry run" kv_here failover app --dry-run
-said_like "complete up to index [0-9]* of the old store, as of 20"
+check "a dry run" kv_here failover app --dry-run --verbose
+said_like "would become primary, with .* as of "
+said_like "complete up to index [0-9]* of "
 equal "nor does a dry run leave one" 0 "$(mark_count b.db)"
 refuse "the source answers" 1 kv_here failover app
 said_like "kvmirror cutover app"

@@ -37,7 +37,7 @@ status_offers_no_command() {
 	offers_no_command status --json
 	check "the released command for the target" jq -e '.routes[0].replaced | . == null or (.restore | type) == "string"' <<<"$(<"$T/check.out")"
 	offers_no_command status --verbose
-	said "saved before being replaced"
+	said_like "old values\? \(is\|are\) saved"
 }
 
 note "options that contradict --forget"
@@ -143,7 +143,7 @@ begin_with_setting '' 'drift: repair' 'ha: {ttl: 5s}'
 stop_agent
 store_put west /revived 1
 on_route failover --force
-said "it has 11 keys"
+said "with 11 keys"
 said "1 key that only"
 agent_start agent run -c app.yaml
 await 30 "$KVMIRROR" health --ready -c app.yaml

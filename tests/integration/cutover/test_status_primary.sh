@@ -54,23 +54,22 @@ WAITS='.phase == "CUT" and .lag_ms > 0 and (.primary |
 check "with -c" status_matches "$WAITS and .primary.old_store_answers == null"
 check "with --state" status_matches "$WAITS and .source == \$old" "${STATE[@]}"
 check "status" "$KVMIRROR" status "${STATE[@]}"
-said "app: CUT since"
-said "primary: the target, since"
-said "needs attention: app (failed over)"
+said "app: needs you"
+said_like "Switched to .*new.* at "
 said "kvmirror failover app --rejoin -c FILE --state $T/state.db"
 
 note "an agent sees that the old store is down, and then back"
 start_conf
 await 20 status_matches "$WAITS and .primary.old_store_answers == false"
 check "status" kv_conf status
-said "the old store is down"
+said "The old store is down"
 scrape_socket 1 0
 refuse "wait" 3 kv_conf wait app
 said "has failed over"
 mv "$T/away" "$T/old"
 await 20 status_matches '.primary.old_store_answers'
 check "status" kv_conf status
-said "the old store is back"
+said "The old store answers"
 said "If it was a rehearsal"
 said "kvmirror failover app --rejoin -c $T/run.yaml"
 scrape_socket 1 1
@@ -88,7 +87,7 @@ await 20 grep -q locked "$T/locker.log"
 proc_start rejoin "$KVMIRROR" failover app --rejoin "${CONF[@]}" "${STATE[@]}"
 await 20 status_matches '.command.name == "rejoin"'
 check "status" kv_conf status
-said "the old store is rejoining"
+said "In progress: rejoin"
 refuse "pause" 3 kv_conf ctl pause app
 said "busy with the command 'rejoin'"
 proc_kill locker
@@ -97,7 +96,7 @@ check "rejoined" status_matches '.command == null and .lag_ms == 0 and
 	.primary.side == "target" and .primary.way_back == "running"'
 check "the way back" kv_conf wait app-back
 check "status" kv_conf status
-grep -q "needs attention" "$T/check.out" && fail "$(cat "$T/check.out")"
+said "app: switched to"
 scrape_socket 0 0
 
 note "the new store dies: what is known of the other one does not count for it"

@@ -27,7 +27,7 @@ keys() { ectl "$1" get --prefix /app/ | paste -d = - - | cut -c 6- | paste -s -d
 revision_of() { ectl "$1" get /app/ -w json | jq .header.revision; }
 keys_are() { [ "$(keys "$1")" = "$2" ]; }
 both_have() { await 30 keys_are src "$1" && await 30 keys_are dst "$1"; }
-reports() { "$KVMIRROR" status -c kvmirror.yaml | grep "^$1" >/dev/null; }
+reports() { phases_of -c kvmirror.yaml | grep "^$1" >/dev/null; }
 wipe() {
 	etcd_stop "$1"
 	rm -rf "data-$1"
@@ -205,7 +205,7 @@ check "the target" shop_is_restored dst
 note "the source is wiped, and the backup route is held"
 await 30 file_has /item/9
 wipe src
-backup_is() { "$KVMIRROR" status backup -c kvmirror.yaml | grep "^backup: $1" >/dev/null; }
+backup_is() { reports "backup: $1"; }
 await 30 backup_is HELD
 paste_refill backup kvmirror.yaml
 await 30 backup_is FOLLOWING
@@ -258,7 +258,7 @@ put_app src /db default
 serve run -c kvmirror.yaml
 await 30 conf_shows kvmirror '.held_keys == 2 and .advice.reason == "deletes_held"'
 await 30 keys_are dst "db=default heartbeat=3 local/x=1 theirs=1 token=me"
-await 30 reports ".*# Bring back"
+await 30 eval "'$KVMIRROR' status -c kvmirror.yaml | grep '# Bring back'"
 check "the failover admits it" conf_shows kvmirror '.advice.ways[0].overwrites == "target"'
 paste_refill app kvmirror.yaml
 equal "the source" "db=host=db1 heartbeat=3 token=me" "$(keys src)"

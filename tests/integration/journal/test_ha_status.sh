@@ -88,9 +88,8 @@ check "compact" ectl e compact "$(ectl e put /app/k1 2 -w json | jq .header.revi
 check "resume" "$KVMIRROR" ctl resume -c a.yaml
 await 30 conf_shows b '.ha.phase == "HELD" and .hold != null'
 check "status" "$KVMIRROR" status -c b.yaml
-said "app: STANDBY"
-said "leader: $LEADER, whose journal shows the route as HELD"
-said "needs a person"
+said "This agent is a standby; the leader is $LEADER."
+said "app: needs you"
 said "--hold $(conf_shows a .hold | tr -d '"')"
 check "held keys" "$KVMIRROR" status -c b.yaml --list held
 said /k6

@@ -126,7 +126,7 @@ await_roles r
 
 note "only a pause at the standby ends the leader's cutover"
 proc_start typed "$CLI" cutover r -c $L.yaml --quiet 60
-await 20 grep -q '^freeze' typed.log
+await 20 grep -q "without writes to" typed.log
 refuse "a dry run" 1 cli_at $S cutover r --dry-run
 said_like "busy with the command 'cutover' at agent $(field_at $L r ha.leader)"
 refuse "verify" 3 cli_at $S ctl verify r

@@ -85,7 +85,7 @@ start_three_routes() {
 	await 30 three_follow
 }
 three_follow() {
-	[ "$("$KVMIRROR_RELEASE" status -c conf.yaml | grep -c ': FOLLOWING')" = 3 ]
+	[ "$(phases_of -c conf.yaml | grep -c ': FOLLOWING')" = 3 ]
 }
 # counter_is KIND COUNTER NUMBER
 counter_is() {

@@ -26,7 +26,7 @@ field_is() { [ "$(state_field "$1")" = "$2" ]; }
 # paste_command COMMAND: as a user would, in another directory.
 paste_command() { (cd "$T/elsewhere" && run_printed "paste" "$1") || exit; }
 # printed_for STORE [OPTION...]: the commands in the status that overwrite it.
-printed_for() { kvmirror status --state "$STATE" "${@:2}" | sed -n "s/^  .* (overwrites the $1): //p"; }
+printed_for() { kvmirror status -v --state "$STATE" "${@:2}" | sed -n "s/^  .* (overwrites the $1): //p"; }
 last_line() { tail -n 1 "$T/check.out"; }
 
 for target in e z f; do
@@ -175,7 +175,7 @@ route f /unused e /document
 SOURCE=file:$T/document.json
 target_put /k theirs
 follow
-paste_command "$(kvmirror status --state "$STATE" | grep -o 'kvmirror \(ctl pause\|sync\) .*')"
+paste_command "$(kvmirror status -v --state "$STATE" | grep -o 'kvmirror \(ctl pause\|sync\) .*')"
 equal "the route and its target" "PAUSED theirs" "$(state_field phase) $(target_get /k)"
 follow_stop
 
@@ -194,7 +194,7 @@ stop_cleanly one
 check "status" kvmirror status -c one.yaml
 said "no agent is running on this host"
 await 30 field_is phase FOLLOWING
-equal "the new leader" "" "$(kvmirror status -c two.yaml | grep 'saved before\|kvmirror sync')"
+equal "the new leader" "" "$(kvmirror status -v -c two.yaml | grep 'is saved\|are saved\|kvmirror sync')"
 target_put /k again
 source_put /k changed
 await 30 target_is /k changed
@@ -202,8 +202,8 @@ agent_start one run -c one.yaml
 for agent in one two; do
 	STATE=$T/$agent.db
 	await 30 field_is replaced.values 2
-	check "status" kvmirror status -c $agent.yaml
-	said "  1 value saved before"
+	check "status" kvmirror status -v -c $agent.yaml
+	said "  1 old value is saved"
 	said "(overwrites the source): kvmirror sync sqlite:$(saved_paths) "
 done
 stop_cleanly one
@@ -279,7 +279,7 @@ for value in real default; do
 	done
 done
 await 10 field_is replaced.values 4
-check "status" kvmirror status --state "$STATE"
+check "status" kvmirror status -v --state "$STATE"
 said "brings back only their newest value"
 paste_command "$(sed -n 's/^  to see the earlier values.*): //p' "$T/check.out")"
 said real-1

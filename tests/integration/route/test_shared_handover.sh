@@ -34,8 +34,8 @@ share_key() {
 	source_puts one 1
 	source_puts one 1 /other
 	agent_start agent run -c conf.yaml
-	await 30 status_mentions one ': FOLLOWING'
-	await 30 status_mentions two ': FOLLOWING'
+	await 30 status_mentions one '"phase":"FOLLOWING"' --json
+	await 30 status_mentions two '"phase":"FOLLOWING"' --json
 	source_puts two 2
 	await 30 status_mentions two 'another route writes it' --key /k
 }
@@ -53,7 +53,7 @@ compare_first() {
 
 give_to_paused_route() {
 	tell_route pause two
-	await 30 status_mentions two ': PAUSED'
+	await 30 status_mentions two '"phase":"PAUSED"' --json
 	source_deletes one
 	await 30 status_mentions one '/k: \(deleted\|not known\)\|/k was deleted' --key /k
 	check "the value is left to the second route" key_is "$TARGET" /k 1
@@ -88,7 +88,7 @@ await 30 key_is "$TARGET" /k 2
 handover_conf one two
 tell_route reload
 await 30 key_is "$TARGET" /k 1
-await 30 status_mentions two ': FOLLOWING'
+await 30 status_mentions two '"phase":"FOLLOWING"' --json
 end_sharing
 sed -i '/name: two/d' conf.yaml
 source_deletes one
@@ -146,8 +146,8 @@ source_puts one 1
 source_puts two 2
 check "the override" ectl e put /first/target/k 1
 agent_start agent run -c conf.yaml
-await 30 status_mentions one ': FOLLOWING'
-await 30 status_mentions two ': FOLLOWING'
+await 30 status_mentions one '"phase":"FOLLOWING"' --json
+await 30 status_mentions two '"phase":"FOLLOWING"' --json
 override_version() { ectl e get /first/target/k -w json | jq '.kvs[0].version'; }
 equal "versions of the key" 1 "$(override_version)"
 end_sharing
@@ -158,8 +158,8 @@ for i in {1..15}; do
 done
 sed -i 's/name: one/name: renamed/' conf.yaml
 agent_start agent run -c conf.yaml
-await 30 status_mentions renamed ': FOLLOWING'
-await 30 status_mentions two ': FOLLOWING'
+await 30 status_mentions renamed '"phase":"FOLLOWING"' --json
+await 30 status_mentions two '"phase":"FOLLOWING"' --json
 equal "versions of the key" 1 "$(override_version)"
 
 note "but it does when the first route moves to a folder of the target"

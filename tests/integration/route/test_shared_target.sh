@@ -48,7 +48,7 @@ start_six_routes() {
 	await 30 six_follow
 }
 six_follow() {
-	[ "$("$KVMIRROR_RELEASE" status -c conf.yaml | grep -c ': FOLLOWING')" = 6 ]
+	[ "$(phases_of -c conf.yaml | grep -c ': FOLLOWING')" = 6 ]
 }
 # sum FIELD: over all routes.
 sum() {
@@ -73,7 +73,7 @@ equal "foreign keys" 0 "$(sum foreign)"
 equal "who yields" 3 "$(grep -c "another route writes it" out)"
 
 "$KVMIRROR" status -c conf.yaml >out || fail "status: $?"
-! grep degraded out || fail "an overridden key causes a warning"
+equal "an overridden key causes no warning" "6 routes are fine." "$(<out)"
 
 note "the second source changes it: nothing"
 put_at_root two/shared 22

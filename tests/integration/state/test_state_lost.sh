@@ -75,7 +75,7 @@ mv copy.db dir/s.db
 stops_writing replaced replaced
 await 10 all_are FAILED
 "$KVMIRROR" status -c run.yaml >status.out || fail "status ended with $?"
-grep -q "last error: .*nothing more is written" status.out || fail "status: no reason"
+grep -q "nothing more is written" status.out || fail "status: no reason"
 ends_with_3 replaced
 
 # ---- what is beside it, its folder -------------------------------------------

@@ -43,7 +43,7 @@ await 30 key_is "$E" /a 3
 # The server first: the route fails, and comes back when the file is there.
 ectl e user passwd n --interactive=false <<<final >/dev/null || fail "passwd"
 expect_put sqlite:etcd.db /a 4
-fails() { "$KVMIRROR_RELEASE" status --state etcd.state | grep -q FAILED; }
+fails() { phases_of --state etcd.state | grep FAILED; }
 await 30 fails
 replace pw final
 await 60 key_is "$E" /a 4

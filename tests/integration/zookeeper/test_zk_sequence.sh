@@ -47,10 +47,10 @@ agent_start run run -c "$T/run.yaml"
 await 60 grep -q "counters of sequential names raised" "$T/run.log"
 equal "behind a route that follows" 40 "$(next c /app/log)"
 queue /app/log 5
-check "dry run" "$KVMIRROR" failover queue -c "$T/run.yaml" --dry-run
+check "dry run" "$KVMIRROR" failover queue -c "$T/run.yaml" --dry-run --verbose
 said "zxid may be lower: at the switch, restart all clients"
-check "dry run" "$KVMIRROR" cutover queue -c "$T/run.yaml" --dry-run
-said_like "the zxid is 0x.* restart all clients"
+check "dry run" "$KVMIRROR" cutover queue -c "$T/run.yaml" --dry-run --verbose
+said_like "The zxid is 0x.* restart all clients"
 check "cutover" "$KVMIRROR" cutover queue -c "$T/run.yaml" --quiet 0.2
 equal "after a cutover" 45 "$(next c /app/log)"
 check "back to the higher zxid" "$KVMIRROR" cutover queue -c "$T/run.yaml" --back --dry-run
@@ -78,7 +78,7 @@ route_follows() {
 agent_start shut run -c "$T/run.yaml"
 await 60 route_follows text
 refuse "dry run" 1 "$KVMIRROR" cutover text -c "$T/run.yaml" --dry-run
-grep -q "blocking: 1 counter .*/shut at 0 instead of 2" "$T/check.out" || fail "$(cat "$T/check.out")"
+grep -q "Blocking: 1 counter .*/shut at 0 instead of 2" "$T/check.out" || fail "$(cat "$T/check.out")"
 not_said "does not mirror all keys"
 refuse "cutover" 1 "$KVMIRROR" cutover text -c "$T/run.yaml" --quiet 0.2
 check "accepted" "$KVMIRROR" cutover text -c "$T/run.yaml" --quiet 0.2 --accept-differences

@@ -288,8 +288,8 @@ wiped_source() {
 	refuse "a healthy source" 1 agent_cli "$a" failover app
 	revive old wiped
 	await 60 in_phase "$a" app HELD
-	check "failover" agent_cli "$a" failover app
-	grep -q '^held deletes.*: 120 keys' check.out || fail "not named: $(cat check.out)"
+	check "failover" agent_cli "$a" failover app --verbose
+	grep -q '^  held deletes.*: 120 keys' check.out || fail "not named: $(cat check.out)"
 	! grep 'complete up to' check.out || fail "that is the index of the wiped store"
 	await 10 in_phase "$a" app CUT
 	equal "the held deletes are dropped" "$expected" "$(dump new "/$a")"
@@ -300,7 +300,7 @@ wiped_source() {
 	grep -q 'does not answer' check.out || fail "$(cat check.out)"
 	proc_thaw "$a"
 	check "rejoin" agent_cli "$a" failover app --rejoin
-	grep -q '^left alone.*/client' check.out || fail "not named: $(cat check.out)"
+	grep -q '^  left alone.*/client' check.out || fail "not named: $(cat check.out)"
 	await 20 in_phase "$a" app-back FOLLOWING
 	equal "the old store" "/client mine"$'\n'"$expected" "$(dump old "/$a")"
 	equal "the primary" "$expected" "$(dump new "/$a")"

@@ -78,6 +78,9 @@ struct fake_world *primary_of(struct machine *m, const char *route);
  * one. The route's name is also its prefix. */
 void mirrors_from(struct machine *m, const char *route, struct fake_world *w);
 
+/* A part of the output of `status --json`. */
+#define PHASE(name) "\"phase\":\"" name "\""
+
 /* ---- the applications ---- */
 
 void put(struct fake_world *w, const char *key, const char *value);

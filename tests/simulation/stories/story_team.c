@@ -2,6 +2,7 @@
 #include "story_team.h"
 
 #include <signal.h>
+#include <stdio.h>
 
 #include "store/base/log.h"
 
@@ -10,12 +11,17 @@ struct machine *host_c(void)
 	return &host_a->site->machines[2];
 }
 
-const char *status_at(struct machine *m)
+static const char *output_of(struct machine *m, const char *command)
 {
-	struct process *p = start(m, "status");
+	struct process *p = start(m, command);
 
 	AWAIT(process_has_ended(p));
 	return p->output;
+}
+
+const char *status_at(struct machine *m)
+{
+	return output_of(m, "status -v");
 }
 
 bool says(struct machine *m, const char *text)
@@ -23,16 +29,30 @@ bool says(struct machine *m, const char *text)
 	return strstr(status_at(m), text) != NULL;
 }
 
-void await_text(struct machine *m, const char *text, uint64_t limit_ms)
+static void await_output(struct machine *m, const char *command,
+			 const char *text, uint64_t limit_ms)
 {
 	uint64_t until_ms = story_now() + limit_ms;
 
-	while (!says(m, text)) {
+	while (strstr(output_of(m, command), text) == NULL) {
 		if (story_now() > until_ms) {
-			fail_msg("no '%s' in: %s", text, status_at(m));
+			fail_msg("no '%s' in: %s", text, output_of(m, command));
 		}
 		pass_time(SECONDS / 2);
 	}
+}
+
+void await_text(struct machine *m, const char *text, uint64_t limit_ms)
+{
+	await_output(m, "status -v", text, limit_ms);
+}
+
+void await_in_phase(struct machine *m, const char *phase, uint64_t limit_ms)
+{
+	char text[64];
+
+	(void)snprintf(text, sizeof text, PHASE("%s"), phase);
+	await_output(m, "status --json", text, limit_ms);
 }
 
 void start_with(struct machine *m, const char *conf)
@@ -54,7 +74,7 @@ void begin_with_standby(const char *conf, const char *standby_conf)
 {
 	begin_mirror(conf);
 	start_with(host_b, standby_conf);
-	await_text(host_b, "STANDBY", TTL);
+	await_in_phase(host_b, "STANDBY", TTL);
 	pass_time(TTL);
 }
 

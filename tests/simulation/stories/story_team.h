@@ -6,7 +6,7 @@
 
 #define TTL (10 * SECONDS)
 #define HA_WITH(more) "ha: {ttl: 10s, " more "}\n"
-#define LEADS "leader: this agent"
+#define LEADS "This agent is the leader"
 
 struct machine *host_c(void);
 
@@ -19,6 +19,8 @@ void begin_with_standby(const char *conf, const char *standby_conf);
 const char *status_at(struct machine *m);
 bool says(struct machine *m, const char *text);
 void await_text(struct machine *m, const char *text, uint64_t limit_ms);
+/* Waits until a route has that phase, at this agent or at its leader. */
+void await_in_phase(struct machine *m, const char *phase, uint64_t limit_ms);
 unsigned led_by(struct machine *m);
 
 /* How often an agent has begun to lead a route. */

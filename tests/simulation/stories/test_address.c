@@ -87,7 +87,7 @@ static void a_silent_address_costs_no_ledger(void **state KV_UNUSED)
 	take_down(east);
 	erase(east, "/app/b");
 	reload_says(SOURCE_MOVED, "not identified yet");
-	run(host_a, "status", 0, "keys 3,");
+	run(host_a, "status", 0, "The target has 3 keys");
 	reload_says(APP, "the source is the same store");
 	repair(east);
 	expect_ledger(west);
@@ -102,7 +102,7 @@ static void held_deletes_stay_held(void **state KV_UNUSED)
 	reload_says(BETWEEN("east:2", "west:2", ", max_delete: 0"),
 		    "the ledger is kept");
 	pass_time(30 * SECONDS);
-	run(host_a, "status", 0, "app: HELD");
+	run(host_a, "status --json", 0, PHASE("HELD"));
 	assert_true(has(west, "/app/b", "1"));
 }
 
@@ -391,7 +391,7 @@ static void a_moved_primary_with_an_old_mark_rejoins(void **state KV_UNUSED)
 	machine_write_conf(host_a, TARGET_MOVED);
 	start_agent(host_a);
 	pass_time(60 * SECONDS);
-	run(host_a, "failover app --rejoin", 0, "rejoined");
+	run(host_a, "failover app --rejoin", 0, "is now a mirror");
 	mirrors_from(host_a, "app", west);
 }
 
@@ -404,7 +404,7 @@ static void a_rejoin_never_reverses_what_status_shows(void **state KV_UNUSED)
 	    "target: 'fake://west:2/app'}\n";
 
 	begin_mirror(APP);
-	run(host_a, "cutover app", 0, "switched");
+	run(host_a, "cutover app", 0, "Switched");
 	kill_agent(host_a);
 	start_agent(host_b);
 	pass_time(10 * SECONDS);

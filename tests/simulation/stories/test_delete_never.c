@@ -51,7 +51,7 @@ static void release_deletes_nothing(void)
 	put(east, "/app/d", "new");
 	AWAIT(has(west, "/app/d", "new"));
 	pass_time(PATIENCE_MS);
-	run(host_a, "status app", 0, "app: FOLLOWING");
+	run(host_a, "status app --json", 0, PHASE("FOLLOWING"));
 	assert_int_equal(count_keys(west, "/app/", "1"), 3);
 }
 
@@ -206,7 +206,7 @@ static void the_doubt_ends_when_the_keys_return(void **state KV_UNUSED)
 	wipe_source();
 	put(east, "/app/a", "1");
 	put(east, "/app/b", "1");
-	await_text(host_a, "app: FOLLOWING", PATIENCE_MS);
+	await_in_phase(host_a, "FOLLOWING", PATIENCE_MS);
 }
 
 /* ---- the route does not wait ---- */

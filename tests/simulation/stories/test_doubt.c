@@ -184,8 +184,8 @@ static void another_setting_ends_the_doubt(void **state KV_UNUSED)
 static void a_failover_needs_no_force(void **state KV_UNUSED)
 {
 	go_back(APP);
-	run(host_a, "failover app", 0, "failed over");
-	run(host_a, "failover app --rejoin", 0, "rejoined");
+	run(host_a, "failover app", 0, "is now primary");
+	run(host_a, "failover app --rejoin", 0, "is now a mirror");
 	assert_true(has(east, "/app/a", "newer"));
 	mirrors_from(host_a, "app", west);
 }
@@ -194,7 +194,7 @@ static void nor_does_it_without_an_agent(void **state KV_UNUSED)
 {
 	go_back(APP);
 	kill_agent(host_a);
-	run(host_a, "failover app", 0, "failed over");
+	run(host_a, "failover app", 0, "is now primary");
 }
 
 static void the_journal_has_the_doubt_and_its_release(void **state KV_UNUSED)
@@ -228,7 +228,7 @@ static struct shown rebuild_old_store(void)
 
 	begin_mirror(APP);
 	backup = east->index;
-	run(host_a, "cutover app", 0, "switched");
+	run(host_a, "cutover app", 0, "Switched");
 	put(west, "/app/a", "newer");
 	kill_agent(host_a);
 	lose_state(host_a);
@@ -269,7 +269,7 @@ static void choose_between_two_marks(const char *failover,
 				     struct fake_world *primary)
 {
 	begin_mirror(APP);
-	run(host_a, "cutover app", 0, "switched");
+	run(host_a, "cutover app", 0, "Switched");
 	take_down(west);
 	run(host_a, "failover app --back --force", 0, "");
 	kill_agent(host_a);
@@ -307,7 +307,7 @@ static void fail_over_elsewhere(void)
 	begin_mirror(APP);
 	machine_write_conf(host_b, RENAMED);
 	machine_cut_link(host_b, SITE_EAST, SITE_FOREVER);
-	run(host_b, "failover app", 0, "failed over");
+	run(host_b, "failover app", 0, "is now primary");
 }
 
 static void an_idle_route_finds_the_mark(void **state KV_UNUSED)
@@ -346,7 +346,7 @@ static void the_option_accepts_no_later_mark(void **state KV_UNUSED)
 	AWAIT(has(west, "/app/a", "1"));
 	machine_write_conf(host_b, RENAMED);
 	machine_cut_link(host_b, SITE_EAST, SITE_FOREVER);
-	run(host_b, "failover app", 0, "failed over");
+	run(host_b, "failover app", 0, "is now primary");
 	put(east, "/app/a", "stray");
 	pass_time(LONG_MS);
 	assert_true(has(west, "/app/a", "1"));
@@ -357,7 +357,7 @@ static void the_option_accepts_no_later_mark(void **state KV_UNUSED)
 static void forget_with(const char *conf)
 {
 	begin_mirror(conf);
-	run(host_a, "failover app --force", 0, "failed over");
+	run(host_a, "failover app --force", 0, "is now primary");
 	put(east, "/app/a", "stray");
 	run(host_a, "cutover app --forget", 0, "");
 	AWAIT(has(west, "/app/a", "stray"));

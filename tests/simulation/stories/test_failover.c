@@ -66,10 +66,10 @@ the_old_store_of_a_finished_cutover_needs_force(void **state KV_UNUSED)
 	run(host_a, "failover app --back --force --dry-run", 0,
 	    "nothing was being mirrored to it");
 	assert_int_equal(count_marks(east, ""), 0);
-	run(host_a, "failover app --back --force", 0, "failed over");
+	run(host_a, "failover app --back --force", 0, "is now primary");
 	put(east, "/app/b", "2");
 	repair(west);
-	run(host_a, "failover app --rejoin", 0, "rejoined");
+	run(host_a, "failover app --rejoin", 0, "is now a mirror");
 	assert_true(has(west, "/app/b", "2"));
 	mirrors_from(host_a, "app", east);
 }
@@ -129,10 +129,10 @@ static void lose_source(void)
 static void a_target_that_lacks_most_keys_needs_force(void **state KV_UNUSED)
 {
 	lose_source();
-	run(host_a, "failover app --dry-run", 0, "is complete up to");
+	run(host_a, "failover app --dry-run -v", 0, "is complete up to");
 	erase(west, "/app/a");
 	run(host_a, "failover app --dry-run", 0,
-	    "is incomplete\nit has 2 keys\n"
+	    "with 2 keys.\n  It is incomplete.\n  "
 	    "copied to it, but missing: 1 key, such as /a\n");
 	erase(west, "/app/b");
 	run(host_a, "failover app --dry-run", 0, "failover app --force");
@@ -147,7 +147,7 @@ static void an_empty_target_needs_force_without_a_ledger(void **state KV_UNUSED)
 	kill_agent(host_a);
 	empty_west();
 	run(host_b, "failover app", 1, "the target is empty");
-	run(host_b, "failover app --force", 0, "it has 0 keys");
+	run(host_b, "failover app --force", 0, "primary, with 0 keys");
 }
 
 static void a_target_with_other_values_is_not_complete(void **state KV_UNUSED)
@@ -161,11 +161,13 @@ static void every_page_of_the_target_is_compared(void **state KV_UNUSED)
 {
 	put_many(east, "/app/many", 1200);
 	lose_source();
-	run(host_a, "failover app --dry-run", 0, "is complete up to");
+	run(host_a, "failover app --dry-run -v", 0, "is complete up to");
 	erase(west, "/app/many00600");
 	erase(west, "/app/many01199");
 	run(host_a, "failover app", 0,
-	    "it has 1201 keys\ncopied to it, but missing: 2 keys");
+	    "1,201 keys. Nothing is mirrored.\n  It is incomplete.\n  copied "
+	    "to it, but missing: 2 "
+	    "keys");
 }
 
 static void a_target_that_cannot_be_read_needs_force(void **state KV_UNUSED)
@@ -190,8 +192,8 @@ static void a_dry_run_shows_what_a_rejoin_replaces(void **state KV_UNUSED)
 	fail_over(APP);
 	put(east, "/app/d", "uncopied");
 	run(host_a, "failover app --rejoin --dry-run", 0,
-	    "overwritten at the old store: 1 key, such as /b\n"
-	    "to be saved and deleted at the old store: 1 key, such as /d\n");
+	    "overwritten at east:1: 1 key, such as /b\n  "
+	    "to be saved and deleted at east:1: 1 key, such as /d\n");
 	assert_true(has(east, "/app/d", "uncopied"));
 	assert_int_equal(count_keys(disk, "", ""), 0);
 	expect_second_rejoin_to_save("uncopied");
@@ -206,7 +208,7 @@ static void a_rejoin_to_an_empty_primary_needs_force(void **state KV_UNUSED)
 	run(host_a, "failover app --rejoin", 1, "failover app --back --force");
 	assert_int_equal(count_keys(east, "/app/", ""), 3);
 	run(host_a, "failover app --back --force --dry-run", 0,
-	    "it has 3 keys");
+	    "primary, with 3 keys");
 	run(host_a, "failover app --rejoin --force", 0, "saved 3 keys");
 	assert_int_equal(count_keys(east, "/app/", ""), 0);
 }
@@ -233,7 +235,7 @@ a_file_that_the_command_cannot_see_stops_the_rejoin(void **state KV_UNUSED)
 	run(host_a, "failover app --rejoin --save /nonexistent/saved.db", 1,
 	    "cannot see the file");
 	assert_true(has(east, "/app/b", "uncopied"));
-	run(host_a, "failover app --rejoin", 0, "rejoined");
+	run(host_a, "failover app --rejoin", 0, "is now a mirror");
 }
 
 static void a_rejoin_stops_if_nobody_looks_for_the_file(void **state KV_UNUSED)
@@ -249,7 +251,7 @@ static void a_rejoin_stops_if_nobody_looks_for_the_file(void **state KV_UNUSED)
 	repair(disk);
 	pass_time(60 * SECONDS);
 	assert_true(has(east, "/app/b", "uncopied"));
-	run(host_a, "failover app --rejoin", 0, "rejoined");
+	run(host_a, "failover app --rejoin", 0, "is now a mirror");
 }
 
 static void
@@ -516,7 +518,7 @@ static void
 a_store_is_not_complete_after_an_interrupted_rejoin(void **state KV_UNUSED)
 {
 	begin_mirror(HA APP);
-	run(host_a, "failover app --force", 0, "failed over");
+	run(host_a, "failover app --force", 0, "is now primary");
 	put(west, "/app/b", "new");
 	(void)start(host_a, "failover app --rejoin");
 	await_point("rejoin.saved");
@@ -548,7 +550,7 @@ a_cutover_back_names_the_keys_that_it_revives(void **state KV_UNUSED)
 {
 	delete_while_the_state_is_lost();
 	run(host_a, "cutover app --back --dry-run", 0, REVIVES_B);
-	run(host_a, "cutover app --back", 0, REVIVES_B "freeze:");
+	run(host_a, "cutover app --back", 0, REVIVES_B "Stop the writers");
 }
 
 static void

@@ -248,14 +248,14 @@ static void a_standby_takes_only_held_routes(void **state KV_UNUSED)
 	erase(east, "/cfg/a");
 	erase(east, "/cfg/b");
 	erase(east, "/cfg/c");
-	await_text(host_a, "HELD", 6 * TTL);
+	await_in_phase(host_a, "HELD", 6 * TTL);
 	pass_time(SECONDS);
 	type(host_b, "failover --all", 0);
 	shows_once("app: skipped: the source still answers\n");
 	shows_once("cfg: failed over");
 	shows_once("held deletes");
 	shows_once("; it was held, and east");
-	run(host_a, "status app", 0, LEADS);
+	run(host_a, "status app -v", 0, LEADS);
 }
 
 /* ---- time ---- */

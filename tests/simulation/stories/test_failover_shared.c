@@ -11,8 +11,8 @@ static void nested_targets_that_are_kept_apart_rejoin(void **state KV_UNUSED)
 	begin_mirror(APP_WITH("exclude: [/in, '/in/**']") INNER);
 	run(host_a, "wait inner", 0, "");
 	take_down(east);
-	run(host_a, "failover app", 0, "it has 3 keys");
-	run(host_a, "failover inner", 0, "it has 3 keys");
+	run(host_a, "failover app", 0, "primary, with 3 keys");
+	run(host_a, "failover inner", 0, "primary, with 3 keys");
 	repair(east);
 	run(host_a, "failover app --rejoin", 0, "saved 0 keys");
 	run(host_a, "failover inner --rejoin", 0, "saved 0 keys");
@@ -94,7 +94,7 @@ static void a_failover_keeps_the_values_that_override(void **state KV_UNUSED)
 static void a_finish_names_the_routes_that_remain(void **state KV_UNUSED)
 {
 	begin_with_defaults();
-	run(host_a, "failover app --force", 0, "shows what you can do");
+	run(host_a, "failover app --force", 0, "That is refused until");
 	run(host_a, "cutover app --finish", 0, "'defaults' can replace");
 }
 
@@ -181,7 +181,7 @@ static void a_forget_names_the_routes_that_compare(void **state KV_UNUSED)
 	begin_with_defaults();
 	run(host_a, "failover app --force", 0, "");
 	run(host_a, "cutover app --forget --dry-run", 0,
-	    "warning: route 'defaults' will also compare");
+	    "Route 'defaults' will also compare");
 }
 
 static void a_refill_leaves_out_other_routes_keys(void **state KV_UNUSED)

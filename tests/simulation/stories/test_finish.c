@@ -166,7 +166,7 @@ static void a_dead_primary_blocks(void **state KV_UNUSED)
 	cut_over();
 	take_down(west);
 	run(host_a, ANYWAY, 1, "failover app --back");
-	run(host_a, "failover app --back", 0, "failed over");
+	run(host_a, "failover app --back", 0, "is now primary");
 }
 
 static void a_primary_that_dies_during_the_scan_blocks(void **state KV_UNUSED)
@@ -197,7 +197,7 @@ a_held_way_back_blocks_unless_the_old_store_is_dead(void **state KV_UNUSED)
 	run(host_a, FINISH, 1, "route app-back is HELD");
 	run(host_a, ANYWAY, 1, "route app-back is HELD");
 	take_down(east);
-	run(host_a, ANYWAY, 0, "finished");
+	run(host_a, ANYWAY, 0, "Finished");
 }
 
 static void a_wipe_that_the_way_back_has_missed_blocks(void **state KV_UNUSED)
@@ -206,7 +206,7 @@ static void a_wipe_that_the_way_back_has_missed_blocks(void **state KV_UNUSED)
 	run(host_a, "ctl pause app-back", 0, "");
 	empty_west();
 	run(host_a, FINISH, 1, "the primary has 1 key");
-	run(host_a, ANYWAY, 0, "finished");
+	run(host_a, ANYWAY, 0, "Finished");
 }
 
 static void an_empty_primary_blocks_after_a_failover(void **state KV_UNUSED)
@@ -223,7 +223,7 @@ static void every_page_of_the_primary_counts(void **state KV_UNUSED)
 {
 	put_many(east, "/app/many", 2500);
 	cut_over();
-	run(host_a, FINISH, 0, "finished");
+	run(host_a, FINISH, 0, "Finished");
 }
 
 static void an_agent_can_stop_while_it_counts(void **state KV_UNUSED)
@@ -248,7 +248,7 @@ static void fail_back_elsewhere(void)
 	cut_over();
 	agent_on(host_a)->frozen_until_ms = story_now() + 10 * SECONDS;
 	take_down(west);
-	run(host_b, "failover app --back", 0, "failed over");
+	run(host_b, "failover app --back", 0, "is now primary");
 }
 
 static void a_missed_switch_back_blocks(void **state KV_UNUSED)
@@ -264,12 +264,12 @@ static void a_switch_back_that_cannot_be_read_still_wins(void **state KV_UNUSED)
 	fail_back_elsewhere();
 	take_down(east);
 	repair(west);
-	run(host_a, ANYWAY, 0, "finished");
+	run(host_a, ANYWAY, 0, "Finished");
 	kill_agent(host_a);
 	repair(east);
 	start_agent(host_b);
 	pass_time(30 * SECONDS);
-	run(host_b, "failover app --rejoin", 0, "rejoined");
+	run(host_b, "failover app --rejoin", 0, "is now a mirror");
 	mirrors_from(host_b, "app", east);
 }
 
@@ -294,7 +294,7 @@ static void no_route_is_finished_unless_all_can_be(void **state KV_UNUSED)
 	run(host_a, "cutover app typo --finish", 2, "no route was changed");
 	expect_way_back();
 	run(host_a, "cutover app cfg --finish --accept-differences", 0,
-	    "remove route cfg");
+	    "Remove route cfg");
 	assert_int_equal(count_marks(west, "finished"), 2);
 }
 
@@ -392,7 +392,7 @@ static void a_swap_after_finish_can_be_undone(void **state KV_UNUSED)
 	put(east, "/app/b", "stray");
 	pass_time(30 * SECONDS);
 	assert_true(has(west, "/app/b", "1"));
-	run(host_a, "cutover app --forget", 0, "forgotten");
+	run(host_a, "cutover app --forget", 0, "is primary again");
 	mirrors_from(host_a, "app", east);
 }
 

@@ -28,11 +28,12 @@ static void shows_the_cost(const char *conf)
 {
 	rehearse(conf);
 	run(host_a, FORGET " --dry-run", 0,
-	    "to be overwritten at the target: 1 key, such as /b\n"
-	    "only at the target, and to be deleted if the route has written "
+	    "to be overwritten at west:1: 1 key, such as /b\n  "
+	    "only at west:1, and to be deleted if the route has written "
 	    "them: 1 key, such as /new\n");
 	expect_no_change();
-	run(host_a, FORGET, 0, "-saved-app-*-replaced.sqlite\nforgotten");
+	run(host_a, FORGET, 0,
+	    "-saved-app-*-replaced.sqlite\nRoute app copies");
 	AWAIT(has(west, "/app/b", "1"));
 	assert_int_equal(count_keys(disk, "/b", "rehearsal"), 1);
 }
@@ -127,7 +128,7 @@ static void a_dry_run_needs_no_agent(void **state KV_UNUSED)
 {
 	rehearse(APP);
 	kill_agent(host_a);
-	run(host_a, FORGET " --dry-run", 0, "overwritten at the target: 1 key");
+	run(host_a, FORGET " --dry-run", 0, "overwritten at west:1: 1 key");
 	start_agent(host_a);
 	expect_no_change();
 }
@@ -136,7 +137,7 @@ static void the_preview_follows_the_settings(void **state KV_UNUSED)
 {
 	rehearse(APP_WITH("delete: all, keep_replaced: off"));
 	run(host_a, FORGET " --dry-run", 0,
-	    "to be deleted at the target: 1 key, such as /new\n"
+	    "to be deleted at west:1: 1 key, such as /new\n  "
 	    "warning: these values are not saved");
 }
 
@@ -144,7 +145,7 @@ static void equal_stores_cost_nothing(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
 	run(host_a, "cutover app", 0, "");
-	run(host_a, FORGET, 0, "no value at the target will be overwritten");
+	run(host_a, FORGET, 0, "no value at west:1 will be overwritten");
 }
 
 static void no_route_is_forgotten_unless_all_can_be(void **state KV_UNUSED)
@@ -156,7 +157,7 @@ static void no_route_is_forgotten_unless_all_can_be(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", west);
 	repair(east);
 	run(host_a, "cutover app cfg --forget", 0,
-	    "route cfg copies its source");
+	    "Route cfg copies its source");
 	mirrors_from(host_a, "app", east);
 	mirrors_from(host_a, "cfg", east);
 }
@@ -199,7 +200,7 @@ static void fail_over_without_source(void)
 {
 	take_down(east);
 	pass_time(30 * SECONDS);
-	run(host_a, "failover app", 0, "failed over");
+	run(host_a, "failover app", 0, "is now primary");
 	repair(east);
 }
 
@@ -221,7 +222,7 @@ static void expect_hold_after_forget(void)
 {
 	run(host_a, FORGET, 0, "");
 	pass_time(60 * SECONDS);
-	run(host_a, "status app", 0, "HELD");
+	run(host_a, "status app --json", 0, PHASE("HELD"));
 	assert_true(has(west, "/app/b", "1"));
 }
 
@@ -274,7 +275,7 @@ static void is_held_again(const char *conf)
 	begin_mirror(conf);
 	wipe_east();
 	pass_time(60 * SECONDS);
-	run(host_a, "failover app", 0, "failed over");
+	run(host_a, "failover app", 0, "is now primary");
 	run(host_a, "status app --json -c", 0, "\"held\":null");
 	run(host_a, "status app --json -c", 0, "\"doubt\":null");
 	list = start(host_a, "status app --list held -c");
@@ -311,7 +312,7 @@ static void forget_outranks(const char *command, int64_t ahead_ms,
 	await_point("cutover.switch");
 	lose_mark_write(west, FATE_LATER);
 	process_kill(p);
-	run(host_a, FORGET, 0, "forgotten");
+	run(host_a, FORGET, 0, "is primary again");
 	assert_int_equal(count_marks(west, way), 0);
 	pass_time(120 * SECONDS);
 	assert_int_equal(count_marks(west, way), late_marks);

@@ -413,7 +413,7 @@ static void an_unanswered_decision_outlasts_a_reload(void **state KV_UNUSED)
 	cutover = cut_over_until("cutover.pledged");
 	lose_mark_write(west, FATE_DONE);
 	reload(host_a, HA CFG);
-	ends(cutover, 0, "cfg-back is running");
+	ends(cutover, 0, "applications on fake://west:1/cfg");
 	pass_time(10 * SECONDS);
 	reload(host_a, HA APP_AND_CFG);
 	all_mirror_from(host_a, west);

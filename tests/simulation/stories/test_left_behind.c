@@ -7,7 +7,7 @@
 	"', target: 'fake://" target "'}\n"
 #define BACKUP FROM("backup", "east:1/app", "west:1/backup")
 #define HANDED_OVER "the source has handed over to fake://west:1/app"
-#define READS "route 'backup' reads the old store"
+#define READS "'backup' reads the old store"
 #define LEAVE_IT "if this is a rehearsal, leave"
 
 static bool says(struct machine *m, const char *command, const char *text)
@@ -30,7 +30,7 @@ static void it_is_named_and_needs_a_person_after_finish(void **state KV_UNUSED)
 	run(host_a, "cutover app", 0, READS);
 	assert_false(is_left_behind(host_a));
 	run(host_a, "cutover app --finish", 0, READS);
-	run(host_a, "status", 0, "needs a person");
+	run(host_a, "status", 0, "needs you");
 	run(host_a, "status --json", 0,
 	    "\"source_primary\":{\"store\":\"fake://west:1/app");
 	assert_false(says(host_a, "status cfg", "handed over"));

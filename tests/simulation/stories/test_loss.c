@@ -433,7 +433,7 @@ static void repairs_that_do_not_last_need_a_person(void **state KV_UNUSED)
 	}
 	erase(west, "/app/k010");
 	pass_time(2 * MINUTE);
-	run(host_a, "status", 0, "needs a person");
+	run(host_a, "status", 0, "needs you");
 	run(host_a, WAIT, 1, "keys differ");
 	run(host_a, "ctl reconcile app", 0, "");
 	run(host_a, WAIT, 0, "");

@@ -36,7 +36,7 @@ static void a_mark_that_may_be_written_outlasts_a_reload(void **state KV_UNUSED)
 	cutover = cut_over_until_mark();
 	lose_mark_write(west, FATE_DONE);
 	reload(host_a, CFG);
-	ends(cutover, 0, "app-back is not running");
+	ends(cutover, 0, "nothing is mirrored until route app");
 	assert_non_null(strstr(cutover->output, "nothing is mirrored"));
 	reload(host_a, APP);
 	mirrors_from(host_a, "app", west);
@@ -50,7 +50,7 @@ static void a_leader_recognizes_its_mark_after_a_reload(void **state KV_UNUSED)
 	cutover = cut_over_until_mark();
 	lose_mark_write(west, FATE_DONE);
 	reload(host_a, HA CFG);
-	ends(cutover, 0, "switched");
+	ends(cutover, 0, "Switched");
 	reload(host_a, HA APP);
 	mirrors_from(host_a, "app", west);
 }
@@ -66,7 +66,7 @@ a_removed_route_does_not_replace_a_newer_mark(void **state KV_UNUSED)
 	machine_cut_link(host_a, SITE_WEST, SITE_FOREVER);
 	reload(host_a, "routes:\n- {name: cfg, source: 'fake://east:1/cfg', "
 		       "target: 'fake://east:1/copy'}\n");
-	run(host_b, "failover app --force", 0, "failed over");
+	run(host_b, "failover app --force", 0, "is now primary");
 	machine_cut_link(host_a, SITE_WEST, 0);
 	ends(cutover, 3, "keep the writers stopped");
 	assert_int_equal(count_marks(west, "waiting"), 1);
@@ -482,7 +482,7 @@ a_cutover_that_loses_the_lead_to_a_failover_says_so(void **state KV_UNUSED)
 	start_agent(host_b);
 	cutover = start(host_a, "cutover app --quiet 30s");
 	await_point("cutover.verified");
-	run(host_b, "failover app --force", 0, "failed over");
+	run(host_b, "failover app --force", 0, "is now primary");
 	ends(cutover, 3, "another command has switched the route");
 }
 
@@ -490,14 +490,14 @@ static void forget_with_ha_needs_one_notice(void **state KV_UNUSED)
 {
 	begin_mirror(HA APP);
 	start_agent(host_b);
-	run(host_a, "failover app --force", 0, "failed over");
+	run(host_a, "failover app --force", 0, "is now primary");
 	refuse(east, FAKE_WRITES, "/.kvmirror/notices", KV_DENIED);
 	refuse(west, FAKE_WRITES, "/.kvmirror/notices", KV_DENIED);
 	run(host_a, "cutover app --forget", 1, "grant access");
 	AWAIT(count_marks(west, "") == 1);
 	assert_ptr_equal(primary_of(host_a, "app"), west);
 	repair(west);
-	run(host_a, "cutover app --forget", 0, "forgotten");
+	run(host_a, "cutover app --forget", 0, "is primary again");
 	AWAIT(primary_of(host_b, "app") == east);
 	mirrors_from(host_b, "app", east);
 	assert_int_equal(count_marks(east, "") + count_marks(west, ""), 0);
@@ -512,7 +512,7 @@ static void a_cancel_that_comes_too_late_fails(void **state KV_UNUSED)
 	stall(west, FAKE_WRITES, MARKS);
 	run(host_a, "ctl cancel app", 3, "too late");
 	repair(west);
-	ends(cutover, 0, "switched");
+	ends(cutover, 0, "Switched");
 }
 
 static void

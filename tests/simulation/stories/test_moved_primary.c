@@ -308,7 +308,7 @@ static void it_stops_if_the_edit_is_taken_back(void **state KV_UNUSED)
 	snapshot = (struct fake_moment){west->era, west->index};
 	restore_with_loss(0);
 	reload(host_a, NEW);
-	await_text(host_a, "HELD", PATIENCE_MS);
+	await_in_phase(host_a, "HELD", PATIENCE_MS);
 	kill_agent(host_a);
 	fake_restore_moment(west, snapshot, true);
 	west->first_port = 1;
@@ -405,7 +405,7 @@ static void a_dropped_ledger_is_no_damage(void **state KV_UNUSED)
 	AWAIT(new_ledgers > 0);
 	pass_time(10 * SECONDS);
 	repair(east);
-	await_text(host_a, "HELD", PATIENCE_MS);
+	await_in_phase(host_a, "HELD", PATIENCE_MS);
 	assert_int_equal(damage_reports, 0);
 }
 

@@ -493,8 +493,8 @@ static void rejoins_from_doubt(const char *conf)
 	start_agent(host_b);
 	pass_time(20 * SECONDS);
 	run(host_b, "failover app --rejoin --dry-run", 0, "");
-	run(host_b, "status", 0, "HELD");
-	run(host_b, "failover app --rejoin", 0, "rejoined");
+	run(host_b, "status --json", 0, PHASE("HELD"));
+	run(host_b, "failover app --rejoin", 0, "is now a mirror");
 	mirrors_from(host_b, "app", west);
 	assert_true(has(east, "/app/a", "2") && has(west, "/app/a", "2"));
 	assert_int_equal(count_keys(disk, "/a", "1"), 1);

@@ -62,7 +62,7 @@ static void a_lost_state_file_proves_nothing(void **state KV_UNUSED)
 	lose_state(host_a);
 	start_agent(host_a);
 	ends(cutover, 3, "repeat the command");
-	run(host_a, "cutover app", 0, "switched");
+	run(host_a, "cutover app", 0, "Switched");
 }
 
 /* ---- a second write of the mark is denied ---- */
@@ -130,7 +130,7 @@ static void a_failover_that_is_overtaken_is_no_refusal(void **state KV_UNUSED)
 	await_point("cutover.switch");
 	agent_on(host_a)->frozen_until_ms = story_now() + 8 * SECONDS;
 	pass_time(1 * SECONDS);
-	run(host_b, "failover app", 0, "failed over");
+	run(host_b, "failover app", 0, "is now primary");
 	ends(first, 3, "switched meanwhile");
 }
 
@@ -144,7 +144,7 @@ a_mark_that_is_in_the_way_is_no_reason_to_go_back(void **state KV_UNUSED)
 	cutover = start(host_a, "cutover app");
 	await_point("cutover.switch");
 	agent_on(host_a)->frozen_until_ms = story_now() + 15 * SECONDS;
-	run(host_b, "failover app --force", 0, "failed over");
+	run(host_b, "failover app --force", 0, "is now primary");
 	ends(cutover, 3, "keep the writers stopped");
 }
 

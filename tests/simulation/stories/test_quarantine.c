@@ -166,7 +166,7 @@ static void reload_route(void)
 static void take_over(void)
 {
 	start_agent(host_b);
-	await_text(host_b, "STANDBY", TTL);
+	await_in_phase(host_b, "STANDBY", TTL);
 	kill_agent(host_a);
 	make_new_change();
 }

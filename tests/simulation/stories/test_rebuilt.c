@@ -34,7 +34,9 @@ static void reload_says(const char *conf, const char *text)
 /* An application starts only after the route has seen the empty source. */
 static void expect_doubt(struct machine *m)
 {
-	await_text(m, "would overwrite 0 keys and delete", PATIENCE_MS);
+	await_in_phase(m, "HELD", PATIENCE_MS);
+	assert_true(says(m, "has lost all mirrored keys") ||
+		    says(m, "would overwrite 0 keys and delete"));
 	put(east, "/app/a", "default");
 	await_text(m, "would overwrite 1 key and delete", PATIENCE_MS);
 	assert_true(says(m, "went back or was replaced"));
@@ -119,7 +121,7 @@ static void a_doubt_outlasts_the_new_address(void **state KV_UNUSED)
 {
 	begin_mirror(OLD);
 	fake_restore_moment(east, (struct fake_moment){0}, true);
-	await_text(host_a, "HELD", PATIENCE_MS);
+	await_in_phase(host_a, "HELD", PATIENCE_MS);
 	rebuild(east, true);
 	reload_says(NEW, KEPT);
 	expect_doubt(host_a);

@@ -271,7 +271,7 @@ static void a_job_offers_it_back_with_a_hold(void **state KV_UNUSED)
 	    host_a, "routes:\n- {name: sync, source: 'fake://east:1/app', "
 		    "target: 'fake://west:1/app'}\n");
 	start_agent(host_a);
-	await_text(host_a, "HELD", 60 * SECONDS);
+	await_in_phase(host_a, "HELD", 60 * SECONDS);
 	run(host_a, "status --json", 0, "\"hold_saved\":2,");
 }
 

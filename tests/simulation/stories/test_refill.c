@@ -75,7 +75,7 @@ static void a_restored_source_gets_the_newest_keys(void **state KV_UNUSED)
 	    "2 keys written, 1 deleted, 1 equal.\n"
 	    "  Deleted again: 1 key (/b)\n"
 	    "  Kept, only at the source: 1 key (/new)\n");
-	run(host_a, "status app", 0, "FOLLOWING");
+	run(host_a, "status app --json", 0, PHASE("FOLLOWING"));
 	expect_newest();
 	expect_both("/app/new", "order");
 	assert_int_equal(count_keys(disk, "-refill-", "1"), 2);
@@ -545,7 +545,7 @@ static void the_middle_of_a_chain_is_refused(void **state KV_UNUSED)
 	go_back(west, 0);
 	expect_refusal("refill next", "route app writes to the source");
 	status = start(host_a, "status next");
-	ends(status, 0, "HELD");
+	ends(status, 0, "needs you");
 	assert_null(strstr(status->output, "refill"));
 }
 

@@ -272,10 +272,10 @@ static void held_keys_return_with_their_old_indexes(void **state KV_UNUSED)
 	erase(east, "/app/a");
 	erase(east, "/app/b");
 	pass_time(30 * SECONDS);
-	run(host_a, "status", 0, "HELD");
+	run(host_a, "status --json", 0, PHASE("HELD"));
 	restore(backup);
 	pass_time(60 * SECONDS);
-	run(host_a, "status", 0, "FOLLOWING");
+	run(host_a, "status --json", 0, PHASE("FOLLOWING"));
 	assert_true(has(west, "/app/a", "1") && has(west, "/app/b", "1"));
 }
 

@@ -33,7 +33,7 @@ static void set_others_down(struct fake_world *w, bool is_down)
 
 static bool status_has(struct machine *m, const char *text)
 {
-	struct process *p = start(m, "status");
+	struct process *p = start(m, "status -v");
 
 	AWAIT(process_has_ended(p));
 	return strstr(p->output, text) != NULL;
@@ -67,8 +67,8 @@ static void stray_target_is_named_and_left_alone(void **state KV_UNUSED)
 	begin_mirror(MEMBERS);
 	split_off(west);
 	mirrors_from(host_a, "app", east);
-	assert_true(status_has(host_a, "stray server at the target: west:1\n"));
-	assert_true(status_has(host_a, "needs a person"));
+	assert_true(status_has(host_a, "Stray server at the target: west:1\n"));
+	assert_true(status_has(host_a, "needs you"));
 	restart_agent();
 	mirrors_from(host_a, "app", east);
 	run(host_a, "wait app", 0, "");
@@ -77,7 +77,7 @@ static void stray_target_is_named_and_left_alone(void **state KV_UNUSED)
 	assert_untouched();
 
 	rejoin_server(west);
-	await_status(host_a, "needs a person", false);
+	await_status(host_a, "needs you", false);
 	run(host_a, "cutover app", 0, "");
 	mirrors_from(host_a, "app", west);
 }
@@ -86,9 +86,9 @@ static void unused_stray_is_found(void **state KV_UNUSED)
 {
 	begin_mirror(MEMBERS);
 	fake_set_member(west, 2, (struct fake_member){.stray = stray_world()});
-	await_status(host_a, "stray server at the target: west-c:1", true);
+	await_status(host_a, "Stray server at the target: west-c:1", true);
 	reload(host_a, TWO_AT_WEST);
-	await_status(host_a, "needs a person", false);
+	await_status(host_a, "needs you", false);
 }
 
 static void cutover_asks_the_servers_itself(void **state KV_UNUSED)
@@ -128,7 +128,7 @@ static void source_that_was_set_up_alike(void **state KV_UNUSED)
 	start_agent(host_a);
 	mirrors_from(host_a, "app", east);
 	assert_true(has(west, "/app/a", "1"));
-	assert_true(status_has(host_a, "stray server at the source: east:1\n"));
+	assert_true(status_has(host_a, "Stray server at the source: east:1\n"));
 }
 
 static void stray_alone_is_no_replacement(void **state KV_UNUSED)
@@ -178,7 +178,7 @@ static void known_stray_outlasts_a_restart(void **state KV_UNUSED)
 	begin_mirror(MEMBERS);
 	give_stray_a_copy_of_west();
 	split_off(west);
-	await_status(host_a, "stray server at the target: west:1\n", true);
+	await_status(host_a, "Stray server at the target: west:1\n", true);
 	kill_agent(host_a);
 	set_others_down(west, true);
 	put(east, "/app/a", "2");
@@ -192,7 +192,7 @@ static void known_stray_outlasts_a_restart(void **state KV_UNUSED)
 	set_others_down(west, false);
 	rejoin_server(west);
 	mirrors_from(host_a, "app", east);
-	await_status(host_a, "stray server at the target", false);
+	await_status(host_a, "Stray server at the target", false);
 	kill_agent(host_a);
 	set_others_down(west, true);
 	start_agent(host_a);
@@ -203,7 +203,7 @@ static void servers_change_roles_unseen(void **state KV_UNUSED)
 {
 	begin_mirror(TWO_AT_WEST);
 	split_off(west);
-	await_status(host_a, "stray server at the target: west:1\n", true);
+	await_status(host_a, "Stray server at the target: west:1\n", true);
 	kill_agent(host_a);
 	rejoin_server(west);
 	give_stray_a_copy_of_west();
@@ -211,7 +211,7 @@ static void servers_change_roles_unseen(void **state KV_UNUSED)
 	put(east, "/app/a", "2");
 	start_agent(host_a);
 	await_status(host_a, "west:1 against west-b:1", true);
-	assert_false(status_has(host_a, "stray server at the target"));
+	assert_false(status_has(host_a, "Stray server at the target"));
 	pass_time(60 * SECONDS);
 	assert_true(has(stray_world(), "/app/a", "1"));
 }
@@ -221,7 +221,7 @@ static void another_list_has_no_known_strays(void **state KV_UNUSED)
 {
 	begin_mirror(MEMBERS);
 	split_off(west);
-	await_status(host_a, "stray server at the target: west:1\n", true);
+	await_status(host_a, "Stray server at the target: west:1\n", true);
 	set_others_down(west, true);
 	rejoin_server(west);
 	await_status(host_a, "replaced or repaired, list only", true);
@@ -251,7 +251,7 @@ static void outdated_copy_is_not_preferred(void **state KV_UNUSED)
 	AWAIT(has(west, "/app/c", "2"));
 	pass_time(2 * SECONDS);
 	fake_set_member(east, 1, (struct fake_member){.stray = stray});
-	await_status(host_a, "stray server at the source: east-b:1\n", true);
+	await_status(host_a, "Stray server at the source: east-b:1\n", true);
 	mirrors_from(host_a, "app", east);
 }
 
@@ -306,7 +306,7 @@ static void stray_does_not_keep_a_dead_source_alive(void **state KV_UNUSED)
 	split_off(east);
 	east->silence_ms = 30 * SECONDS;
 	set_others_down(east, true);
-	run(host_a, "failover app", 0, "failed over");
+	run(host_a, "failover app", 0, "is now primary");
 }
 
 static void notice_is_not_written_to_a_new_stray(void **state KV_UNUSED)
@@ -328,7 +328,7 @@ static void standby_takes_over_beside_a_stray(void **state KV_UNUSED)
 	begin_mirror(HA TWO_AT_WEST);
 	split_off(west);
 	start_agent(host_b);
-	await_status(host_b, "stray server at the target: west:1\n", true);
+	await_status(host_b, "Stray server at the target: west:1\n", true);
 	kill_agent(host_a);
 	mirrors_from(host_b, "app", east);
 	assert_untouched();
@@ -429,7 +429,7 @@ static void stray_is_found_beside_a_queue(void **state KV_UNUSED)
 	erase(east, "/app/c");
 	mirrors_from(host_a, "app", east);
 	fake_set_member(west, 1, (struct fake_member){.stray = stray_world()});
-	await_status(host_a, "stray server at the target: west-b:1", true);
+	await_status(host_a, "Stray server at the target: west-b:1", true);
 	mirrors_from(host_a, "app", east);
 }
 
@@ -525,7 +525,7 @@ a_known_stray_stays_one_while_others_are_down(void **state KV_UNUSED)
 		put(stray_world(), "/cfg/a", "1");
 	}
 	split_off(east);
-	await_status(host_a, "stray server at the source: east:1", true);
+	await_status(host_a, "Stray server at the source: east:1", true);
 	set_others_down(east, true);
 	pass_time(60 * SECONDS);
 	fake_set_member(east, 1, (struct fake_member){0});

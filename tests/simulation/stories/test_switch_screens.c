@@ -28,7 +28,11 @@ static void a_cutover_names_the_stores(void **state KV_UNUSED)
 		  "without writes to west:1.\n"
 		  "Switched: 3 keys are equal.\n"
 		  "Start the applications on fake://east:1/app\n");
-	on_screen("cutover app --verbose", 0, "\nswitched: app is cut");
+	/* A pipe gets the same words. */
+	run(host_a, "cutover app", 0,
+	    "Switched: 3 keys are equal.\n"
+	    "Start the applications on fake://west:1/app\n"
+	    "  Go back:     kvmirror cutover app --back");
 	on_screen("cutover app --finish", 0,
 		  "Finished. Remove route app, or stop the agent if it is the "
 		  "last.\n");
@@ -107,7 +111,7 @@ static void fails_back_at_once(struct machine *m)
 	for (unsigned round = 0; round < 2; round++) {
 		run(host_a, "failover app --force", 0, "");
 		run(host_a, "failover app --rejoin", 0, "");
-		run(m, "cutover app --back", 0, "switched:");
+		run(m, "cutover app --back", 0, "Switched");
 	}
 	mirrors_from(host_a, "app", east);
 }

@@ -144,7 +144,7 @@ static void roll_back_verified(const char *conf)
 	backup = east->index;
 	put(east, "/app/a", "newer");
 	run(host_a, "wait app", 0, "");
-	run(host_a, "status app", 0, CURRENT);
+	run(host_a, "status app -v", 0, CURRENT);
 	fake_restore(east, backup, false);
 	pass_time(30 * SECONDS);
 }
@@ -152,15 +152,15 @@ static void roll_back_verified(const char *conf)
 static void a_doubt_outdates_the_result(void **state KV_UNUSED)
 {
 	roll_back_verified(APP);
-	run(host_a, "status app", 0, OUTDATED);
+	run(host_a, "status app -v", 0, OUTDATED);
 	kill_agent(host_a);
 	start_agent(host_a);
 	pass_time(10 * SECONDS);
 	run(host_a, "refill app", 0, "");
 	run(host_a, "wait app", 0, "");
-	run(host_a, "status app", 0, OUTDATED);
+	run(host_a, "status app -v", 0, OUTDATED);
 	run(host_a, VERIFY, 0, "");
-	run(host_a, "status app", 0, CURRENT);
+	run(host_a, "status app -v", 0, CURRENT);
 }
 
 static void a_takeover_renews_the_result(void **state KV_UNUSED)
@@ -171,7 +171,7 @@ static void a_takeover_renews_the_result(void **state KV_UNUSED)
 	pass_time(30 * SECONDS);
 	kill_agent(host_a);
 	pass_time(30 * SECONDS);
-	run(host_b, "status app", 0, CURRENT);
+	run(host_b, "status app -v", 0, CURRENT);
 }
 
 static void held_deletes_outdate_the_result(void **state KV_UNUSED)
@@ -180,12 +180,12 @@ static void held_deletes_outdate_the_result(void **state KV_UNUSED)
 	begin_verified(APP_WITH("max_delete: 0"));
 	erase(east, "/app/a");
 	pass_time(10 * SECONDS);
-	run(host_a, "status app", 0, OUTDATED);
+	run(host_a, "status app -v", 0, OUTDATED);
 	run(host_a, VERIFY, 1, "");
 	run(host_a, "refill app", 0, "");
-	run(host_a, "status app", 0, OUTDATED);
+	run(host_a, "status app -v", 0, OUTDATED);
 	run(host_a, VERIFY, 0, "");
-	run(host_a, "status app", 0, CURRENT);
+	run(host_a, "status app -v", 0, CURRENT);
 }
 
 static void a_wiped_target_outdates_the_result(void **state KV_UNUSED)
@@ -194,9 +194,9 @@ static void a_wiped_target_outdates_the_result(void **state KV_UNUSED)
 	fake_restore(west, 0, false);
 	run(host_a, "wait app", 0, "");
 	assert_true(has(west, "/app/a", "1"));
-	run(host_a, "status app", 0, OUTDATED);
+	run(host_a, "status app -v", 0, OUTDATED);
 	run(host_a, VERIFY, 0, "");
-	run(host_a, "status app", 0, CURRENT);
+	run(host_a, "status app -v", 0, CURRENT);
 }
 
 static void find_difference(const char *conf)
@@ -212,11 +212,11 @@ static void a_repair_outdates_the_result(void **state KV_UNUSED)
 	run(host_a, "ctl reconcile app", 0, "");
 	AWAIT(has(west, "/app/a", "1"));
 	pass_time(5 * SECONDS);
-	run(host_a, "status app", 0, OUTDATED);
+	run(host_a, "status app -v", 0, OUTDATED);
 	kill_agent(host_a);
 	start_agent(host_a);
 	run(host_a, "wait app", 0, "");
-	run(host_a, "status app", 0, CURRENT);
+	run(host_a, "status app -v", 0, CURRENT);
 }
 
 static void half_a_comparison_outdates_the_result(void **state KV_UNUSED)
@@ -225,9 +225,9 @@ static void half_a_comparison_outdates_the_result(void **state KV_UNUSED)
 	put(east, "/app/a", "repaired");
 	run(host_a, "ctl verify app", 0, "");
 	pass_time(15 * SECONDS);
-	run(host_a, "status app", 0, OUTDATED);
+	run(host_a, "status app -v", 0, OUTDATED);
 	pass_time(60 * SECONDS);
-	run(host_a, "status app", 0, CURRENT);
+	run(host_a, "status app -v", 0, CURRENT);
 }
 
 static void a_switched_route_names_its_reverse(void **state KV_UNUSED)

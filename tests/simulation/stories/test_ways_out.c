@@ -665,7 +665,7 @@ static void a_pair_is_not_in_sync_with_a_wiped_store(void **state KV_UNUSED)
 	run(host_a, "wait back", 0, "");
 	fake_restore(east, 0, true);
 	pass_time(60 * SECONDS);
-	run(host_a, "status back", 0, "needs a person");
+	run(host_a, "status back", 0, "needs you");
 	run(host_a, "wait back --timeout 5s", 1, "the target went back");
 }
 

@@ -85,8 +85,8 @@ static struct process *spawn(const struct command *c, bool freezes)
 				  route, second, back, dry_run, accept,
 				  option(freezes, " --freeze stop"));
 	case VERB_FAILOVER:
-		return site_spawn(m, "failover %s%s%s%s", route, back, dry_run,
-				  force);
+		return site_spawn(m, "failover -v %s%s%s%s", route, back,
+				  dry_run, force);
 	case VERB_REJOIN:
 		return site_spawn(m, "failover %s --rejoin%s%s", route, dry_run,
 				  force);
@@ -323,7 +323,7 @@ static void take_rejoin(const struct walk *w, const struct command *c)
 	if (c->lacks_state && p->ran_loop && !w->has_ha) {
 		copies_lose_ledger(c->node, c->trees[0], EXCUSE_REJOIN_ALONE);
 	}
-	if (strstr(p->output, "rejoined:") != NULL) {
+	if (strstr(p->output, "is now a mirror of") != NULL) {
 		copies_note_rejoin(c->node, c->trees[0], p->started_ms);
 	}
 }
@@ -376,7 +376,7 @@ static void check_lead_kept(struct walk *w, const struct command *c)
 {
 	const struct process *p = c->process;
 
-	if (strstr(p->output, "freeze:") != NULL &&
+	if (strstr(p->output, "without writes to") != NULL &&
 	    strstr(p->output, "has lost the lead") != NULL &&
 	    !walk_excuses(w, excuse_lost_lead(w, c))) {
 		walk_fail(w, 5, "the cutover of %s has lost its lead in a calm",

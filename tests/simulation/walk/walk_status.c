@@ -419,7 +419,7 @@ static bool parse_advice(struct walk_node *n, const char *text,
 void status_follow_advice(struct walk_node *n)
 {
 	struct walk *w = n->w;
-	struct process *p = site_spawn(n->machine, "status");
+	struct process *p = site_spawn(n->machine, "status -v");
 	struct command advice[ADVICE_MAX];
 	size_t count = 0;
 

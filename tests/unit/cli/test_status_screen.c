@@ -59,7 +59,7 @@ static void expect_screen(json_t *routes, const char *level, const char *screen)
 	if (json_is_string(json_object_get(overview, "reverse"))) {
 		json_array_append(reverses, json_array_get(routes, 1));
 	}
-	status_print_screen(&out, result, reverses);
+	status_print_screen(&out, result, reverses, false);
 	assert_int_equal(fclose(out.f), 0);
 	assert_string_equal(text, screen);
 	assert_string_equal(json_text_of(overview, "level"), level);

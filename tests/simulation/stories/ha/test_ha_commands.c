@@ -27,7 +27,7 @@ static struct process *begin_cutover(struct machine *m, const char *routes)
 	(void)snprintf(command, sizeof command,
 		       "cutover %s --freeze true --quiet 60s", routes);
 	p = start(m, command);
-	AWAIT(has_printed(p, "freeze:") || process_has_ended(p));
+	AWAIT(has_printed(p, "without writes to") || process_has_ended(p));
 	assert_false(process_has_ended(p));
 	return p;
 }
@@ -196,7 +196,7 @@ static void a_bulletin_that_is_not_renewed_expires(void **state KV_UNUSED)
 	pass_time(2 * SECONDS);
 	repair(west);
 	pass_time(TTL);
-	run(host_b, "status app", 0, "leader: this agent");
+	run(host_b, "status app -v", 0, "This agent is the leader");
 }
 
 static void no_writer_stops_before_the_announcement(void **state KV_UNUSED)
@@ -208,7 +208,7 @@ static void no_writer_stops_before_the_announcement(void **state KV_UNUSED)
 	refuse(west, FAKE_WRITES, "/.kvmirror/ha/", KV_NO_SPACE);
 	cutover = start(host_a, "cutover app --freeze true");
 	ends(cutover, 3, "cannot announce the cutover");
-	assert_false(has_printed(cutover, "freeze:"));
+	assert_false(has_printed(cutover, "without writes to"));
 }
 
 /* Whichever comes first, a cutover that has stopped the writers switches. */
@@ -226,7 +226,7 @@ static void a_command_races_with_the_start_of_a_cutover(void **state KV_UNUSED)
 		AWAIT(process_has_ended(dry_run));
 		pass_time(TTL);
 		assert_int_equal(process_has_ended(cutover),
-				 !has_printed(cutover, "freeze:"));
+				 !has_printed(cutover, "without writes to"));
 		if (!process_has_ended(cutover)) {
 			process_kill(cutover);
 			run(host_a, "ctl cancel app", 0, "");
@@ -245,7 +245,7 @@ static void one_write_does_not_announce_a_cutover(void **state KV_UNUSED)
 	AWAIT(count_keys(west, "/bulletin", "cutover") > 0);
 	refuse(west, FAKE_WRITES, "/.kvmirror/ha/", KV_NO_SPACE);
 	ends(cutover, 3, "cannot announce the cutover");
-	assert_false(has_printed(cutover, "freeze:"));
+	assert_false(has_printed(cutover, "without writes to"));
 }
 
 static void fail_over_with_two_agents(void)

@@ -244,7 +244,7 @@ static void a_new_leader_owns_what_the_notes_name(void **state KV_UNUSED)
 {
 	begin_with_standby(HA APP);
 	copy_without_segment();
-	run(host_b, "status", 0, "STANDBY");
+	run(host_b, "status --json", 0, PHASE("STANDBY"));
 	kill_agent(host_a);
 	erase(east, "/app/new");
 	put(east, "/app/b", "3");

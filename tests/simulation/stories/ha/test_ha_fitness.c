@@ -26,7 +26,9 @@ static void await_status(struct machine *m, const char *text)
 	uint64_t since_ms = story_now();
 
 	while (!shows(m, "status", text)) {
-		assert_true(story_now() < since_ms + 10 * TTL_MS);
+		if (story_now() >= since_ms + 10 * TTL_MS) {
+			run(m, "status", 0, text); /* fails with the output */
+		}
 		pass_time(SECONDS);
 	}
 }
@@ -58,7 +60,7 @@ static void start_standby(const char *conf)
 	machine_write_conf(host_b, conf);
 	start_agent(host_b);
 	pass_time(TTL_MS);
-	run(host_b, "status", 0, "app: STANDBY");
+	run(host_b, "status --json", 0, PHASE("STANDBY"));
 }
 
 static void begin_both(const char *standby_conf)
@@ -139,10 +141,10 @@ static void a_worse_health_of_the_leader_hides_nothing(void **state KV_UNUSED)
 	begin_mirror(HA APP_WITH("max_delete: 0"));
 	start_standby(HA APP_WITH("max_delete: 0"));
 	erase(east, "/app/b");
-	await_status(host_b, "needs a person");
+	await_status(host_b, "needs you");
 	machine_cut_link(host_b, SITE_EAST, SITE_FOREVER);
-	await_status(host_b, "also: this agent could not take over");
-	run(host_b, "status", 0, "needs a person");
+	await_status(host_b, "Warning: this agent could not take over");
+	run(host_b, "status", 0, "needs you");
 }
 
 static unsigned reads_at_source;
@@ -258,7 +260,7 @@ static void new_stores_in_the_journal_are_judged(void **state KV_UNUSED)
 	AWAIT(has(west, "/app/d", "1"));
 	pass_time(TTL_MS);
 	agent_on(host_b)->frozen_until_ms = story_now();
-	await_status(host_b, "app: STANDBY");
+	await_status(host_b, "This agent is a standby");
 	pass_time(TTL_MS);
 	run(host_b, "status --json", 0, "\"unfit\":\"this agent's stores");
 }
@@ -271,7 +273,7 @@ static void a_cutover_is_followed(void **state KV_UNUSED)
 	begin_both(OTHER_ADDRESS);
 	run(host_a, "cutover app", 0, "");
 	put(west, "/app/a", "2");
-	await_status(host_b, "app-back: ");
+	await_status(host_b, "changes are copied back");
 	kill_agent(host_a);
 	mirrors_from(host_b, "app", west);
 	assert_true(has(west, "/app/a", "2"));
@@ -286,11 +288,11 @@ static void fail_over_at(struct machine *here, struct machine *other)
 	take_down(east);
 	run(here, "failover app --force", 0, "");
 	put(west, "/app/a", "2");
-	await_status(other, "app: CUT");
+	await_status(other, "kvmirror failover app --rejoin");
 	repair(east);
 	run(other, "failover app --rejoin", 0, "");
 	mirrors_from(other, "app", west);
-	await_status(here, "app-back: ");
+	await_status(here, "changes are copied back");
 	assert_true(has(west, "/app/a", "2"));
 }
 
@@ -318,7 +320,7 @@ static void an_agent_that_cannot_know_holds(void **state KV_UNUSED)
 	put(east, "/app/c", "late");
 	machine_write_conf(host_b, OTHER_ADDRESS);
 	start_agent(host_b);
-	await_status(host_b, "app: HELD");
+	await_status(host_b, "app: needs you");
 	assert_true(has(west, "/app/a", "2"));
 }
 

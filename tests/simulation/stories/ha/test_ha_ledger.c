@@ -66,7 +66,7 @@ static void claims_survive_a_restart(void **state KV_UNUSED)
 	run_without_ha();
 	let_empty_agent_win();
 	start_agent(host_a);
-	run(host_a, "status", 0, "STANDBY");
+	run(host_a, "status --json", 0, PHASE("STANDBY"));
 	kill_agent(host_a);
 	assert_true(has(west, "/app/a", "1"));
 	put(east, "/app/c", "2");
@@ -158,7 +158,7 @@ static void a_ledger_of_another_source_claims_nothing(void **state KV_UNUSED)
 	run(host_b, "wait app", 0, "");
 	start_agent(host_a);
 	pass_time(3 * TTL);
-	run(host_a, "status", 0, "STANDBY");
+	run(host_a, "status --json", 0, PHASE("STANDBY"));
 	kill_agent(host_b);
 	pass_time(3 * TTL);
 	run(host_a, "wait app", 0, "");
@@ -178,7 +178,7 @@ static void an_outdated_file_changes_nothing(void **state KV_UNUSED)
 	pass_time(TTL);
 	start_agent(host_a);
 	pass_time(3 * TTL);
-	run(host_a, "status", 0, "STANDBY");
+	run(host_a, "status --json", 0, PHASE("STANDBY"));
 	assert_true(has(west, "/app/a", "1"));
 }
 
@@ -216,7 +216,7 @@ static void hold_and_let_empty_agent_win(const char *conf, const char *ha_conf)
 static void claims_keep_their_hold(void **state KV_UNUSED)
 {
 	hold_and_let_empty_agent_win(APP_THAT_FOLLOWS, HA APP_THAT_FOLLOWS);
-	run(host_a, "status", 0, "STANDBY");
+	run(host_a, "status --json", 0, PHASE("STANDBY"));
 	run(host_b, "ctl verify app", 0, ""); /* a head without the hold */
 	pass_time(6 * TTL);
 	assert_int_equal(count_keys(west, "/app/k", ""), 30);
@@ -226,14 +226,13 @@ static void claims_keep_their_hold(void **state KV_UNUSED)
 	erase(east, "/app/a");
 	AWAIT(has(west, "/app/a", NULL));
 	run(host_b, "status", 0, "30 of 53 mirrored keys are absent");
-	run(host_b, "status", 0, "Z: the route is held (see below)\n");
 }
 
 static void a_ledger_in_doubt_claims_nothing(void **state KV_UNUSED)
 {
 	hold_and_let_empty_agent_win(APP, HA APP_THAT_FOLLOWS);
 	pass_time(6 * TTL);
-	run(host_a, "status", 0, "STANDBY");
+	run(host_a, "status --json", 0, PHASE("STANDBY"));
 	assert_int_equal(count_keys(west, "/app/k", ""), 30);
 }
 
@@ -292,8 +291,8 @@ static void ledgers_without_a_common_version_stay_apart(void **state KV_UNUSED)
 
 /* ---- a failover after a gap in the journal ---- */
 
-#define COMPLETE "is complete up to index"
-#define UNKNOWN "it is unknown how complete"
+#define COMPLETE " keys as of "
+#define UNKNOWN "It is unknown how complete"
 
 /* The pause writes a segment that lists the key. */
 static void put_and_record(const char *key)

@@ -38,7 +38,7 @@ static void stays_paused(struct machine *m)
 	erase(east, "/app/b");
 	pass_time(3 * TTL);
 	assert_true(has(west, "/app/b", "1"));
-	run(m, "status", 0, "the route is paused");
+	run(m, "status", 0, "paused since");
 }
 
 static void stays_running(void)
@@ -181,7 +181,7 @@ static void restore_before_pause(void)
 	begin_pair(HA APP);
 	backup = west->index;
 	run(host_a, "ctl pause app", 0, "PAUSED");
-	run(host_b, "status", 0, "the route is paused");
+	run(host_b, "status", 0, "paused since");
 	kill_agent(host_a);
 	kill_agent(host_b);
 	lose_state(host_a);
@@ -387,7 +387,7 @@ static void two_pauses_let_a_slow_base_finish(void **state KV_UNUSED)
 	put_many(east, "/app/k", 4000);
 	run(host_a, "wait app", 0, "");
 	run(host_a, "ctl pause app", 0, "PAUSED");
-	run(host_b, "status", 0, "the route is paused");
+	run(host_b, "status", 0, "paused since");
 	kill_agent(host_a);
 	kill_agent(host_b);
 	fake_restore(west, backup, false);
@@ -491,10 +491,10 @@ static void cut_over_past_a_pause(const char *conf_of_b)
 static void pause_passes_to_the_way_back(const char *conf_of_b)
 {
 	cut_over_past_a_pause(conf_of_b);
-	run(host_b, "status", 0, "app: CUT");
+	run(host_b, "status --json", 0, PHASE("CUT"));
 	put(west, "/app/a", "2");
 	pass_time(TTL);
-	run(host_a, "status app-back", 0, "the route is paused");
+	run(host_a, "status app-back", 0, "paused since");
 	stop_agent(host_a);
 	pass_time(3 * TTL);
 	assert_true(has(east, "/app/a", "1"));
@@ -543,7 +543,7 @@ static void a_failover_overrules_a_shared_pause(void **state KV_UNUSED)
 {
 	begin_pair(HA APP);
 	run(host_a, "ctl pause app", 0, "PAUSED");
-	run(host_b, "status", 0, "the route is paused");
+	run(host_b, "status", 0, "paused since");
 	run(host_a, "failover app --force", 0, "");
 	pass_time(3 * TTL);
 	run(host_a, "failover app --rejoin", 0, "");

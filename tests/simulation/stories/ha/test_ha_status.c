@@ -301,7 +301,7 @@ static void wait_notices_a_restore_at_the_same_index(void **state KV_UNUSED)
 static void a_late_end_of_a_lost_lead_changes_no_status(void **state KV_UNUSED)
 {
 	begin_mirror(HA APP);
-	run(host_a, "cutover app", 0, "switched");
+	run(host_a, "cutover app", 0, "Switched");
 	start_agent(host_b);
 	pass_time(5 * SECONDS);
 	west->silence_ms = 25 * SECONDS;
@@ -311,7 +311,7 @@ static void a_late_end_of_a_lost_lead_changes_no_status(void **state KV_UNUSED)
 	repair(west);
 	run(host_b, "cutover app --forget", 0, "");
 	pass_time(3 * SECONDS);
-	run(host_a, "cutover app --quiet 1s", 0, "switched");
+	run(host_a, "cutover app --quiet 1s", 0, "Switched");
 	for (int i = 0; i < 20; i++) {
 		pass_time(3 * SECONDS);
 		assert_string_equal(show(host_b, "app-back").phase,

@@ -269,7 +269,7 @@ static void an_agent_that_fails_alone_gets_two_tries(void **state KV_UNUSED)
 	count_terms_from_now();
 	pass_time(90 * TTL);
 	assert_int_equal(terms, 0);
-	assert_true(says(host_b, "needs a person"));
+	assert_true(says(host_b, "needs you"));
 	run(host_b, "ctl reload", 0, "");
 	await_text(host_b, LEADS, 2 * TTL);
 }
@@ -299,7 +299,7 @@ static void a_route_in_doubt_has_not_failed(void **state KV_UNUSED)
 	pass_time(SECONDS);
 	fake_restore(east, 0, true);
 	repair(east);
-	await_text(host_a, "HELD", TTL);
+	await_in_phase(host_a, "HELD", TTL);
 	pass_time(6 * TTL);
 	assert_int_equal(terms, 0);
 }
@@ -324,7 +324,7 @@ static void a_leader_that_a_conflict_has_stopped_stays(void **state KV_UNUSED)
 	count_terms_from_now();
 	put(west, "/app/z", "west");
 	put(east, "/app/z", "east");
-	await_text(host_a, "HELD", TTL);
+	await_in_phase(host_a, "HELD", TTL);
 	pass_time(24 * TTL); /* by now it rarely checks again */
 	erase(west, "/app/z");
 	refuse(west, FAKE_WRITES, "/app/z", KV_NOT_REACHABLE);
@@ -364,8 +364,8 @@ static void an_unfit_agent_is_not_fine_as_the_leader(void **state KV_UNUSED)
 	pass_time(3 * TTL);
 	stop_agent(host_a);
 	await_text(host_b, LEADS, TTL);
-	assert_true(says(host_b, "PROBING"));
-	assert_true(says(host_b, "degraded"));
+	await_in_phase(host_b, "PROBING", 0);
+	assert_true(says(host_b, "Warning: ") || says(host_b, "copying: "));
 }
 
 static void a_restart_skips_the_unfit_standby(void **state KV_UNUSED)

@@ -192,7 +192,7 @@ static void a_key_is_in_quarantine(void **state KV_UNUSED)
 	put(east, "/app/z", "1");
 	AWAIT(has(west, "/app/z", "1"));
 	put(east, "/app/z", large);
-	await_text(host_a, "quarantine 1", 60 * SECONDS);
+	await_text(host_a, "1 key could not be copied", 60 * SECONDS);
 	have_two_outages();
 	AWAIT(count_keys(west, "/app/old", "") == 0);
 	assert_true(has(west, "/app/z", "1"));
@@ -446,7 +446,7 @@ static void a_compaction_during_the_scan_ends_it(void **state KV_UNUSED)
 	begin(APP_WITH(STRICT));
 	have_long_outage();
 	east->kind.latency = 2 * SECONDS;
-	await_text(host_a, "RECONCILING", 120 * SECONDS);
+	await_in_phase(host_a, "RECONCILING", 120 * SECONDS);
 	take_down(east);
 	east->kind.latency = 2;
 	fake_compact(east, east->index);

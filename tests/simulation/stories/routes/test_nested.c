@@ -393,9 +393,9 @@ static void
 the_inner_way_back_does_not_keep_up_the_outer_tree(void **state KV_UNUSED)
 {
 	begin_nested(OUTER INNER BACKUP);
-	run(host_a, "cutover app/in", 0, "route 'backup' reads");
+	run(host_a, "cutover app/in", 0, "Route 'backup' reads");
 	assert_false(is_left_behind());
-	run(host_a, "failover app --force", 0, "route 'backup' reads");
+	run(host_a, "failover app --force", 0, "Route 'backup' reads");
 	assert_true(is_left_behind());
 }
 
@@ -403,8 +403,8 @@ static void
 the_outer_way_back_does_not_keep_up_the_inner_tree(void **state KV_UNUSED)
 {
 	begin_nested(OUTER INNER BACKUP);
-	run(host_a, "cutover app", 0, "route 'backup' reads");
-	run(host_a, "failover app/in --force", 0, "route 'backup' reads");
+	run(host_a, "cutover app", 0, "Route 'backup' reads");
+	run(host_a, "failover app/in --force", 0, "Route 'backup' reads");
 	assert_true(is_left_behind());
 }
 

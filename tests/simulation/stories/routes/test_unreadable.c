@@ -65,7 +65,7 @@ static void release_deletes(struct machine *m)
 
 static void expect_held_and_then_saved(struct machine *m)
 {
-	await_text(m, "HELD", 5 * MINUTE);
+	await_in_phase(m, "HELD", 5 * MINUTE);
 	pass_time(MINUTE);
 	assert_int_equal(count_keys(west, "/app/team/n", ""), LOST);
 	release_deletes(m);
