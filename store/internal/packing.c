@@ -7,8 +7,16 @@ bool store_may_pack(const struct store *st, size_t n_ops, size_t bytes)
 	       bytes + n_ops * store_uri(st)->prefix_n <= STORE_PACKED_BYTES;
 }
 
-bool store_may_pack_alone(const struct store *st, size_t n_ops, size_t bytes)
+/* With its guards, such a write stays below the 1 MiB that nginx allows. */
+#define LONE_REQUEST_BYTES ((size_t)1000 * 1000)
+
+bool store_may_pack_alone(const struct store *st, size_t n_ops, size_t bytes,
+			  size_t key_bytes)
 {
+	size_t prefixes = n_ops * store_uri(st)->prefix_n;
+	size_t guards = n_ops * STORE_GUARD_BYTES + 2 * (key_bytes + prefixes);
+
 	return store_capabilities(st)->bears_lone_writes &&
-	       bytes + n_ops * store_uri(st)->prefix_n <= STORE_LONE_BYTES;
+	       bytes + prefixes <= STORE_LONE_BYTES &&
+	       bytes + prefixes + guards <= LONE_REQUEST_BYTES;
 }

@@ -272,18 +272,14 @@ static size_t note_bytes(const struct route_env *env, size_t n,
 	return JOURNAL_NOTE_FIXED + n * JOURNAL_NOTE_OP + key_bytes;
 }
 
-/* What an operation adds to a large write beside key and value: its guard, and
- * the key twice more. In a small write, the limit of the bytes allows for it.
- */
-#define GUARD_BYTES 128
-
 bool batch_fits(const struct batch *b, const struct route_env *env, size_t most,
 		size_t n, size_t bytes)
 {
 	size_t most_bytes = KV_MIN(env->pace.batch_bytes,
 				   store_capabilities(env->target)->max_bytes);
+	/* In a small write, the limit of the bytes allows for the guards. */
 	size_t guards = b->n + n > env->pace.batch_ops
-			    ? (b->n + n) * GUARD_BYTES + 2 * b->key_bytes
+			    ? (b->n + n) * STORE_GUARD_BYTES + 2 * b->key_bytes
 			    : 0;
 
 	guards += note_bytes(env, b->n + n, b->key_bytes);
@@ -318,7 +314,8 @@ bool batch_may_pack_alone(const struct route_env *env, struct batch_size size)
 {
 	size_t note = note_bytes(env, size.n, size.key_bytes);
 
-	return store_may_pack_alone(env->target, size.n, size.bytes + note);
+	return store_may_pack_alone(env->target, size.n, size.bytes + note,
+				    size.key_bytes);
 }
 
 bool batch_may_add(const struct batch *b, const struct route_env *env,

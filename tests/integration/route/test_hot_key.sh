@@ -35,4 +35,22 @@ ectl far get --prefix /app/job/ --keys-only -w json |
 equal "the jobs" 210 "$(jq add "$T/writes")"
 equal "the largest write" 50 "$(jq max "$T/writes")"
 equal "parts of a transaction" 0 "$(jq 'map(. % 5) | add' "$T/writes")"
+
+note "long names fill a write with their guards, and it still ends between transactions"
+add_names() {
+	check "a transaction" ectl near txn < <(
+		printf '\nput /app/counter %s\n' "$1"
+		for job in {1..100}; do printf 'put /app/name/%s-%0120d 1\n' "$1" "$job"; done
+		printf '\n\n'
+	)
+}
+ask_hot_route ctl pause
+for n in {100..199}; do add_names "$n"; done
+ask_hot_route ctl resume
+ask_hot_route wait
+ectl far get --prefix /app/name/ --keys-only -w json |
+	jq '[.kvs | group_by(.mod_revision)[] | length]' >"$T/writes"
+equal "the names" 10000 "$(jq add "$T/writes")"
+equal "parts of a transaction" 0 "$(jq 'map(. % 100) | add' "$T/writes")"
+check "no write is above 1 MiB" jq -e 'max < 2100' "$T/writes"
 echo PASS
