@@ -147,7 +147,8 @@ void login_hint_add(struct kv_err *err, const char *uri)
 		return;
 	}
 	if (find_hint(u, is_tls ? FOR_TLS : FOR_LOGIN, &hint) ||
-	    (!is_tls && !kv_err_has(err, KV_TAG_REMEDY) && find_login(u, &hint))) {
+	    (!is_tls && !kv_err_has(err, KV_TAG_REMEDY) &&
+	     find_login(u, &hint))) {
 		append_hint(err, hint.text);
 	}
 	uri_free(u);

@@ -10,7 +10,8 @@
  * NULL. */
 void login_hint_warn(const char *uri);
 /* If a login or a certificate was refused, adds the options that `uri` lacks
- * although their variables are set, or else those for a login. No value is shown. `uri` may be NULL. */
+ * although their variables are set, or else those for a login. No value is
+ * shown. `uri` may be NULL. */
 void login_hint_add(struct kv_err *err, const char *uri);
 /* The same with the URI of the side that the error comes from. */
 void login_hint_add_side(struct kv_err *err, const char *source,

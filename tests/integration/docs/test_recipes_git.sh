@@ -16,7 +16,7 @@ recipe() {
 	block deploy/docs/reference/git.md "$1" 1 "$2" |
 		sed -E "s/etcd1:2379/$(etcd_endpoints e)/; s#dir:/#dir:$T/#; s#/var/lib/kvmirror#$T#"
 }
-chart_config() { recipe "$1" yaml | sed -n '/^config:/,/^extra/ s/^  //p'; }
+chart_config() { echo "state: state.db" && recipe "$1" yaml | sed -n '/^config:/,/^extra/ s/^  //p'; }
 load() { eval "$(recipe "Load a checkout" sh | sed -E 's/ *(#.*)?$/ || return/')"; }
 names_below() { ectl e get --prefix --keys-only "$1" | sed "s#^$1##" | xargs; }
 # The dot makes a final newline count.
