@@ -239,7 +239,8 @@ for how in --timeout --lag; do
 done
 run_expecting "pause" 0 ctl pause app -c c.yaml
 run_expecting "status" 0 status -c c.yaml
-equal "the worst first" "it's 2: needs you,app: paused" "$(grep -Eo '^[^ ][^:]*: (needs you|paused)' out | paste -sd,)"
+equal "a pause hides no question" 2 "$(grep -c '^[^ ][^:]*: needs you' out)"
+out_has "the pause" "Warning: the route is paused"
 run_expecting "resume" 0 ctl resume app -c c.yaml
 expect_only_error "another hold" 3 "" ctl release app --hold 1 -c c.yaml
 expect_only_error "no ID" 2 "expected the ID" ctl release app --hold app -c c.yaml

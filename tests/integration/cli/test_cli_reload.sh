@@ -130,11 +130,7 @@ rebound 2 1
 put_key "$C" /first "$LARGE"
 await 20 key_is "$D" /first "$LARGE"
 put_key "$C" /second 2
-# "  seen 9, applied 8, ..."
-changes_wait() {
-	"$KVMIRROR_RELEASE" status -c conf.yaml |
-		awk '/^  seen/ { waits = $2 + 0 > $4 + 0 } END { exit !waits }'
-}
+changes_wait() { "$KVMIRROR_RELEASE" status -c conf.yaml --json | jq -e 'any(.routes[]; .seen > .applied)'; }
 await 20 changes_wait
 key_is "$D" /second 2 && fail "a change did not wait"
 # A person's limit holds until the file gets another one.

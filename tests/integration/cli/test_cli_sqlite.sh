@@ -328,7 +328,7 @@ expect_error "another pair's state" 2 "a separate --state file" \
 expect_error "the same, planned" 2 "a separate --state file" \
 	sync sqlite:pair.db sqlite:pair2.db --state "$STATE" --dry-run
 run_expecting "status after another pair" 0 status --state "$STATE"
-out_has "status after another pair" "sync: done, 4 keys"
+out_has "status after another pair" "The target has 4 keys"
 expect_error "status of no file" 3 "none.db" status --state none.db
 expect_error "status of no route" 2 "named 'x'; the only route is sync" status --state "$STATE" x
 expect_error "status --list what" 2 "--list 'x'" status --list x

@@ -95,7 +95,7 @@ cp check.out switched
 for name in "${NAMES[@]}"; do
 	caught_up "$name-back"
 done
-cp switched check.out
+grep -F "Go back:" switched >check.out
 follow_advice cutover --quiet 0.1
 proc_stop agent || fail "the agent ended with $?"
 

@@ -235,9 +235,9 @@ ectl e role grant-permission reader readwrite /read/ --prefix=true >/dev/null ||
 source_versions >"$T/granted"
 for name in parent read; do
 	check "$name, with the right to write" looks "$name"
-	equal "$name" "no problems found; to switch, repeat the command without --dry-run, and with --freeze 'COMMAND' to stop the writers" \
+	equal "$name" "Nothing blocks the switch. Replace --dry-run with --freeze 'COMMAND' to stop the writers." \
 		"$(tail -n 1 "$T/check.out")"
-	! grep "could not check" "$T/check.out" || fail "$name was not checked"
+	! grep "Could not check" "$T/check.out" || fail "$name was not checked"
 done
 source_versions >"$T/after"
 check "the refused looks changed nothing" cmp "$T/before" "$T/granted"

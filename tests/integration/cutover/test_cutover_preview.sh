@@ -103,7 +103,7 @@ equal "the old store has the value" theirs "$("$KVMIRROR" store get "$A/moved" /
 note "a lease that nobody renews"
 lease() { ectl a lease grant "$1" | cut -d ' ' -f 2; }
 ectl a put "--lease=$(lease 7200)" /held/lock 1 >/dev/null
-check "it may be revoked in time" cutover_route held --dry-run
+check "it may be revoked in time" cutover_route held --dry-run --verbose
 said_like "such as /lock: .* up to [12] h.* left.*leases: skip"
 refuse "it is not" 1 cutover_route held --timeout 0.3 --accept-differences
 said_like "aborted: .* up to [12] h.* left"

@@ -26,7 +26,7 @@ held_keys() {
 		awk '/^kvmirror_route_held_keys/ { print $2 }'
 }
 # printed WORDS: the command in the status that begins so.
-printed() { kvmirror status --state "$STATE" | grep -o "kvmirror $1 .*" | tail -n 1; }
+printed() { kvmirror status -v --state "$STATE" | grep -o "kvmirror $1 .*" | tail -n 1; }
 restore_source_file() {
 	rm -f s.db*
 	cp backup.db s.db

@@ -47,7 +47,7 @@ mv secret lost
 proc_thaw agent
 refuse "cutover" 3 proc_wait typed
 check "its output" cat typed.log
-said "app-back is not running"
+said "Start the applications on"
 said_like "has switched, but nothing is mirrored.*password"
 check "status" both_directions_show '.source != null and .target != null and
 	.health.level == "needs_person" and (.health.reason | contains("password"))'

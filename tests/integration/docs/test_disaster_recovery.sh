@@ -43,7 +43,7 @@ fail_back() { FREE=. play "$GUIDE" "Move the applications back" 1 console; }
 rejoin_file() { sed -n 's/.*Look at the values first: kvmirror store tree sqlite://p' said; }
 # paste_refill ROUTE FILE: runs the lines of that way out, as `status` prints them.
 paste_refill() {
-	"$KVMIRROR" status "$1" -c "$2" | sed -n '/refill it/,/^  If .*release/p' | grep '^      ' >refill.sh
+	"$KVMIRROR" status "$1" -c "$2" | sed -n '/refill it/,/^  If /p' | grep '^      ' >refill.sh
 	check "status shows a refill" test -s refill.sh
 	PATH=$(dirname "$KVMIRROR"):$PATH check "the refill" bash -e refill.sh
 }

@@ -13,7 +13,7 @@ file_keys() { sqlite3 "$1.db" "SELECT key || '=' || value FROM kv WHERE key NOT 
 file_keys_are() { [ "$(file_keys "$1")" = "$2" ]; }
 named_field() { kv_here status "$1" --json | jq -r ".routes[0] | .$2"; }
 named_field_is() { [ "$(named_field "$1" "$2")" = "$3" ]; }
-status_says() { kv_here status "$1" | grep -q -- "$2" || fail "no '$2' in: $(kv_here status "$1")"; }
+status_says() { kv_here status -v "$1" | grep -q -- "$2" || fail "no '$2' in: $(kv_here status "$1")"; }
 settings_conf() {
 	printf 'state: run.state\nroutes:\n  - {name: app, source: "sqlite:a.db%s", target: "sqlite:b.db", %s}\n' \
 		"${2:-}" "$1" >run.yaml
@@ -128,7 +128,7 @@ named_field_is app left_out 0 || fail "$(kv_here status)"
 file_sql a.db "INSERT INTO kv(key, value) VALUES('loose', 1), ('other', 1)"
 verify_route app
 status_says app "2 left out by the source's URI, no other differences"
-status_says app "warning: 2 keys are left out.* for example loose: .*?prefix=/"
+status_says app "Warning: 2 keys are left out.* for example loose: .*?prefix=/"
 proc_stop agent || fail "run ended with $?"
 named_field_is app left_out 2 || fail "without an agent: $(kv_here status)"
 start_plain

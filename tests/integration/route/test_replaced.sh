@@ -310,7 +310,7 @@ await 30 same
 paste_command "$(printed_for source r-back)"
 await 30 same
 equal "the reverse route's value" stray "$(target_get /k2)"
-equal "nothing is advised for the old store" "" "$(printed_for source r | grep 'kvmirror sync')"
+equal "nothing is advised for the old store" "$(printed_for source r-back)" "$(printed_for source r)"
 stop_cleanly forgot
 
 note "a folder's changes supersede, also after a restart"

@@ -107,7 +107,7 @@ source_puts one 3
 await 30 status_mentions two 'keeps its own version'
 source_puts one client
 await 30 status_mentions two 'another route writes it' --key /k
-second_has_no_conflict() { status_mentions two FOLLOWING && ! grep -q 'its own version' out; }
+second_has_no_conflict() { status_mentions two ': in sync' && ! grep -q 'its own version' out; }
 await 30 second_has_no_conflict
 end_sharing
 

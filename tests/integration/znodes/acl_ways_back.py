@@ -65,7 +65,7 @@ def way(*situations):
 
 
 def status(case):
-    return case.command("status", "app", codes=range(3))
+    return case.command("status", "app", "--verbose", codes=range(3))
 
 
 # ---- files that a route saves ----
@@ -215,7 +215,7 @@ def rejoin_file(case):
     plant_secrets(case.old, acl)
     result = case.command("failover", "app", "--rejoin")
     case.wait("app-back")
-    return result, case.new
+    return result.replace("--include KEY", "--include '/**'"), case.new
 
 
 @way(login_replaced)

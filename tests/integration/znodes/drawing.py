@@ -196,7 +196,7 @@ def expect_new_numbers(case, tree, last):
 
 def expect_caveats(case, count, what, output):
     """So many lines say that the last numbers can be given out again."""
-    found = sum("number" in line and "again" in line for line in output.splitlines())
+    found = sum("number" in line.lower() and "again" in line for line in output.splitlines())
     case.expect(found == count, f"{what} has {found} lines about repeated numbers instead of {count}: {output[-1000:]}")
 
 

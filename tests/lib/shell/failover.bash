@@ -243,7 +243,7 @@ rejoin_all() {
 	for a in "${AGENTS[@]}"; do
 		succeeds "$a"
 		equal "$a: the saved keys" "$(cat "$a/different")" "$(saved_by_agent "$a")"
-		check "$a: their number" grep "^saved $(wc -l <"$a/different") keys " "order-$a.log"
+		check "$a: their number" grep "^  saved $(wc -l <"$a/different") keys " "order-$a.log"
 		equal "$a: the primary" "$(cat "$a/expected")" "$(dump new "/$a")"
 		equal "$a: the old store" "$(cat "$a/expected")" "$(dump old "/$a")"
 		printf 'put /%s/k6 later\ndel /%s/k7\n' "$a" "$a" | write new || fail "write to /$a"
