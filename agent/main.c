@@ -61,8 +61,9 @@ int main(int argc, char **argv)
 	(void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
 	/* A delete from a history changes more pages than the 64 KiB that
 	 * SQLite keeps in memory for a statement. It would write them to a
-	 * temporary file. */
-	(void)sqlite3_config(SQLITE_CONFIG_STMTJRNL_SPILL, 512 * 1024);
+	 * temporary file. A larger journal is written in pieces of this size,
+	 * and from 128 KiB on, SQLite reports those as a full disk. */
+	(void)sqlite3_config(SQLITE_CONFIG_STMTJRNL_SPILL, 124 * 1024);
 	kv_mem_on_failure(out_of_memory);
 	fill_closed_streams();
 	/* Writing to a closed pipe or connection then returns an error. */
