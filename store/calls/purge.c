@@ -97,10 +97,15 @@ static void scan_done(struct store_scan *scan)
 	continue_delete(req);
 }
 
-/* Puts the keys of a loose write back if it was refused for its size. */
-static bool takes_back(struct purge *p, const struct store_write *write)
+/* Puts the keys of a write back if it was refused for its size, and the next
+ * one will be smaller. A refusal may have lowered max_ops. */
+static bool takes_back(struct store_single *req,
+		       const struct store_write *write)
 {
-	if (!write->loose || write->err.status != KV_TOO_LARGE) {
+	struct purge *p = req->req.impl;
+
+	if (write->err.status != KV_TOO_LARGE ||
+	    write->n_ops <= store_capabilities(req->req.store)->max_ops) {
 		return false;
 	}
 	p->avoids_loose = true;
@@ -113,7 +118,7 @@ static void write_done(struct store_write *write)
 	struct store_single *req = write->data;
 	size_t i;
 
-	if (takes_back(req->req.impl, write)) {
+	if (takes_back(req, write)) {
 		continue_delete(req);
 		return;
 	}
@@ -186,7 +191,7 @@ static int write_ops(struct store_single *req, size_t n)
 	write->cb = write_done;
 	write->data = req;
 	rv = store_write(req->req.store, write);
-	if (rv != KV_OK && takes_back(p, write)) {
+	if (rv != KV_OK && takes_back(req, write)) {
 		return next_request(req);
 	}
 	if (rv != KV_OK) {

@@ -45,6 +45,11 @@ writes=$(($(revision_of_etcd) - before))
 check "a few writes, not $writes" test "$writes" -gt 1 -a "$writes" -lt 10
 equal "what is left" "/app /app. /app0 /app2/k" "$(names_at "$(etcd_uri e /large)")"
 
+note "a server that allows few operations"
+etcd_start few --max-txn-ops=32
+load_tree "$(etcd_uri few /m)" 100
+equal "the count" 101 "$(count_deleted "$(etcd_uri few /m)" /app)"
+
 note "a user who may write the keys, but not all names between them"
 load_tree "$(etcd_uri e /narrow)" 1000
 etcd_auth e
