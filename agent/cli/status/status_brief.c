@@ -240,6 +240,7 @@ static void print_old_store(struct out *o, const json_t *r)
 {
 	const json_t *answers =
 	    json_object_get(json_object_get(r, "primary"), "old_store_answers");
+	const json_t *old = json_object_get(r, "old_store");
 
 	if (awaits_rejoin(r) && json_is_boolean(answers)) {
 		out_text(o, "  The old store %s.\n",
@@ -248,7 +249,14 @@ static void print_old_store(struct out *o, const json_t *r)
 	if (has_changed_old_store(r)) {
 		out_text(o, "  The new store lacks these changes. Find the "
 			    "application, and move it there.\n");
-		status_print_old_keys(o, json_object_get(r, "old_store"));
+		status_print_old_keys(o, old);
+	}
+	if (number(old, "overwritten") > 0) {
+		out_text(
+		    o,
+		    "  The reverse route has saved and overwritten %" PRIu64
+		    " of them.\n",
+		    number(old, "overwritten"));
 	}
 }
 

@@ -160,15 +160,21 @@ void screen_print_switched(struct out *o, const struct cli_args *args,
 	print_behind(o, c);
 	result_print_unmarked(o, args, c);
 	result_print_restart(o, args, c, "");
-	/* The agent explains why nothing is mirrored, now or after a restart.
-	 */
-	if (json_is_null(json_object_get(c, "primary")) ||
-	    json_flag_of(c, "still_cut")) {
-		result_print_sentence(o, "", json_text_of(c, "next"));
-	} else {
-		out_text(o, "Start the applications on %s\n",
-			 json_text_of(c, "primary"));
+	if (json_is_null(json_object_get(c, "primary"))) {
+		out_text(o,
+			 "Nothing is mirrored until route %s is in the "
+			 "configuration again.\n",
+			 json_text_of(c, "route"));
+	} else if (json_flag_of(c, "still_cut") && args->back) {
+		out_text(o,
+			 "Remove `cut: yes` from route %s, or it will not "
+			 "start the next time.\n",
+			 json_text_of(c, "route"));
 	}
+	/* Scripts wait for this line. */
+	out_text(o, "Start the applications on %s\n",
+		 result_has(c, "primary", "") ? result_new_store(c)
+					      : json_text_of(c, "primary"));
 }
 
 static void print_command(struct out *o, const struct cli_args *args,

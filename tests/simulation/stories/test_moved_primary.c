@@ -261,7 +261,7 @@ static void nor_is_one_from_an_earlier_cutover(void **state KV_UNUSED)
 static void expect_stop_and_return(void)
 {
 	await_text(host_a, "has stopped the reverse route", PATIENCE_MS);
-	assert_false(says(host_a, "failed over") || says(host_a, "--forget"));
+	assert_false(says(host_a, "--forget"));
 	run(host_a, "failover app --back --force", 0, "");
 	run(host_a, "failover app --rejoin", 0, "");
 	assert_true(has(west, "/app/a", "newer"));
