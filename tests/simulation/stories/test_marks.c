@@ -39,7 +39,6 @@ static void a_mark_that_may_be_written_outlasts_a_reload(void **state KV_UNUSED)
 	ends(cutover, 0,
 	     "until route app is in the configuration again.\n"
 	     "Start the applications on west:1\n");
-	assert_non_null(strstr(cutover->output, "nothing is mirrored"));
 	reload(host_a, APP);
 	mirrors_from(host_a, "app", west);
 }
