@@ -296,7 +296,7 @@ for file in $(grep -o '/run/secrets/kvmirror/[a-z.]*' "$TREE/deploy/docs/kuberne
 done
 typed "kubectl exec deploy/mirror-kvmirror -- kvmirror wait"
 typed "kubectl exec deploy/mirror-kvmirror -- kvmirror status"
-check "status shows the route" grep "^app: in sync" "$T/typed.out"
+check "status shows the route" grep "^settings: in sync" "$T/typed.out"
 await 60 value_at_b_is /settings/owned-1 ''
 
 step "two pods stop, and start again"
