@@ -40,10 +40,10 @@ equal "the file's version" 3 "$(format_version zk.db)"
 
 note "the table kv is that of an old backup, which stays as it is"
 check "an old file" "$KVMIRROR" store put 'sqlite:old.db?history=1d' /empty ''
-check "backup" "$KVMIRROR" sync "$(digest_uri /app)" sqlite:old.db --leases skip
+check "backup" "$KVMIRROR" sync "$(digest_uri /app)" 'sqlite:old.db?attributes=drop' --leases skip
 equal "its version" 2 "$(format_version old.db)"
 equal "rows" "$(sqlite3 old.db "SELECT * FROM kv WHERE key <> '/.kvmirror/prefix-value'")" "$(sqlite3 zk.db "SELECT substr(key, 5), value FROM kv WHERE key <> '/app' AND value <> 'x'")"
-check "diff" "$KVMIRROR" diff "$(digest_uri /app)" sqlite:old.db --leases skip
+check "diff" "$KVMIRROR" diff "$(digest_uri /app)" 'sqlite:old.db?attributes=drop' --leases skip
 check "diff" "$KVMIRROR" diff "$(digest_uri /app)" "$FILE"
 check "another kind of target" "$KVMIRROR" sync "$FILE" sqlite:plain.db --leases skip
 equal "its rows" "$(sqlite3 old.db 'SELECT * FROM kv')" "$(sqlite3 plain.db 'SELECT * FROM kv')"
