@@ -103,9 +103,10 @@ static bool takes_back(struct store_single *req,
 		       const struct store_write *write)
 {
 	struct purge *p = req->req.impl;
+	size_t most = store_capabilities(req->req.store)->max_ops;
 
-	if (write->err.status != KV_TOO_LARGE ||
-	    write->n_ops <= store_capabilities(req->req.store)->max_ops) {
+	if (write->err.status != KV_TOO_LARGE || most == 0 ||
+	    write->n_ops <= most) {
 		return false;
 	}
 	p->avoids_loose = true;

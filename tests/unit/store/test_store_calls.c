@@ -342,6 +342,28 @@ static void recursive_delete_stops_at_a_failure(void **state)
 	assert_false(done);
 }
 
+/* Without max_ops, the next write would be no smaller. */
+static void recursive_delete_repeats_no_write_of_one_size(void **state)
+{
+	struct world *w = *state;
+	bool done = false;
+	struct store_single req = {.key = slice_str("/t"),
+				   .recursive = true,
+				   .cb = single_cb,
+				   .data = &done};
+
+	fill_tree(w);
+	w->st->caps.max_ops = 0;
+	mem_of(w->st)->mode = MEM_HOLD;
+	assert_int_equal(store_delete(w->st, &req), KV_OK);
+	mem_release(w->st);
+	mem_of(w->st)->mode = MEM_INLINE;
+	mem_of(w->st)->refuse = KV_TOO_LARGE; /* the first write */
+	test_loop_until(&w->loop, &done);
+	assert_int_equal(req.err.status, KV_TOO_LARGE);
+	assert_int_equal(req.deleted, 0);
+}
+
 static void recursive_delete_is_canceled_between_steps(void **state)
 {
 	struct world *w = *state;
@@ -643,6 +665,7 @@ int main(void)
 	    T(recursive_delete),
 	    T(recursive_delete_with_a_slash),
 	    T(recursive_delete_stops_at_a_failure),
+	    T(recursive_delete_repeats_no_write_of_one_size),
 	    T(recursive_delete_is_canceled_between_steps),
 	    T(get_tree),
 	    T(the_whole_tree),
